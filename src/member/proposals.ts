@@ -1,21 +1,23 @@
 /**
  * Pending proposals: the waiter of each request id, and when it began to wait.
  *
- * All have the same timeout, so they expire in the order of their arrival, and only the oldest must be checked.
+ * All have the same timeout, so they expire in the order of their ids, and only the oldest must be checked.
  */
 import type { Outcome } from '../apply/outcome.js';
+import { SerialMap } from '../base/serial-map.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { ProposalWaiter } from './front.js';
 
 class Pending {
   constructor(
+    readonly id: number,
     readonly waiter: ProposalWaiter,
     readonly startedMs: number,
   ) {}
 }
 
 export class Proposals {
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new SerialMap<Pending>();
   readonly #timeoutMs: number;
   failedTotal = 0;
 
@@ -28,7 +30,7 @@ export class Proposals {
   }
 
   wait(id: number, waiter: ProposalWaiter, nowMs: number): void {
-    this.#pending.set(id, new Pending(waiter, nowMs));
+    this.#pending.add(id, new Pending(id, waiter, nowMs));
   }
 
   /**
@@ -42,17 +44,15 @@ export class Proposals {
 
   /** Delivers the outcome. Returns when the proposal began, or -1 if it has no waiter. */
   applied(id: number, outcome: Outcome): number {
-    const pending = this.#pending.get(id);
+    const pending = this.#pending.take(id);
     if (pending === undefined) return -1;
-    this.#pending.delete(id);
     pending.waiter.applied(outcome);
     return pending.startedMs;
   }
 
   failed(id: number, error: ErrorName): void {
-    const pending = this.#pending.get(id);
+    const pending = this.#pending.take(id);
     if (pending === undefined) return;
-    this.#pending.delete(id);
     this.failedTotal++;
     pending.waiter.failed(error);
   }
@@ -60,9 +60,9 @@ export class Proposals {
   /** Fails the proposals that have timed out. `classify` chooses the error from the time at which a proposal began. */
   expire(nowMs: number, classify: (startedMs: number) => ErrorName): number {
     let expired = 0;
-    for (const [id, pending] of this.#pending) {
-      if (nowMs - pending.startedMs < this.#timeoutMs) break;
-      this.failed(id, classify(pending.startedMs));
+    for (const { id, startedMs } of this.#pending.values()) {
+      if (nowMs - startedMs < this.#timeoutMs) break;
+      this.failed(id, classify(startedMs));
       expired++;
     }
     return expired;
@@ -71,11 +71,11 @@ export class Proposals {
   /** Drops the proposals whose clients have gone. Returns how many there were. */
   dropGone(): number {
     const before = this.#pending.size;
-    for (const [id, { waiter }] of this.#pending) if (waiter.gone?.() === true) this.#pending.delete(id);
+    for (const { id, waiter } of this.#pending.values()) if (waiter.gone?.() === true) this.#pending.take(id);
     return before - this.#pending.size;
   }
 
   failAll(error: ErrorName): void {
-    for (const id of [...this.#pending.keys()]) this.failed(id, error);
+    for (const { id } of [...this.#pending.values()]) this.failed(id, error);
   }
 }

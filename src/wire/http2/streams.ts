@@ -5,11 +5,12 @@
  *
  * Rule: an id is used once. Opening a stream closes all lower ids that were skipped (RFC 9113, 5.1.1).
  */
+import { SerialMap } from '../../base/serial-map.js';
 import { streamIdMax } from './protocol.js';
 import type { Stream } from './stream.js';
 
 export class Streams<S extends Stream> {
-  readonly #live = new Map<number, S>();
+  readonly #live = new SerialMap<S>();
   /** The highest id used so far; -1 or 0 before the first. */
   #newestId = -1;
 
@@ -50,10 +51,10 @@ export class Streams<S extends Stream> {
   }
 
   add(stream: S): void {
-    this.#live.set(stream.id, stream);
+    this.#live.add(stream.id, stream);
   }
 
   remove(stream: S): void {
-    this.#live.delete(stream.id);
+    this.#live.take(stream.id);
   }
 }

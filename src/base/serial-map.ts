@@ -1,0 +1,90 @@
+/**
+ * A map for what is in flight: its keys are serial numbers, and its entries come and go by the thousand each second.
+ *
+ * A `Map` is bad at that. V8 replaces its table every few dozen changes, and the tables of an old map are only collected
+ * with the old generation. Until then they keep all their entries alive, so every finished request is copied twice and
+ * becomes old, too. Here a deleted value is unreachable at once.
+ */
+
+/** Fewer gaps than this are not worth closing. */
+const gapsMin = 64;
+
+export class SerialMap<Value extends object> {
+  /** In rising order, up to `#end`. A deleted entry leaves a gap: its key without a value. */
+  readonly #keys: number[] = [];
+  readonly #values: (Value | undefined)[] = [];
+  #end = 0;
+  /** Where the last key was found. Entries are mostly asked for in their order. */
+  #foundAt = 0;
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get(key: number): Value | undefined {
+    const at = this.#find(key);
+    return at < 0 ? undefined : this.#values[at];
+  }
+
+  /** The key must not have been added before. This is fast if it is the highest so far. */
+  add(key: number, value: Value): void {
+    let at = this.#end++;
+    for (; at > 0 && (this.#keys[at - 1] as number) > key; at--) this.#move(at - 1, at);
+    this.#keys[at] = key;
+    this.#values[at] = value;
+    this.#size++;
+  }
+
+  /** Deletes an entry, and returns its value. */
+  take(key: number): Value | undefined {
+    const at = this.#find(key);
+    const value = at < 0 ? undefined : this.#values[at];
+    if (value === undefined) return undefined;
+    this.#values[at] = undefined;
+    if (--this.#size === 0 && this.#keys.length <= gapsMin) this.#end = 0;
+    else if (this.#end > 2 * this.#size + gapsMin) this.#closeGaps();
+    return value;
+  }
+
+  /** In the order of their keys. Entries may be added and deleted meanwhile. */
+  *values(): Generator<Value, void, undefined> {
+    for (let at = 0; at < this.#end; ) {
+      const key = this.#keys[at] as number;
+      const value = this.#values[at];
+      if (value !== undefined) yield value;
+      at = this.#isAt(at, key) ? at + 1 : this.#firstAbove(key);
+    }
+  }
+
+  #find(key: number): number {
+    if (this.#isAt(this.#foundAt, key) || this.#isAt(++this.#foundAt, key)) return this.#foundAt;
+    this.#foundAt = Math.max(0, this.#firstAbove(key) - 1);
+    return this.#isAt(this.#foundAt, key) ? this.#foundAt : -1;
+  }
+
+  #isAt(at: number, key: number): boolean {
+    return at < this.#end && this.#keys[at] === key;
+  }
+
+  #firstAbove(key: number): number {
+    let low = 0;
+    for (let high = this.#end; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if ((this.#keys[middle] as number) > key) high = middle;
+      else low = middle + 1;
+    }
+    return low;
+  }
+
+  #closeGaps(): void {
+    let kept = 0;
+    for (let at = 0; at < this.#end; at++) if (this.#values[at] !== undefined) this.#move(at, kept++);
+    this.#end = this.#keys.length = this.#values.length = kept;
+  }
+
+  #move(from: number, to: number): void {
+    this.#keys[to] = this.#keys[from] as number;
+    this.#values[to] = this.#values[from];
+  }
+}

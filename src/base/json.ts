@@ -35,8 +35,11 @@ export function jsonText(value: JsonOut): string {
 /** Finds what may have to be escaped. Most strings are printable ASCII without any of it. */
 const special = /[^ !#-%'-;=?-[\]-~]/;
 
+/** Whether quotes around the text are enough to make it JSON. */
+export const needsNoEscapes = (text: string): boolean => !special.test(text);
+
 function jsonString(text: string): string {
-  if (!special.test(text)) return `"${text}"`;
+  if (needsNoEscapes(text)) return `"${text}"`;
   return JSON.stringify(text).replace(/[<>&\u2028\u2029]/g, (char) => {
     return `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
   });

@@ -2,35 +2,31 @@
  * The v2 store on disk: records in the bucket `v2`, committed together with the index of the entry that wrote them.
  *
  *     "e" + index       events from this index on: for each, a byte that is 1 if no watcher is told of it, and its JSON
- *     "n" + path        JSON of a node; a directory has no value
+ *     "n~" + number     a page of the `Journal`, which has the nodes
  *     "open"            empty: the cluster has a v2 store
  *     "taken"           the applied index at which a snapshot was taken; only in snapshots
  *
  * Changes are collected in memory until somebody needs the records, which is at most ten times a second. So a node that
  * changes often is written rarely, and an event that is forgotten soon is not written at all.
  */
-import { type Bytes, concatBytes, noBytes, text, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
+import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import { jsonText } from '../base/json.js';
 import { buckets, readRecordedNumber, v2OpenKey, v2TakenKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { type EventFacts, recordedEvent } from './event.js';
-import { Node, permanent } from './node.js';
+import { type Change, Journal, pageMark } from './journal.js';
 
 const eventMark = utf8('e');
-const nodeMark = utf8('n');
 const told = new Uint8Array([0]);
 const untold = new Uint8Array([1]);
 const lineEnd = 10;
 /** One record of events has at most about this many. */
 const blockBytesMax = 256 * 1024;
 
-type NodeRecord = { created: number; modified: number; expires?: number; value?: string };
-
-/** Receives what `load` reads. A directory comes before everything in it. */
+/** Receives what `load` reads. */
 export interface RecordSink {
   event(event: EventFacts): void;
-  node(node: Node): void;
+  readonly change: (change: Change) => Change;
 }
 
 /** Events in one record. */
@@ -41,10 +37,9 @@ interface Block {
 
 export class Records {
   readonly #values: ValueStore;
+  readonly journal: Journal;
   /** The key of the first record that `load` has not read yet. */
   #unloaded: Bytes = noBytes;
-  /** Nodes that have changed since `write`, by path. Those that are gone are undefined. */
-  #nodes = new Map<string, Node | undefined>();
   /** Events since `write`. */
   #events: EventFacts[] = [];
   /** The records of events, oldest first. */
@@ -52,6 +47,7 @@ export class Records {
 
   constructor(values: ValueStore) {
     this.#values = values;
+    this.journal = new Journal(values);
   }
 
   open(): void {
@@ -73,31 +69,13 @@ export class Records {
     return this.#values.getRecord(buckets.v2, v2OpenKey) !== undefined;
   }
 
-  putNode(node: Node): void {
-    this.#nodes.set(node.path, node);
-  }
-
-  dropNode({ path }: Node): void {
-    this.#nodes.set(path, undefined);
-  }
-
-  /** Like `dropNode`, but at once: a removed directory may have had a million nodes, and `write` takes a single turn. */
-  eraseNode({ path }: Node): void {
-    this.#nodes.delete(path);
-    this.#values.deleteRecord(buckets.v2, nodeKey(path));
-  }
-
   addEvent(event: EventFacts): void {
     this.#events.push(event);
   }
 
-  /** Writes what has changed. Events before `historyStart` are forgotten. */
-  write(historyStart: number): void {
-    for (const [path, node] of this.#nodes) {
-      if (node === undefined) this.#values.deleteRecord(buckets.v2, nodeKey(path));
-      else this.#values.setRecord(buckets.v2, nodeKey(path), nodeRecord(node));
-    }
-    if (this.#nodes.size > 0) this.#nodes = new Map();
+  /** Writes what has changed. Events before `historyStart` are forgotten. `liveBytes` is the size of all nodes. */
+  write(historyStart: number, liveBytes: number): void {
+    this.journal.write(liveBytes);
     this.#writeEvents(historyStart);
     const kept = this.#blocks.findIndex(({ last }) => last >= historyStart);
     const forgotten = this.#blocks.splice(0, kept < 0 ? this.#blocks.length : kept);
@@ -135,12 +113,12 @@ export class Records {
   /** Makes `load` begin again. What was not written is forgotten. */
   rewind(): void {
     this.#unloaded = noBytes;
-    this.#nodes = new Map();
+    this.journal.clear();
     this.#events = [];
     this.#blocks = [];
   }
 
-  /** Reads up to `max` more records. Returns true when all are read. */
+  /** Reads about `max` more records and nodes. Returns true when all are read. */
   load(max: number, sink: RecordSink): boolean {
     let left = max;
     let next: Bytes | undefined;
@@ -150,7 +128,7 @@ export class Records {
         return false;
       }
       if (key[0] === eventMark[0]) this.#loadEvents(uint64Of(key.subarray(1)), value, sink);
-      else if (key[0] === nodeMark[0]) sink.node(recordedNode(text(key.subarray(1)), text(value)));
+      else if (key[0] === pageMark[0]) left -= this.journal.load(key, value, sink.change);
       return true;
     };
     this.#values.scanRecords(buckets.v2, take, this.#unloaded);
@@ -171,16 +149,3 @@ export class Records {
 }
 
 const eventKey = (index: number): Bytes => concatBytes([eventMark, uint64Bytes(index)]);
-const nodeKey = (path: string): Bytes => utf8(`n${path}`);
-
-/** The JSON of a `NodeRecord`. */
-function nodeRecord({ children, created, modified, expiresMs, value }: Node): Bytes {
-  const expires = expiresMs === permanent ? '' : `,"expires":${expiresMs}`;
-  const content = children === undefined ? `,"value":${jsonText(value)}` : '';
-  return utf8(`{"created":${created},"modified":${modified}${expires}${content}}`);
-}
-
-function recordedNode(path: string, json: string): Node {
-  const { created, modified, expires = permanent, value } = JSON.parse(json) as NodeRecord;
-  return new Node(path, value === undefined, created, modified, expires, value);
-}

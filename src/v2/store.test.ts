@@ -2,7 +2,7 @@
 // leaves no record behind. `interop/v2` compares the answers with those of etcd.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { text, uint64Of } from '../base/bytes.js';
+import { text, uint64Of, utf8 } from '../base/bytes.js';
 import type { Random } from '../base/random.js';
 import { forSeeds } from '../base/seeds.js';
 import { Budget, finish } from '../base/work.js';
@@ -38,14 +38,24 @@ const write = (path: string, fields: Partial<Write> = {}): Write => ({
   ...fields,
 });
 
-/** The keys of all records, with the indexes of events as numbers. */
+/** The keys of all records, except the pages of nodes. Indexes of events are shown as numbers. */
 function recordNames(values: MemoryValues): string[] {
   const names: string[] = [];
   values.scanRecords(buckets.v2, (key) => {
-    names.push(key[0] === 0x65 ? `e${uint64Of(key.slice(1))}` : text(key.slice()));
+    if (key[0] !== 0x6e) names.push(key[0] === 0x65 ? `e${uint64Of(key.slice(1))}` : text(key.slice()));
     return true;
   });
   return names;
+}
+
+/** The size of all records of nodes. */
+function journalBytes(values: MemoryValues): number {
+  let bytes = 0;
+  values.scanRecords(buckets.v2, (key, value) => {
+    if (key[0] === 0x6e) bytes += value.length;
+    return true;
+  });
+  return bytes;
 }
 
 function listing(store: V2Store): string {
@@ -95,10 +105,11 @@ test('a store continues from its records', () => {
       const request = draw(random, nowMs);
       deepEqual(request(restarted), request(lasting));
       if (random.below(10) === 0) for (const store of [restarted, lasting]) finish(store.expire(nowMs, new Budget()));
-      if (random.below(20) === 0) restarted.record();
+      if (random.below(3) === 0) restarted.record();
       if (random.below(20) === 0) {
         restarted.record();
         restarted = loaded(values, 1 + random.below(20));
+        equal(listing(restarted), listing(lasting));
       }
       const since = 1 + random.below(lasting.index);
       deepEqual(shown(restarted.past('/a', true, since)), shown(lasting.past('/a', true, since)));
@@ -112,6 +123,7 @@ test('removed directories and expired nodes leave only their events', () => {
   const values = new MemoryValues();
   const store = opened(values);
   for (let i = 0; i < 500; i++) store.set(write(`/d/${i % 10}/${i}`, { expiresMs: 1_900_000_000_000 }));
+  store.record();
   store.set(write('/t', { expiresMs: 1_800_000_001_000 }));
   store.delete('/d', { isDirectory: false, recursive: true }, 0);
   const budget = new Budget(100);
@@ -122,9 +134,47 @@ test('removed directories and expired nodes leave only their events', () => {
   ok(slices > 10, 'a large directory is removed in slices');
   finish(store.expire(1_800_000_001_000, budget));
   store.record();
-  // All events since the last time, and the mark that the store is open.
-  deepEqual(recordNames(values), ['e4', 'open']);
+  // All events, and the mark that the store is open.
+  deepEqual(recordNames(values), ['e4', 'e504', 'open']);
+  equal(journalBytes(values), 0);
   equal(store.nextExpiryMs, Number.POSITIVE_INFINITY);
+});
+
+test('the journal stays within twice its nodes, under settings that rest, heartbeats and a queue', () => {
+  const values = new MemoryValues();
+  let store = opened(values);
+  const value = JSON.stringify({ host: 'zürich', padding: 'x'.repeat(200) });
+  for (let i = 0; i < 2000; i++) store.set(write(`/config/app${i % 20}/key${i}`, { value }));
+  const queued: string[] = [];
+  for (let i = 0; i < 20_000; i++) {
+    store.set(write(`/services/web/10.0.0.${i % 200}`, { value, expiresMs: 1_800_000_030_000 + i }));
+    queued.push((store.createInOrder(write('/queue', { value })) as EventFacts).path);
+    if (queued.length > 100) store.delete(queued.shift() ?? '', { isDirectory: false, recursive: false }, 0);
+    if (i % 50 === 0) store.record();
+    if (i % 3000 !== 0) continue;
+    const all = listing(store);
+    ok(journalBytes(values) < 2 * all.length);
+    store = loaded(values, 100);
+    equal(listing(store), all);
+  }
+});
+
+test('the records of earlier versions, one for each node, are read and replaced', () => {
+  const values = new MemoryValues();
+  opened(values);
+  const record = (path: string, node: object) =>
+    values.setRecord(buckets.v2, utf8(`n${path}`), utf8(JSON.stringify(node)));
+  record('/d', { created: 1, modified: 1, expires: 1_900_000_000_000 });
+  for (const name of 'abc') record(`/d/${name}`, { created: 2, modified: 3, value: name });
+  const store = loaded(values);
+  deepEqual([store.valueOf('/d/a'), store.nextExpiryMs], ['a', 1_900_000_000_000]);
+  store.delete('/d/b', { isDirectory: false, recursive: false }, 0);
+  for (let i = 0; i < 10; i++) {
+    store.set(write('/d/c', { value: String(i) }));
+    store.record();
+    equal(listing(loaded(values)), listing(store));
+  }
+  equal(values.getRecord(buckets.v2, utf8('n/d/a')), undefined);
 });
 
 test('events are written in blocks, until they are forgotten', () => {
@@ -136,12 +186,12 @@ test('events are written in blocks, until they are forgotten', () => {
   store.set(write('/small'));
   store.record();
   store.record();
-  deepEqual(recordNames(values), ['e4', 'e6', 'e8', 'n/large', 'n/small', 'open']);
+  deepEqual(recordNames(values), ['e4', 'e6', 'e8', 'open']);
   deepEqual(shown(loaded(values).past('', true, 7)), shown(store.past('', true, 7)));
   // More changes than are remembered.
   for (let i = 0; i < 2000; i++) store.set(write('/small'));
   store.record();
-  deepEqual(recordNames(values), ['e1009', 'n/large', 'n/small', 'open']);
+  deepEqual(recordNames(values), ['e1009', 'open']);
 });
 
 test('nodes that expire together do so in the order of their paths', () => {
@@ -193,4 +243,5 @@ test('records that a member of etcd has carried along are not trusted', () => {
   ok(store.load(100, { opened: true, applied: 10 }));
   equal(store.state, 'lost');
   deepEqual(recordNames(values), []);
+  equal(journalBytes(values), 0);
 });

@@ -11,9 +11,10 @@ import type { ValueStore } from '../mvcc/value-store.js';
 import type { Fault } from './errors.js';
 import { type EventFacts, eventOf } from './event.js';
 import { firstIndex, History } from './history.js';
+import type { Change } from './journal.js';
 import { Listing, type Scope } from './listing.js';
 import { Listings } from './listings.js';
-import { expiryAtCreation, headText, Node, nodeText, tailText } from './node.js';
+import { expiryAtCreation, headText, Node, nodeBytes, nodeText, privateName, tailText } from './node.js';
 import { Records } from './records.js';
 import { StoreStats } from './stats.js';
 import { Tree } from './tree.js';
@@ -62,7 +63,7 @@ export class V2Store {
   constructor(values: ValueStore, bytesMax = defaultBytesMax) {
     this.#bytesMax = bytesMax;
     this.#records = new Records(values);
-    this.#tree = new Tree(this.#records);
+    this.#tree = new Tree(this.#records.journal);
   }
 
   /** The time at which the next node expires; `Infinity` if none does. */
@@ -107,7 +108,7 @@ export class V2Store {
         this.index = event.index;
         this.#history.add(event);
       },
-      node: (node: Node) => this.#tree.restore(node),
+      change: (change: Change) => this.#tree.replay(change),
     };
     if (!this.#records.load(max, sink)) return false;
     this.state = 'open';
@@ -116,13 +117,18 @@ export class V2Store {
 
   /** Writes all changes to the records. No request may be partly applied. */
   record(): void {
-    this.#records.write(this.#history.start);
+    this.#records.write(this.#history.start, this.#tree.bytes);
   }
 
   /** Begins to read a node with its children. If that takes several turns, `listings` must hold back writes. */
   read(path: string, scope: Scope, nowMs: number): Listing | Fault {
     const node = this.#tree.find(path, this.index);
     return isFault(node) ? node : new Listing(node, scope, nowMs);
+  }
+
+  /** Whether a user or a role was ever made, or their use turned on. */
+  get hasPrivateNodes(): boolean {
+    return this.#tree.root.children?.has(privateName) === true;
   }
 
   /** The value of a file; undefined if there is none. */
@@ -157,21 +163,36 @@ export class V2Store {
   }
 
   #put(action: 'create' | 'set', write: Write): Answer {
-    const { path, isDirectory, value, nowMs, isRefresh } = write;
+    const { path, nowMs, isRefresh } = write;
     const { index } = this;
     if (path === '') return { error: 'rootReadOnly', cause: '/', index };
     const near = this.#tree.nearest(path);
-    const before = near.path === path ? near : undefined;
+    const before = near.path.length === path.length ? near : undefined;
     if (before === undefined && near.children === undefined) return { error: 'notADirectory', cause: near.path, index };
     if (before !== undefined && action === 'create') return { error: 'keyExists', cause: path, index };
     if (before?.children !== undefined) return { error: 'notAFile', cause: path, index };
+    if (this.#isFull(nodeBytes(path, write.isDirectory ? '' : write.value))) return full(index);
     const beforeText = before && nodeText(before, nowMs);
-    const expiresMs = expiryAtCreation(write.expiresMs);
-    const node = new Node(path, isDirectory, index + 1, index + 1, expiresMs, isDirectory ? '' : value);
-    if (this.#isFull(node.bytes)) return full(index);
-    this.#tree.add(node);
+    const node = this.#place(write, near);
     const now = nodeText(node, nowMs);
     return this.#happened(eventOf({ action, index: index + 1, node, now, before: beforeText, isRefresh }));
+  }
+
+  /** Makes the node that `write` asks for. `near` is the file that it replaces, or the nearest directory. */
+  #place(write: Write, near: Node): Node {
+    const { path, isDirectory } = write;
+    const created = this.index + 1;
+    const value = isDirectory ? '' : write.value;
+    const content = { created, modified: created, expiresMs: expiryAtCreation(write.expiresMs), value };
+    const replaces = near.children === undefined;
+    if (replaces && !isDirectory) {
+      this.#tree.change(near, content);
+      return near;
+    }
+    if (replaces) this.#tree.remove(near);
+    const node = new Node(path, isDirectory, content);
+    this.#tree.add(node, replaces ? this.#tree.nearest(path) : near);
+    return node;
   }
 
   /** Changes the value and the TTL of a file, or the TTL of a directory. */
@@ -213,13 +234,14 @@ export class V2Store {
   }
 
   /** As in etcd, the event of a directory has a new modified index, but the directory itself keeps its old one. */
-  #change(action: 'update' | 'compareAndSwap', node: Node, { value, expiresMs, nowMs, isRefresh }: Write): Answer {
+  #change(action: 'update' | 'compareAndSwap', node: Node, write: Write): Answer {
+    const { expiresMs, nowMs, isRefresh } = write;
     const modified = this.index + 1;
     const before = nodeText(node, nowMs);
     const isFile = node.children === undefined;
-    const changes = { expiresMs, ...(isFile && { modified }), ...(isFile && !isRefresh && { value }) };
-    if (this.#isFull((changes.value ?? '').length - node.value.length)) return full(this.index);
-    this.#tree.change(node, changes);
+    const value = isFile && !isRefresh ? write.value : node.value;
+    if (this.#isFull(value.length - node.value.length)) return full(this.index);
+    this.#tree.change(node, { created: node.created, modified: isFile ? modified : node.modified, expiresMs, value });
     const now = headText(node, nowMs) + tailText(node, modified);
     return this.#happened(eventOf({ action, index: modified, node, now, before, isRefresh }));
   }

@@ -1,26 +1,26 @@
-/** The nodes of the v2 store, with their records and the times at which they expire. */
+/** The nodes of the v2 store, with their journal and the times at which they expire. */
 import { check } from '../base/check.js';
-import { type Budget, cost, type Work } from '../base/work.js';
+import { Budget, cost, finish, type Work } from '../base/work.js';
 import type { Fault } from './errors.js';
 import { Expiries } from './expiries.js';
-import { Node, parentOf, permanent } from './node.js';
-import type { Records } from './records.js';
+import type { Change, Journal } from './journal.js';
+import { type Content, Node, noPage, parentOf, permanent } from './node.js';
 
 export class Tree {
-  readonly #records: Records;
+  readonly #journal: Journal;
   readonly expiries = new Expiries();
-  root = new Node('', true, 0);
+  root = plainDirectory('', 0);
   /** The memory of all nodes, roughly. It is the same on all members. */
   bytes = 0;
-  /** Removed nodes whose records are still there. */
+  /** Removed directories whose nodes still count. */
   #removed: Node[] = [];
 
-  constructor(records: Records) {
-    this.#records = records;
+  constructor(journal: Journal) {
+    this.#journal = journal;
   }
 
   clear(): void {
-    this.root = new Node('', true, 0);
+    this.root = plainDirectory('', 0);
     this.expiries.clear();
     this.bytes = 0;
     this.#removed = [];
@@ -47,60 +47,64 @@ export class Tree {
     return node;
   }
 
-  /** Adds a node, and the directories above it that are missing. A file at the same path is replaced. */
-  add(node: Node): void {
-    const parent = this.#directory(parentOf(node.path), node.created);
-    const before = parent.get(node.name);
-    if (before !== undefined) this.remove(before);
-    this.#insert(parent, node);
-    this.#records.putNode(node);
+  /** Adds a node, and the directories that are missing between `near`, the nearest node of its path, and it. */
+  add(node: Node, near: Node): void {
+    for (let parent = near; parent !== node; ) {
+      parent = this.#insertToward(node, parent);
+      this.#journal.changed(parent);
+    }
   }
 
-  #directory(path: string, index: number): Map<string, Node> {
-    const near = this.nearest(path);
-    check(near.children !== undefined, 'nothing is added below a file');
-    if (near.path === path) return near.children;
-    const directory = new Node(path, true, index);
-    this.add(directory);
-    return directory.children as Map<string, Node>;
-  }
-
-  /** Adds a recorded node. The directory that it is in was added before. */
-  restore(node: Node): void {
-    const parent = this.nearest(parentOf(node.path));
-    check(
-      parent.children !== undefined && parent.path === parentOf(node.path),
-      'a directory is recorded before its nodes',
-    );
-    this.#insert(parent.children, node);
-  }
-
-  #insert(parent: Map<string, Node>, node: Node): void {
-    parent.set(node.name, node);
-    this.bytes += node.bytes;
-    if (node.expiresMs !== permanent) this.expiries.add(node);
-  }
-
-  change(node: Node, to: { readonly value?: string; readonly modified?: number; readonly expiresMs: number }): void {
-    this.bytes -= node.bytes;
-    node.value = to.value ?? node.value;
-    node.modified = to.modified ?? node.modified;
-    this.bytes += node.bytes;
-    this.expiries.remove(node);
-    node.expiresMs = to.expiresMs;
-    if (node.expiresMs !== permanent) this.expiries.add(node);
-    this.#records.putNode(node);
+  change(node: Node, content: Content): void {
+    this.#assign(node, content);
+    this.#journal.changed(node);
   }
 
   /** Removes a node with everything in it. `sweep` does the rest if it is a directory. */
   remove(node: Node): void {
-    const parent = this.nearest(parentOf(node.path));
-    parent.children?.delete(node.name);
+    this.#detach(node);
+    this.#journal.removed(node);
+  }
+
+  /** Repeats a change from the journal. The row of a directory may come after those of its nodes. */
+  replay(change: Change): Change {
+    let near = this.nearest(typeof change === 'string' ? change : change.path);
+    if (typeof change === 'string') {
+      if (near.path === change) this.#detach(near);
+      finish(this.sweep(new Budget()));
+      return change;
+    }
+    if (near.path === change.path) this.#assign(near, change);
+    else while (near !== change) near = this.#insertToward(change, near);
+    return near;
+  }
+
+  /** Inserts `node` into `parent`, or the next directory on the way to it. Returns what it has inserted. */
+  #insertToward(node: Node, parent: Node): Node {
+    check(parent.children !== undefined, 'nothing is added below a file');
+    const start = parent.path.length + 1;
+    const end = nameEnd(node.path, start);
+    const child = end === node.path.length ? node : plainDirectory(node.path.slice(0, end), node.created);
+    parent.children.set(node.path.slice(start, end), child);
+    this.bytes += child.bytes;
+    if (child.expiresMs !== permanent) this.expiries.add(child);
+    return child;
+  }
+
+  #assign(node: Node, content: Content): void {
+    this.bytes += content.value.length - node.value.length;
+    this.expiries.remove(node);
+    node.assign(content);
+    if (node.expiresMs !== permanent) this.expiries.add(node);
+  }
+
+  #detach(node: Node): void {
+    this.nearest(parentOf(node.path)).children?.delete(node.name);
     this.#drop(node);
-    this.#records.dropNode(node);
   }
 
   #drop(node: Node): void {
+    node.page = noPage;
     this.expiries.remove(node);
     this.bytes -= node.bytes;
     if (node.children !== undefined && node.children.size > 0) this.#removed.push(node);
@@ -111,7 +115,6 @@ export class Tree {
     for (let node = this.#removed.pop(); node !== undefined; node = this.#removed.pop()) {
       for (const child of node.children?.values() ?? []) {
         this.#drop(child);
-        this.#records.eraseNode(child);
         budget.left -= cost.change;
         if (budget.left <= 0) yield;
       }
@@ -122,6 +125,9 @@ export class Tree {
     return this.#removed.length === 0;
   }
 }
+
+const plainDirectory = (path: string, index: number): Node =>
+  new Node(path, true, { created: index, modified: index, expiresMs: permanent, value: '' });
 
 /** The offset after the name that begins at `start`. */
 function nameEnd(path: string, start: number): number {

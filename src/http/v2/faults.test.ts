@@ -2,28 +2,24 @@
 // the same times, and no acknowledged write is missing.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { text } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import { forSeeds } from '../../base/seeds.js';
-import { buckets } from '../../mvcc/buckets.js';
 import { FewMembers, type TestMember } from '../../testing/few-members.js';
 import { askV2, serveV2, type V2Answer } from '../../testing/v2-member.js';
+import { isFault, V2Store } from '../../v2/store.js';
 
 const steps = 60;
-/** A record may have older events, too. */
-const keptEvents = 1000;
-
-/** The store as its records say: the nodes, and the events that are kept. Members write events at different times. */
+/** The nodes and events that a start would find. The records differ, because members write them at different times. */
 function recordsOf({ values, parts }: TestMember): string[] {
-  const nodes: string[] = [];
-  let events = '';
   parts.committer.record();
-  values.scanRecords(buckets.v2, (key, value) => {
-    const [name, content] = [Buffer.from(key).toString('latin1'), Buffer.from(value).toString()];
-    if (name.startsWith('e')) events += content;
-    else if (name.startsWith('n')) nodes.push(`${name}=${content}`);
-    return true;
-  });
-  return [...nodes, ...events.trimEnd().split('\n').slice(-keptEvents)];
+  const store = new V2Store(values);
+  store.load(Number.POSITIVE_INFINITY, { opened: true, applied: 0 });
+  const root = store.read('', { recursive: true, sorted: true }, 0);
+  ok(!isFault(root));
+  const events = Array.from({ length: store.index }, (_, i) => store.past('', true, i + 1));
+  const lines = events.flatMap((event) => (event === undefined || isFault(event) ? [] : [text(event.line)]));
+  return [root.take(Number.POSITIVE_INFINITY), ...lines];
 }
 
 /** The values of these members survive a crash, so the index that belongs to them must, too. */
@@ -72,11 +68,7 @@ test('members agree after faults of all kinds', () => {
     for (const records of others) deepEqual(records, first);
     const created = [...creations].filter(([, { status }]) => status === 201).map(([path]) => path);
     ok(created.length > steps / 2, `${created.length} keys were created`);
-    for (const path of created)
-      ok(
-        first.some((record) => record.startsWith(`n${path}=`)),
-        path,
-      );
+    for (const path of created) ok(first[0]?.includes(`"key":"${path}"`), path);
     equal(new Set(few.members.map(({ parts }) => parts.v2.index)).size, 1);
     for (const { parts, received } of few.members) {
       equal(parts.v2.nextExpiryMs, Number.POSITIVE_INFINITY);

@@ -82,6 +82,16 @@ export const v2Targets = [
     load: { work: 'v2-put', clients: 100 },
     wishes: { json: { rate: { atLeast: 2 } } },
   },
+  {
+    name: 'get through the v2 API, 100 clients',
+    load: { work: 'v2-get', clients: 100, keys: 1000 },
+    wishes: { json: { rate: { atLeast: 2 } } },
+  },
+  {
+    name: 'quorum get through the v2 API, 100 clients',
+    load: { work: 'v2-quorum-get', clients: 100, keys: 1000 },
+    wishes: { json: { rate: { atLeast: 2 } } },
+  },
 ];
 
 /**

@@ -14,6 +14,7 @@ import { cpuSeconds, residentMiB } from './server-process.js';
 
 const digits = 9;
 const headEnd = '\r\n\r\n';
+const keyOf = (number) => keyPrefix + String(number).padStart(digits, '0');
 const base64 = (text) => Buffer.from(text).toString('base64');
 
 /** The method, the path and the body of a request for a key. */
@@ -21,7 +22,8 @@ const works = {
   put: (key, value) => ['POST', '/v3/kv/put', `{"key":"${base64(key)}","value":"${base64(value)}"}`],
   get: (key) => ['POST', '/v3/kv/range', `{"key":"${base64(key)}"}`],
   'v2-put': (key, value) => ['PUT', `/v2/keys${key}`, `value=${value}`],
-  'v2-get': (key) => ['GET', `/v2/keys${key}?quorum=true`, ''],
+  'v2-get': (key) => ['GET', `/v2/keys${key}`, ''],
+  'v2-quorum-get': (key) => ['GET', `/v2/keys${key}?quorum=true`, ''],
 };
 /** The end of a chunked response. */
 const lastChunk = `0${headEnd}`;
@@ -88,15 +90,22 @@ class Load {
   }
 
   request() {
-    const number = String(this.#random.below(this.flags.keys)).padStart(digits, '0');
-    const [method, path, body] = this.#work(keyPrefix + number, this.#value);
+    const [method, path, body] = this.#work(keyOf(this.#random.below(this.flags.keys)), this.#value);
     const head = `${method} ${path} HTTP/1.1\r\nHost: ${this.flags.endpoint}`;
     if (body === '') return head + headEnd;
     return `${head}\r\nContent-Type: ${typeOf(body)}\r\nContent-Length: ${body.length}${headEnd}${body}`;
   }
 }
 
+/** The v2 API has keys of its own, and reading one that is missing is an error. */
+async function fillV2(flags) {
+  const body = new URLSearchParams({ value: 'x'.repeat(flags['value-bytes']) });
+  for (let i = 0; i < flags.keys; i++)
+    await (await fetch(`http://${flags.endpoint}/v2/keys${keyOf(i)}`, { method: 'PUT', body })).arrayBuffer();
+}
+
 const flags = readFlags(process.argv.slice(2));
+if (/^v2-.*get$/.test(flags.work)) await fillV2(flags);
 const load = new Load(flags);
 for (let i = 0; i < flags.clients; i++) new Client(load);
 await sleep(flags.warmup * 1000);

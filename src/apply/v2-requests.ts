@@ -18,24 +18,27 @@ export function v2Cost({ method, path, value }: V2Request): number {
 }
 
 export function applyV2(request: V2Request, parts: MachineParts): Outcome | Work<Outcome> {
-  const { v2, kv, store } = parts;
+  const { v2, store } = parts;
   if (request.isForeign) return passOver(request, store.revision);
   const refusal = v2.state === 'lost' ? lostStore : (writeRefusal(parts) ?? faultOf(request));
-  const outcome = (answer: Answer | undefined): Outcome => ({ kind: 'v2', revision: store.revision, answer });
-  if (refusal !== undefined) return outcome({ error: 'raftInternal', cause: refusal, index: 0 });
-  const apply = () => {
-    if (request.method === 'SYNC') return after(v2.expire(millisecondsOf(request.time), kv.budget), outcome(undefined));
-    const answer = write(v2, request);
-    const rest = v2.sweep(kv.budget);
-    return rest === undefined ? outcome(answer) : after(rest, outcome(answer));
-  };
-  return v2.listings.isIdle ? apply() : afterListings(parts, apply);
+  if (refusal !== undefined) return outcomeOf(store.revision, { error: 'raftInternal', cause: refusal, index: 0 });
+  return v2.listings.isIdle ? applyNow(request, parts) : afterListings(request, parts);
 }
 
+function applyNow(request: V2Request, { v2, kv, store }: MachineParts): Outcome | Work<Outcome> {
+  if (request.method === 'SYNC')
+    return after(v2.expire(millisecondsOf(request.time), kv.budget), outcomeOf(store.revision));
+  const outcome = outcomeOf(store.revision, write(v2, request));
+  const rest = v2.sweep(kv.budget);
+  return rest === undefined ? outcome : after(rest, outcome);
+}
+
+const outcomeOf = (revision: number, answer?: Answer): Outcome => ({ kind: 'v2', revision, answer });
+
 /** As in etcd, a write waits for those who are reading. */
-function* afterListings({ v2, kv }: MachineParts, apply: () => Outcome | Work<Outcome>): Work<Outcome> {
-  yield* v2.listings.rest(kv.budget);
-  const applied = apply();
+function* afterListings(request: V2Request, parts: MachineParts): Work<Outcome> {
+  yield* parts.v2.listings.rest(parts.kv.budget);
+  const applied = applyNow(request, parts);
   return 'kind' in applied ? applied : yield* applied;
 }
 
@@ -46,7 +49,7 @@ function passOver({ method, path }: V2Request, revision: number): Outcome {
       'the log has keys of the v2 API, which an old etcd has written',
       'copy them while the old etcd runs: see docs/v2.md',
     );
-  return { kind: 'v2', revision, answer: undefined };
+  return outcomeOf(revision);
 }
 
 /** No member proposes such a request. If one is in the log all the same, it must not end the members. */

@@ -110,7 +110,7 @@ export class GatewayCall implements Call {
     this.#endpoint.state.slow.ended(this, message, start, end);
     this.#convert(message, start, end);
     this.#ended(grpcCode.ok);
-    this.#exchange.reply(okHeaders, whole.out.bytes, 0, whole.out.at);
+    this.#exchange.reply({ status: 200, headers: okHeaders }, whole.out.bytes.subarray(0, whole.out.at));
     whole.release();
   }
 

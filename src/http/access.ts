@@ -25,8 +25,8 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
   const hosts = new Set(rules.hostWhitelist);
   return (exchange) => {
     const { path, secure, headers } = exchange.head;
-    const host = hostName(exchange.head.host);
-    if (!secure && !anyHost && !hosts.has(host)) {
+    const host = secure || anyHost ? undefined : hostName(exchange.head.host);
+    if (host !== undefined && !hosts.has(host)) {
       log.warn('rejecting HTTP request to prevent DNS rebinding attacks', { host });
       return bodiless((_, respond) => respond(errorResponse(421, unknownHost(host))))(exchange);
     }

@@ -40,6 +40,14 @@ export interface Receiver {
 export type ResponseHeaders = Readonly<Record<string, string>>;
 const noHeaders: ResponseHeaders = {};
 
+/** What many responses have in common. It is encoded once for all that pass the same `headers` object. */
+export interface ReplyKind {
+  readonly status: number;
+  readonly headers: ResponseHeaders;
+  /** The name of a further header, whose number differs from one response to the next. */
+  readonly counter?: string;
+}
+
 export type Serve = (exchange: Exchange) => Receiver;
 
 /** Nearly all exchanges merge the same headers, so the last result is kept. */
@@ -92,10 +100,14 @@ export abstract class Exchange {
     this.writeHead(status, headers, this.common);
   }
 
-  /** Sends a complete response with status 200. Copies `bytes[start, end)` before it returns. */
-  reply(headers: ResponseHeaders, bytes: Bytes, start: number, end: number): void {
-    this.begin(200, { ...headers, 'Content-Length': String(end - start) });
-    this.end(bytes.slice(start, end));
+  /**
+   * Sends a complete response, and copies its body before it returns. `count` is the value of the header that
+   * `kind.counter` names.
+   */
+  reply({ status, headers, counter }: ReplyKind, body: Bytes, count = 0): void {
+    const counted = counter !== undefined && { [counter]: String(count) };
+    this.begin(status, { ...headers, ...counted, 'Content-Length': String(body.length) });
+    this.end(body.slice());
   }
 
   answer({ status, headers, body }: HttpResponse): void {
@@ -139,7 +151,7 @@ export abstract class WholeBody implements Receiver {
     this.#keepsBody = keepsBody;
   }
 
-  /** The body is complete. It is empty if it is not kept. */
+  /** The body is complete. It is empty if it is not kept. Its memory may be reused after this call. */
   protected abstract handle(body: Bytes): void;
 
   data(bytes: Bytes, start: number, end: number): void {
@@ -157,7 +169,7 @@ export abstract class WholeBody implements Receiver {
   whole(bytes: Bytes, start: number, end: number): void {
     if (this.exchange.ended) return;
     if (end - start > this.exchange.bodyBytesMax) this.exchange.answer(bodyTooLarge);
-    else this.handle(this.#keepsBody ? bytes.slice(start, end) : noBytes);
+    else this.handle(this.#keepsBody ? bytes.subarray(start, end) : noBytes);
   }
 
   received(): void {
@@ -178,6 +190,6 @@ class WholeRequest extends WholeBody {
 
   protected handle(body: Bytes): void {
     const { exchange } = this;
-    this.#handler({ ...exchange.head, body }, (response) => exchange.answer(response));
+    this.#handler({ ...exchange.head, body: body.slice() }, (response) => exchange.answer(response));
   }
 }

@@ -56,6 +56,7 @@ export function readTarget(target: string): Pick<HttpHead, 'path' | 'escapedPath
   const question = local.indexOf('?');
   const encoded = question < 0 ? local : local.slice(0, question);
   const query = question < 0 ? '' : local.slice(question + 1);
+  if (!encoded.includes('%')) return { path: encoded, query };
   try {
     const path = decodeURIComponent(encoded);
     if (!escapedSlashOrDot.test(encoded)) return { path, query };

@@ -13,14 +13,17 @@ const temporarily = { status: 307, text: 'Temporary Redirect' };
 const unmatched = bodiless((_, respond) => respond(notFound));
 
 export function router(routes: Routes): Serve {
+  const folders = [...routes].filter(([path]) => path.endsWith('/')).sort(([a], [b]) => b.length - a.length);
+  const lackingSlash = new Set(folders.map(([path]) => path.slice(0, -1)).filter((path) => !routes.has(path)));
+  const serveOf = (path: string) => routes.get(path) ?? folders.find((folder) => path.startsWith(folder[0]))?.[1];
   return (exchange) => {
     const { method } = exchange.head;
     const isOld = exchange.head.path.startsWith(oldApi);
     // In the Go of etcd 3.4, escaped slashes and dots meant the same as others.
     const path = isOld ? exchange.head.path : (exchange.head.escapedPath ?? exchange.head.path);
     const asked = method === 'CONNECT' ? path : cleanPath(path);
-    const meant = !routes.has(asked) && routes.has(`${asked}/`) ? `${asked}/` : asked;
-    if (meant === path) return serveOf(routes, path)(exchange);
+    const meant = lackingSlash.has(asked) ? `${asked}/` : asked;
+    if (meant === path) return (serveOf(path) ?? unmatched)(exchange);
     const { status, text } = isOld ? moved : temporarily;
     return bodiless((request, respond) => respond(redirect(request, meant, status, text)))(exchange);
   };
@@ -43,15 +46,6 @@ export function wholeRoutes(routes: ValueRoutes): Routes {
 
 export function bodilessRoutes(routes: ValueRoutes): Routes {
   return new Map([...routes].map(([path, handler]) => [path, bodiless(handler)]));
-}
-
-function serveOf(routes: Routes, path: string): Serve {
-  let found = routes.get(path);
-  for (let at = path.length; found === undefined && at > 0; ) {
-    at = path.lastIndexOf('/', at - 1);
-    found = routes.get(path.slice(0, at + 1));
-  }
-  return found ?? unmatched;
 }
 
 /** Refuses all methods except GET. As in etcd, that includes HEAD. */

@@ -2,13 +2,14 @@
 // and each is read only as fast as it is served.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import { Dialer } from '../client/connection.js';
 import { whole } from '../http/exchange.js';
 import { head, Record, setUp, unary } from '../testing/echo-service.js';
+import { takeOver, writeChunks } from './accepted-socket.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 import { Listener } from './listener.js';
 
@@ -68,6 +69,32 @@ test('a client that sends a lot before it is served has to wait, and loses nothi
   const answer = Buffer.concat(await socket.toArray());
   equal(answer.subarray(-body.length).equals(body), true);
   await listener.close(0);
+});
+
+test('what the kernel does not take at once follows in order', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const client = connect((server.address() as AddressInfo).port, '127.0.0.1').pause();
+  const socket = takeOver((await once(server, 'connection'))[0]).on('error', () => {});
+  const sent: Buffer[] = [];
+  const send = () => {
+    const chunk = Buffer.alloc(7001, sent.length);
+    sent.push(chunk);
+    writeChunks(socket, [chunk]);
+  };
+  while (socket.writableLength === 0) send();
+  const received: Buffer[] = [];
+  client.resume().on('data', (chunk) => {
+    // The kernel has room again, but older chunks may still wait.
+    if (received.push(chunk) === 1) {
+      send();
+      socket.end();
+    }
+  });
+  await once(client, 'end');
+  socket.destroy();
+  server.close().unref();
+  ok(Buffer.concat(received).equals(Buffer.concat(sent)));
 });
 
 test('messages over HTTP/2', async () => {

@@ -1,5 +1,5 @@
 /**
- * Accepted connections that are read without a stream.
+ * Accepted connections that are read and written without a stream.
  *
  * For each chunk, Node's sockets allocate memory and run a readable stream, which costs 3 us. A client with one request
  * at a time pays that for every request. Here all connections are read into the same memory, and its content is passed
@@ -8,6 +8,7 @@
  * Node offers this for the sockets that a program connects (`onread`), but not for those that a server accepts. So an
  * accepted socket is replaced by one with this option.
  */
+import { writeSync } from 'node:fs';
 import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import type { Duplex } from 'node:stream';
 
@@ -17,6 +18,7 @@ export type Received = (chunk: Buffer) => void;
 const input = Buffer.alloc(65_536);
 /** Who gets the chunks of a socket. */
 const readers = new WeakMap<Duplex, { received?: Received }>();
+const descriptors = new WeakMap<Duplex, number>();
 
 /** Takes over a connection that Node has just accepted, with `noDelay`. */
 export function takeOver(accepted: Socket): Socket {
@@ -35,6 +37,9 @@ export function takeOver(accepted: Socket): Socket {
   const options: SocketConstructorOpts & ConnectOpts = { onread: { buffer: input, callback } };
   const socket = new Socket(Object.assign(options, { handle, noDelay: true }));
   readers.set(socket, reader);
+  // Sockets on Windows have no descriptor.
+  const descriptor: unknown = Reflect.get(handle, 'fd');
+  if (typeof descriptor === 'number' && descriptor >= 0) descriptors.set(socket, descriptor);
   return socket;
 }
 
@@ -44,4 +49,30 @@ export function readChunks(socket: Duplex, received: Received): void {
   socket.on('data', received);
   const reader = readers.get(socket);
   if (reader !== undefined) reader.received = received;
+}
+
+/** Sends the chunks in one write. A single one goes straight to the kernel if nothing waits before it. */
+export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[]): void {
+  const first = chunks[0];
+  if (first !== undefined && chunks.length === 1) {
+    const taken = writeNow(socket, first);
+    if (taken < first.length) socket.write(first.subarray(taken));
+    return;
+  }
+  socket.cork();
+  for (const chunk of chunks) socket.write(chunk);
+  socket.uncork();
+}
+
+/** Returns how many bytes the kernel took. */
+function writeNow(socket: Duplex, chunk: Uint8Array): number {
+  const descriptor = descriptors.get(socket);
+  // The descriptor of a destroyed socket may already be that of another file.
+  if (descriptor === undefined || !socket.writable || socket.writableLength > 0) return 0;
+  try {
+    return writeSync(descriptor, chunk);
+  } catch {
+    // The stream waits if the kernel is full, and meets any other error again.
+    return 0;
+  }
 }

@@ -6,6 +6,7 @@ import type { HttpHead } from '../message.js';
 export type Form = ReadonlyMap<string, string>;
 
 const formType = 'application/x-www-form-urlencoded';
+const badEscape = /%(?![0-9a-f]{2}).{0,2}/is;
 const isFormType = /^\s*application\/x-www-form-urlencoded\s*(;|$)/i;
 
 /** Returns the text of the error if something cannot be decoded. Of several values, the first counts. */
@@ -20,19 +21,28 @@ const isForm = (type: string): boolean => type === formType || isFormType.test(t
 
 function addPairs(form: Map<string, string>, encoded: string): string | undefined {
   let fault: string | undefined;
-  for (const pair of encoded.split('&')) {
-    if (pair === '') continue;
-    if (pair.includes(';')) {
-      fault ??= 'invalid semicolon separator in query';
-      continue;
-    }
-    const equals = pair.indexOf('=');
-    const [name, value] = equals < 0 ? [pair, ''] : [pair.slice(0, equals), pair.slice(equals + 1)];
-    const bad = /%(?![0-9a-f]{2}).{0,2}/is.exec(name) ?? /%(?![0-9a-f]{2}).{0,2}/is.exec(value);
-    if (bad !== null) fault ??= `invalid URL escape ${quote(bad[0])}`;
-    else if (!form.has(decoded(name))) form.set(decoded(name), decoded(value));
+  for (let start = 0; start < encoded.length; ) {
+    const ampersand = encoded.indexOf('&', start);
+    const end = ampersand < 0 ? encoded.length : ampersand;
+    if (end > start) fault ??= addPair(form, encoded.slice(start, end));
+    start = end + 1;
   }
   return fault;
+}
+
+function addPair(form: Map<string, string>, pair: string): string | undefined {
+  if (pair.includes(';')) return 'invalid semicolon separator in query';
+  const equals = pair.indexOf('=');
+  let name = equals < 0 ? pair : pair.slice(0, equals);
+  let value = equals < 0 ? '' : pair.slice(equals + 1);
+  if (pair.includes('%') || pair.includes('+')) {
+    const bad = badEscape.exec(name) ?? badEscape.exec(value);
+    if (bad !== null) return `invalid URL escape ${quote(bad[0])}`;
+    name = decoded(name);
+    value = decoded(value);
+  }
+  if (!form.has(name)) form.set(name, value);
+  return undefined;
 }
 
 /** Unlike `decodeURIComponent`, this accepts bytes that are not UTF-8. They become U+FFFD. */

@@ -3,8 +3,9 @@
  * in the metrics. Thousands of them may come in a second, so each is one object.
  */
 import { type Caller, thisMember } from '../../auth/caller.js';
-import { type Bytes, utf8 } from '../../base/bytes.js';
+import type { Bytes } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
+import { Slab } from '../../base/slab.js';
 import { type Answer, isFault } from '../../v2/store.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { type Exchange, WholeBody } from '../exchange.js';
@@ -18,6 +19,7 @@ import { failure, type Write } from './writes.js';
 const nsPerMs = 1_000_000n;
 const nsPerSecond = 1_000_000_000n;
 const shortActions: ReadonlySet<string> = new Set(['set', 'compareAndSwap', 'create', 'update']);
+const slab = new Slab();
 
 export class KeyCall extends WholeBody implements Write {
   readonly #keys: Keys;
@@ -69,20 +71,21 @@ export class KeyCall extends WholeBody implements Write {
     const listing = v2.stats.counted('gets', read());
     if (isFault(listing)) return this.#answer(faultResponse(listing));
     const text = listing.take(nodesPerSlice);
+    if (listing.isWhole) return this.#reply(200, slab.utf8(`${listingHead}${text}}\n`));
     const headers = () => this.#keys.headers();
-    if (listing.isWhole) return this.#answer({ status: 200, headers: headers(), body: `${listingHead}${text}}\n` });
     chores.wake(new LargeListing(this.exchange, v2, { read, headers, ended: (status) => this.#ended(status) }));
   }
 
   /** The write was applied or refused. */
   answered(answer: Answer): void {
     if (isFault(answer)) return this.#answer(faultResponse(answer));
-    const { exchange } = this;
     const { action, line, isCreation } = answer;
     const isShort = this.#asked?.noValueOnSuccess === true && shortActions.has(action);
-    const status = isCreation ? 201 : 200;
-    exchange.begin(status, this.#keys.headers());
-    exchange.end(isShort ? utf8(`${jsonText({ action })}\n`) : line);
+    this.#reply(isCreation ? 201 : 200, isShort ? slab.utf8(`${jsonText({ action })}\n`) : line);
+  }
+
+  #reply(status: number, body: Bytes): void {
+    this.#keys.reply(this.exchange, status, body);
     this.#ended(status);
   }
 

@@ -44,7 +44,7 @@ export function readKeyRequest(method: string, path: string, form: Form): KeyReq
 function read(method: string, path: string, form: Form): KeyRequest {
   const prevIndex = number(form, 'prevIndex', 'indexNotANumber') ?? 0n;
   const waitIndex = number(form, 'waitIndex', 'indexNotANumber') ?? 0n;
-  const flag = (name: string) => boolean(form, name, `"${name}"`) ?? false;
+  const flag = (name: string) => boolean(form, name, '"') ?? false;
   const recursive = flag('recursive');
   const sorted = flag('sorted');
   const wait = flag('wait');
@@ -56,8 +56,8 @@ function read(method: string, path: string, form: Form): KeyRequest {
   if (form.has('prevValue') && prevValue === '') throw new Refused('prevValueRequired', '"prevValue" cannot be empty');
   const noValueOnSuccess = flag('noValueOnSuccess');
   const ttlSeconds = form.get('ttl') ? number(form, 'ttl', 'ttlNotANumber') : undefined;
-  const prevExist = boolean(form, 'prevExist', 'prevExist');
-  const refresh = boolean(form, 'refresh', 'refresh') ?? false;
+  const prevExist = boolean(form, 'prevExist');
+  const refresh = boolean(form, 'refresh') ?? false;
   const value = form.get('value') ?? '';
   if (refresh && value !== '') throw new Refused('valueOnRefresh', 'A value was provided on a refresh');
   if (refresh && ttlSeconds === undefined) throw new Refused('ttlRequiredOnRefresh', 'No TTL value set');
@@ -91,10 +91,10 @@ function number(form: Form, name: string, error: V2ErrorName): bigint | undefine
 }
 
 /** etcd's text has quotes around some names. */
-function boolean(form: Form, name: string, shown: string): boolean | undefined {
+function boolean(form: Form, name: string, quote = ''): boolean | undefined {
   const given = form.get(name);
   if (given === undefined) return undefined;
   const value = parseBoolean(given);
-  if (value === undefined) throw new Refused('invalidField', `invalid value for ${shown}`);
+  if (value === undefined) throw new Refused('invalidField', `invalid value for ${quote}${name}${quote}`);
   return value;
 }

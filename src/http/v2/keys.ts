@@ -25,6 +25,7 @@ import { faultResponse, wrongMethod } from './responses.js';
 import { insufficient, internalFault, type Writes } from './writes.js';
 
 const prefix = '/v2/keys';
+const indexHeader = 'X-Etcd-Index';
 const methods = ['HEAD', 'GET', 'PUT', 'POST', 'DELETE'];
 
 export function keysEndpoint(parts: V2Parts, writes: Writes, access: Access): Serve {
@@ -37,6 +38,7 @@ export class Keys {
   readonly writes: Writes;
   readonly #access: Access;
   readonly #ownHeaders: ResponseHeaders;
+  #batch = { committed: -1, term: -1, headers: {} };
 
   constructor(parts: V2Parts, writes: Writes, access: Access) {
     this.parts = parts;
@@ -80,13 +82,22 @@ export class Keys {
 
   /** Headers of a response that is not an error. */
   headers(): ResponseHeaders {
-    const { member, v2 } = this.parts;
-    return {
-      'Content-Type': 'application/json',
-      'X-Etcd-Index': String(v2.index),
-      'X-Raft-Index': String(member.committed),
-      'X-Raft-Term': String(member.term),
-    };
+    return { ...this.#batchHeaders(), [indexHeader]: String(this.parts.v2.index) };
+  }
+
+  /** Sends a response that is not an error. */
+  reply(exchange: Exchange, status: number, body: Bytes): void {
+    exchange.reply({ status, headers: this.#batchHeaders(), counter: indexHeader }, body, this.parts.v2.index);
+  }
+
+  /** The same object for all entries that were committed together. */
+  #batchHeaders(): ResponseHeaders {
+    const { committed, term } = this.parts.member;
+    if (committed !== this.#batch.committed || term !== this.#batch.term) {
+      const headers = { 'Content-Type': 'application/json', 'X-Raft-Index': `${committed}`, 'X-Raft-Term': `${term}` };
+      this.#batch = { committed, term, headers };
+    }
+    return this.#batch.headers;
   }
 
   #watch(exchange: Exchange, asked: KeyRequest): Receiver {

@@ -26,7 +26,8 @@ export class UserBook {
   }
 
   get isEnabled(): boolean {
-    return this.#parts.v2.valueOf(enabledPath) === 'true';
+    const { v2 } = this.#parts;
+    return v2.hasPrivateNodes && v2.valueOf(enabledPath) === 'true';
   }
 
   user(name: string): User | undefined {

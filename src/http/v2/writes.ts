@@ -4,9 +4,10 @@
  * For a moment after a member has started, it may not have said yet that it keeps the store. Writes wait for that
  * instead of failing.
  */
+import type { Outcome } from '../../apply/outcome.js';
 import { v2Cost } from '../../apply/v2-requests.js';
 import type { Caller } from '../../auth/caller.js';
-import { requestField } from '../../member/front.js';
+import { type ProposalWaiter, requestField } from '../../member/front.js';
 import type { Fault } from '../../v2/errors.js';
 import { writeRefusal } from '../../v2/keeping.js';
 import type { Answer } from '../../v2/store.js';
@@ -54,7 +55,7 @@ export class Writes {
   }
 
   #propose(write: Write): void {
-    const { request, caller } = write;
+    const { request } = write;
     const { member, room } = this.#parts;
     if (!room.hasRoom(v2Cost(request))) {
       room.outOfSpace();
@@ -63,15 +64,28 @@ export class Writes {
     const writer = this.#writer;
     writeV2Request(writer, request);
     // Before this returns, the request is copied.
-    member.propose(requestField.v2, writer.bytes, 0, writer.at, {
-      caller,
-      gone: () => write.gone(),
-      applied(outcome) {
-        if (outcome.kind === 'v2' && outcome.answer !== undefined) write.answered(outcome.answer);
-        else if (outcome.kind === 'refused') write.answered(failure(outcome.error));
-      },
-      failed: (error) => write.answered(failure(error)),
-    });
+    member.propose(requestField.v2, writer.bytes, 0, writer.at, new ProposedWrite(write));
+  }
+}
+
+class ProposedWrite implements ProposalWaiter {
+  readonly caller: Caller;
+
+  constructor(readonly write: Write) {
+    this.caller = write.caller;
+  }
+
+  gone(): boolean {
+    return this.write.gone();
+  }
+
+  applied(outcome: Outcome): void {
+    if (outcome.kind === 'v2' && outcome.answer !== undefined) this.write.answered(outcome.answer);
+    else if (outcome.kind === 'refused') this.failed(outcome.error);
+  }
+
+  failed(error: ErrorName): void {
+    this.write.answered(failure(error));
   }
 }
 

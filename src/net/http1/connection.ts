@@ -6,10 +6,11 @@
  */
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
+import { Slab } from '../../base/slab.js';
 import { errorResponse, type HttpHead, readTarget } from '../../http/message.js';
 import type { ConnectionFacts } from '../../wire/connection-facts.js';
 import { headTooLarge, parseRequestHead, type RequestHead, withOtherLine } from '../../wire/http1/request-head.js';
-import { readChunks } from '../accepted-socket.js';
+import { readChunks, writeChunks } from '../accepted-socket.js';
 import type { Flushable } from '../turn.js';
 import { type Carrier, Http1Exchange } from './exchange.js';
 import { KnownHead } from './known-head.js';
@@ -38,6 +39,7 @@ const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 
 const tooSlow = errorResponse(408, 'Request Timeout', { Connection: 'close' });
+const slab = new Slab();
 const nothing: Buffer = Buffer.alloc(0);
 
 /** What the connection waits for. Each but the response has a timeout. */
@@ -162,7 +164,7 @@ export class Http1Connection implements Flushable, Carrier {
     const request = parseRequestHead(input.toString('latin1', at, end).trimEnd());
     if ('refusal' in request) this.#refuse(request.refusal);
     else {
-      const found = new KnownHead(input.subarray(at, end), request, this.#headOf(request));
+      const found = KnownHead.of(input.subarray(at, end), request, this.#headOf(request));
       if (end - at <= repeatedBytesMax) this.#last = found;
       this.#serve(found);
     }
@@ -174,16 +176,20 @@ export class Http1Connection implements Flushable, Carrier {
     const lineEnd = input.indexOf(lineFeed, at) + 1;
     const after = lineEnd === 0 || lineEnd - at > repeatedBytesMax ? -1 : headers.match(input, lineEnd);
     if (after < 0) return undefined;
-    const similar = withOtherLine(request, input.toString('latin1', at, lineEnd - 1), headers.body);
+    const line = input.toString('latin1', at, lineEnd);
+    const similar = withOtherLine(request, line, headers.body);
     if (similar === undefined) return undefined;
-    this.#last = new KnownHead(input.subarray(at, lineEnd), similar, this.#headOf(similar), headers);
+    this.#last = new KnownHead(line, headers, similar, this.#headOf(similar));
     this.#serve(this.#last);
     return after;
   }
 
   #headOf({ method, target, headers }: RequestHead): HttpHead | undefined {
     const place = readTarget(target);
-    return place && { method, ...place, host: headers.host ?? '', headers, ...this.#facts };
+    if (place === undefined) return undefined;
+    const { path, escapedPath, query } = place;
+    const { secure, peer, commonName } = this.#facts;
+    return { method, path, escapedPath, query, host: headers.host ?? '', headers, secure, peer, commonName };
   }
 
   #serve(known: KnownHead): void {
@@ -273,12 +279,11 @@ export class Http1Connection implements Flushable, Carrier {
     this.#unsent.push(all);
   }
 
-  sendWhole(head: Uint8Array, bytes: Bytes, start: number, end: number): void {
-    const length = `${end - start}\r\n\r\n`;
-    const all = Buffer.allocUnsafe(head.length + length.length + end - start);
+  sendWhole(head: Uint8Array, rest: string, body: Bytes): void {
+    const all = slab.take(head.length + rest.length + body.length);
     all.set(head);
-    all.write(length, head.length, 'latin1');
-    all.set(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end), head.length + length.length);
+    for (let i = 0; i < rest.length; i++) all[head.length + i] = rest.charCodeAt(i);
+    all.set(body, head.length + rest.length);
     if (this.#unsentBytes === 0) this.#parts.turn.markDirty(this);
     this.#unsentBytes += all.length;
     this.#unsent.push(all);
@@ -290,9 +295,7 @@ export class Http1Connection implements Flushable, Carrier {
     this.#unsent = [];
     this.#unsentBytes = 0;
     if (this.socket.destroyed) return;
-    if (unsent.length > 1) this.socket.cork();
-    for (const part of unsent) this.socket.write(part);
-    if (unsent.length > 1) this.socket.uncork();
+    writeChunks(this.socket, unsent);
     if (this.#awaited === 'end') this.socket.end();
     // If the kernel takes everything at once, there is no `drain` event.
     else if (wasFull && this.hasRoom) this.#exchange?.drained();

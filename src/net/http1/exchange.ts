@@ -1,7 +1,14 @@
 /** An HTTP/1 request and its response. The connection feeds it the request, and sends what it writes. */
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { Exchange, type Receiver, type ResponseHeaders, type Serve, unanswered } from '../../http/exchange.js';
+import {
+  Exchange,
+  type Receiver,
+  type ReplyKind,
+  type ResponseHeaders,
+  type Serve,
+  unanswered,
+} from '../../http/exchange.js';
 import type { HttpHead } from '../../http/message.js';
 import { ChunkedBody } from '../../wire/http1/chunked-body.js';
 import type { RequestHead } from '../../wire/http1/request-head.js';
@@ -19,8 +26,8 @@ export interface Carrier {
   date(): string;
   /** Takes over the bytes: the caller must not change them afterwards. */
   send(before: string, bytes: Bytes, after: string): void;
-  /** Sends a response in one piece. Copies `bytes[start, end)`. The head lacks only the length. */
-  sendWhole(head: Uint8Array, bytes: Bytes, start: number, end: number): void;
+  /** Sends a response in one piece, and copies its body. `rest` completes the head. */
+  sendWhole(head: Uint8Array, rest: string, body: Bytes): void;
   /** The response is complete. */
   answered(): void;
   /** Reads no more of the request. */
@@ -209,16 +216,17 @@ export class Http1Exchange extends Exchange {
     this.#carrier.answered();
   }
 
-  override reply(headers: ResponseHeaders, bytes: Bytes, start: number, end: number): void {
+  override reply(kind: ReplyKind, body: Bytes, count = 0): void {
     const carrier = this.#carrier;
     const { isHttp10, method } = this.#request;
-    const head = carrier.responseHeads.of(200, headers, this.common);
+    const head = carrier.responseHeads.of(kind.status, kind.headers, this.common);
     const isPlain = this.#framing === undefined && this.keepsOpen && !isHttp10 && method !== 'HEAD';
-    if (!isPlain || head.closes || head.hasLength || carrier.isLeaving) return super.reply(headers, bytes, start, end);
+    if (!isPlain || head.closes || head.hasLength || carrier.isLeaving) return super.reply(kind, body, count);
     if (this.ended) return;
     this.#framing = 'length';
     this.ended = true;
-    carrier.sendWhole(head.untilLength(carrier.date()), bytes, start, end);
+    const counted = kind.counter === undefined ? '' : `\r\n${kind.counter}: ${count}`;
+    carrier.sendWhole(head.untilLength(carrier.date()), `${body.length}${counted}\r\n\r\n`, body);
     carrier.answered();
   }
 

@@ -14,7 +14,7 @@ const end = '\r\n\r\n';
 function known(text: string): KnownHead {
   const request = parseRequestHead(text.trimEnd());
   ok(!('refusal' in request));
-  return new KnownHead(Buffer.from(text), request, undefined);
+  return KnownHead.of(Buffer.from(text), request, undefined);
 }
 
 /** The length of the body that follows the repeated head; undefined if it is not recognized. */
@@ -90,7 +90,7 @@ test('headers are recognized after any first line', () => {
       'GET /b',
       'GET /c HTTP/2.0',
     ]);
-    const similar = withOtherLine(request, `${line}\r`, request.body);
+    const similar = withOtherLine(request, `${line}\r\n`, request.body);
     const meant = parseRequestHead(`${line}\r\n${headers}`.trimEnd());
     if (similar !== undefined) deepEqual(similar, meant);
     else ok(!line.endsWith('/b HTTP/1.1'), line);

@@ -11,7 +11,6 @@ import type { RequestHead } from '../../wire/http1/request-head.js';
 /** Finds the length. A line feed cannot be part of a header's value. */
 const lengthHeader = /\ncontent-length:[ \t]*(\d+)/gi;
 const digitZero = 0x30;
-const lineFeed = 0x0a;
 /** A safe integer has more digits. */
 const digitsMax = 15;
 
@@ -30,23 +29,31 @@ export class KnownHead {
   /** The body of the latest request with this head. */
   body: RequestHead['body'];
   readonly headers: KnownHeaders;
-  readonly #line: Buffer;
+  readonly #line: string;
 
-  /** `bytes` is the whole head, if its headers are not known yet. Otherwise it is the first line. */
-  constructor(bytes: Buffer, request: RequestHead, head: HttpHead | undefined, headers?: KnownHeaders) {
+  /** `line` is the first line with its end, one character for each byte. */
+  constructor(line: string, headers: KnownHeaders, request: RequestHead, head: HttpHead | undefined) {
     this.request = request;
     this.head = head;
     this.body = request.body;
-    const lineEnd = bytes.indexOf(lineFeed) + 1;
-    this.#line = Buffer.from(bytes.subarray(0, lineEnd));
-    this.headers = headers ?? new KnownHeaders(bytes.subarray(lineEnd), request.body);
+    this.#line = line;
+    this.headers = headers;
+  }
+
+  /** `bytes` is a whole head. */
+  static of(bytes: Buffer, request: RequestHead, head: HttpHead | undefined): KnownHead {
+    const lineEnd = bytes.indexOf('\n') + 1;
+    const headers = new KnownHeaders(bytes.subarray(lineEnd), request.body);
+    return new KnownHead(bytes.toString('latin1', 0, lineEnd), headers, request, head);
   }
 
   /** If the input at `at` repeats this head, returns the offset after it and sets `body`. Returns -1 otherwise. */
   match(input: Buffer, at: number): number {
     const line = this.#line;
     const headersAt = at + line.length;
-    if (headersAt > input.length || input.compare(line, 0, line.length, at, headersAt) !== 0) return -1;
+    if (headersAt > input.length) return -1;
+    // Paths differ near their ends.
+    for (let i = line.length - 1; i >= 0; i--) if (input[at + i] !== line.charCodeAt(i)) return -1;
     const after = this.headers.match(input, headersAt);
     this.body = this.headers.body;
     return after;

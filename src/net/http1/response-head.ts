@@ -1,4 +1,4 @@
-/** The head of a response as text. The last one is kept, because nearly all responses of a gateway have the same. */
+/** The head of a response as text. The last one of each status is kept, because nearly all responses repeat it. */
 import type { ResponseHeaders } from '../../http/exchange.js';
 import { statusText } from '../../wire/http1/status-text.js';
 
@@ -12,7 +12,7 @@ export class ResponseHead {
   #untilLength = Buffer.alloc(0);
 
   constructor(
-    readonly status: number,
+    status: number,
     readonly headers: ResponseHeaders,
     /** Headers of the endpoint replace common ones of the same name. */
     readonly common: ResponseHeaders,
@@ -45,12 +45,13 @@ const lineEnds = /[\r\n]/;
 
 /** Headers are compared by identity, so an endpoint that always sends the same ones should keep them in one object. */
 export class ResponseHeads {
-  #last = new ResponseHead(200, {}, {});
+  readonly #last = new Map<number, ResponseHead>();
 
   of(status: number, headers: ResponseHeaders, common: ResponseHeaders): ResponseHead {
-    const last = this.#last;
-    if (last.headers === headers && last.common === common && last.status === status) return last;
-    this.#last = new ResponseHead(status, headers, common);
-    return this.#last;
+    const last = this.#last.get(status);
+    if (last?.headers === headers && last.common === common) return last;
+    const head = new ResponseHead(status, headers, common);
+    this.#last.set(status, head);
+    return head;
   }
 }

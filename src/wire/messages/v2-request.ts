@@ -59,6 +59,7 @@ const tag = {
   isRefresh: 0x88,
 } as const;
 
+const methods = ['PUT', 'POST', 'DELETE'];
 const reader = new Reader();
 
 export function writeV2Request(writer: Writer, request: V2Request): void {
@@ -89,7 +90,7 @@ export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Req
         request.isForeign = reader.bool();
         break;
       case tag.method:
-        request.method = reader.string();
+        request.method = reader.word(methods);
         break;
       case tag.path:
         request.path = reader.string();

@@ -179,9 +179,25 @@ export class Reader {
   string(): string {
     const stop = this.bytesField();
     if (this.failure !== decodeFailure.none || stop === this.fieldStart) return '';
-    if (isUtf8(this.bytes, this.fieldStart, stop)) return text(this.bytes.subarray(this.fieldStart, stop));
+    const decoded = text(this.bytes.subarray(this.fieldStart, stop));
+    // Invalid bytes have become U+FFFD, but a valid string may contain that, too.
+    if (!decoded.includes('\ufffd') || isUtf8(this.bytes, this.fieldStart, stop)) return decoded;
     this.fail(decodeFailure.invalidUtf8);
     return '';
+  }
+
+  /** Reads a string that is usually one of a few short ASCII words. These are not decoded, but only recognised. */
+  word(usual: readonly string[]): string {
+    const { bytes, at } = this;
+    for (const word of usual) {
+      if (bytes[at] !== word.length || at + word.length >= this.end) continue;
+      let same = 0;
+      while (same < word.length && bytes[at + 1 + same] === word.charCodeAt(same)) same++;
+      if (same < word.length) continue;
+      this.at += 1 + same;
+      return word;
+    }
+    return this.string();
   }
 
   /** Limits the reader to the nested message that begins here. Pass the result to `leave`. */

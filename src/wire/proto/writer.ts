@@ -3,14 +3,17 @@
  *
  * Call `copy()` to keep the result. Tags are passed in their encoded form: field number times 8 plus wire type.
  */
-import { type Bytes, utf8 } from '../../base/bytes.js';
+import { type Bytes, utf8, utf8Into } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { highOf, type Int64, lowOf } from './int64.js';
 
 /** Below this many bytes, a loop is faster than a view and a native copy. */
 const loopBytesMax = 48;
 /** Up to this length, most strings are ASCII. A loop is faster for them than an encoder and its result. */
-const loopTextMax = 512;
+const loopTextMax = 48;
+/** Strings up to this length are encoded into the same memory. A character has up to three bytes. */
+const scratchTextMax = 4096;
+const scratch = new Uint8Array(3 * scratchTextMax);
 
 export class Writer {
   bytes: Bytes;
@@ -131,6 +134,7 @@ export class Writer {
   stringField(tag: number, value: string): void {
     if (value === '') return;
     if (value.length <= loopTextMax && this.#asciiField(tag, value)) return;
+    if (value.length <= scratchTextMax) return this.bytesField(tag, scratch, 0, utf8Into(value, scratch));
     const encoded = utf8(value);
     this.bytesField(tag, encoded, 0, encoded.length);
   }

@@ -16,7 +16,7 @@ fs.write = (...given) => {
 };
 fs.writeSync = (...given) => {
   // The whole thread waits, as it would for a real disk.
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs());
+  if (!fs.fstatSync(given[0]).isSocket()) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, delayMs());
   return writeSync(...given);
 };
 syncBuiltinESMExports();

@@ -9,8 +9,8 @@ const quiet = [
   '--disable-component-update',
   '--disable-sync',
 ];
-/** On a busy machine, a page may take this long. */
-const patienceMs = 180_000;
+/** On a busy machine, a page may take this long. Whoever writes a check wants it to fail sooner. */
+const patienceMs = Number(process.env.PATIENCE_MS ?? 180_000);
 
 /** `names` are hosts that lead to this machine, as after DNS rebinding. */
 export async function openBrowser(names = []) {

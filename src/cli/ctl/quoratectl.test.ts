@@ -144,6 +144,15 @@ test('exported keys can be imported, and bytes stay as they are', async () => {
   for (const name of [[], ['-']]) deepEqual(await type(twice, 'import', ...name), { code: 0, out: 'put 2 keys\n' });
   equal(await out('get', 'data/text', '--print-value-only'), '2\n');
   match((await type('{"key":"x"}', 'import')).out, /line 1 is not \{"key":"...","value":"..."\}/);
+  const many = Array.from({ length: 300 }, (_, i) => `{"key":"many/${i}","value":"é"}\r\n`).join('');
+  equal((await type(`\ufeff${many}`, 'import', '--keep-existing')).out, 'put 300 keys\n');
+  const ofEtcdctl = await out('get', 'many/', '--prefix', '-w', 'json');
+  await out('del', 'many/', '--prefix');
+  equal((await type(ofEtcdctl, 'import')).out, 'put 300 keys\n');
+  equal(await out('get', 'many/299'), 'many/299\né\n');
+  await out('del', 'many/', '--prefix');
+  writeFileSync(file, many, 'latin1');
+  match((await type('', 'import', file)).out, /line 1 is not UTF-8/);
 });
 
 test('history and diff tell what has changed', async () => {

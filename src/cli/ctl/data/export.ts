@@ -1,7 +1,7 @@
 /** `quoratectl export` and `quoratectl import`: keys and values as lines of JSON, to edit, to compare, to carry elsewhere. */
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
-import { equalBytes } from '../../../base/bytes.js';
+import { decoded } from '../../../base/go-text.js';
 import type { Init } from '../../../base/message-table.js';
 import { pagesOf } from '../../../client/kv/pages.js';
 import { CompareCompareTarget, kvService, type RequestOp } from '../../../gen/api.js';
@@ -11,12 +11,8 @@ import { badArguments, invalidInput } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
 import { inSession, type Session } from '../session.js';
-import { pairLine, type ReadPair, readPairLine } from './pair-line.js';
-
-/** Servers accept this many operations in a transaction, if they are not told otherwise. */
-const operationsMax = 128;
-/** A request may have 1.5 MiB. */
-const batchBytesMax = 1 << 20;
+import { batchesOf, type ReadPair, readPairs } from './pair-file.js';
+import { pairLine } from './pair-line.js';
 
 export const exportCommand: Command = {
   use: 'export [prefix]',
@@ -39,6 +35,7 @@ export const importCommand: Command = {
   use: 'import [file]',
   short: 'Puts keys and values that were exported',
   long: `Reads lines of JSON such as {"key":"config/a","value":"1"} from the file or standard input, and puts these pairs.
+It also reads what 'etcdctl get -w json' has written.
 
 Pairs that had a lease are left out, because their lease does not exist any more: they would stay for ever.`,
   group: groups.keyValue,
@@ -51,7 +48,7 @@ Pairs that had a lease are left out, because their lease does not exist any more
     const [file] = session.args;
     if (session.args.length > 1) throw badArguments('import takes one file at most');
     const counts = { put: 0, kept: 0, leased: 0 };
-    for await (const batch of batchesOf(session, file, () => counts.leased++)) {
+    for await (const batch of batchesOf(pairsIn(session, file, () => counts.leased++))) {
       const put = await putAll(session, batch);
       counts.put += put;
       counts.kept += batch.length - put;
@@ -64,31 +61,22 @@ Pairs that had a lease are left out, because their lease does not exist any more
   }),
 };
 
-/** Yields as many pairs at a time as fit into a transaction, which can put each key only once. */
-async function* batchesOf(session: Session, file: string | undefined, skipped: () => void) {
+async function* pairsIn(session: Session, file: string | undefined, skipped: () => void): AsyncIterable<ReadPair> {
   const input = file === undefined || file === '-' ? process.stdin : createReadStream(file);
-  let batch: ReadPair[] = [];
-  let [number, bytes] = [0, 0];
-  for await (const line of createInterface({ input })) {
+  let number = 0;
+  // Node's own decoding would replace invalid bytes silently.
+  for await (const letters of createInterface({ input: input.setEncoding('latin1') })) {
     number++;
-    if (line.trim() === '') continue;
-    const pair = readPairLine(line);
-    if (pair === undefined)
+    const line = decoded(Buffer.from(letters, 'latin1'));
+    if (line === undefined) throw invalidInput(`line ${number} is not UTF-8`);
+    const pairs = line.trim() === '' ? [] : readPairs(line);
+    if (pairs === undefined)
       throw invalidInput(`line ${number} is not {"key":"...","value":"..."}: ${line.slice(0, 80)}`);
-    if (pair.hasLease && !session.isOn('with-leased')) {
-      skipped();
-      continue;
+    for (const pair of pairs) {
+      if (pair.hasLease && !session.isOn('with-leased')) skipped();
+      else yield pair;
     }
-    const size = pair.key.length + pair.value.length;
-    const isFull = batch.length === operationsMax || (bytes + size > batchBytesMax && batch.length > 0);
-    if (isFull || batch.some(({ key }) => equalBytes(key, pair.key))) {
-      yield batch;
-      [batch, bytes] = [[], 0];
-    }
-    batch.push(pair);
-    bytes += size;
   }
-  if (batch.length > 0) yield batch;
 }
 
 /** Returns how many pairs were put. */

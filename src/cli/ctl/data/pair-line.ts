@@ -5,18 +5,11 @@
  *     {"key64":"//4=","value":"1","lease":"694d9e63..."}      key64 and value64 are in base64, because they are no text
  */
 import type { Bytes } from '../../../base/bytes.js';
-import { plainBytes, utf8 } from '../../../base/bytes.js';
 import { decoded } from '../../../base/go-text.js';
 import { type JsonOut, jsonText } from '../../../base/json.js';
 import type { KeyValue } from '../../../gen/api.js';
 import { hex16 } from '../fields.js';
 import { base64 } from '../message-json.js';
-
-export interface ReadPair {
-  readonly key: Bytes;
-  readonly value: Bytes;
-  readonly hasLease: boolean;
-}
 
 export function pairLine({ key, value, lease }: KeyValue): string {
   return `${jsonText({ ...named('key', key), ...named('value', value), ...(lease !== 0n && { lease: hex16(lease) }) })}\n`;
@@ -25,23 +18,4 @@ export function pairLine({ key, value, lease }: KeyValue): string {
 function named(name: string, bytes: Bytes): { readonly [name: string]: JsonOut } {
   const text = decoded(bytes);
   return text === undefined ? { [`${name}64`]: base64(bytes) } : { [name]: text };
-}
-
-/** Returns undefined if the line is no such pair. */
-export function readPairLine(line: string): ReadPair | undefined {
-  let fields: unknown;
-  try {
-    fields = JSON.parse(line);
-  } catch {
-    return undefined;
-  }
-  if (typeof fields !== 'object' || fields === null) return undefined;
-  const [key, value] = [bytesIn(fields, 'key'), bytesIn(fields, 'value')];
-  return key && value && { key, value, hasLease: 'lease' in fields };
-}
-
-function bytesIn(fields: object, name: string): Bytes | undefined {
-  const [text, encoded] = [Reflect.get(fields, name), Reflect.get(fields, `${name}64`)];
-  if (typeof text === 'string') return utf8(text);
-  return typeof encoded === 'string' ? plainBytes(Buffer.from(encoded, 'base64')) : undefined;
 }

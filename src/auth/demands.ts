@@ -116,8 +116,12 @@ export const routeDemands = {
     // The JSON gateway. Each of its paths has the demand of the gRPC method that it calls.
     '/v3/': 'nothing',
     '/quorate/cluster': 'user',
+    '/quorate/events': 'user',
     // Lists only the keys that the user may read.
     '/quorate/keys': 'user',
+    '/quorate/size': 'user',
+    '/quorate/history': 'user',
+    '/quorate/locks': 'user',
     '/quorate/slow': 'root',
     '/quorate/configuration': 'root',
     // The page itself holds no data.

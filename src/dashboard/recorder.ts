@@ -1,12 +1,13 @@
 /**
  * Records what this member does: a row each second for the last ten minutes, as many rows for the last hour and the last
- * day, and its size each minute for a day. It costs a few microseconds a second. Requests are only counted where they end
+ * day, and its size and revision each minute for a day. It costs a few microseconds a second. Requests are only counted where they end
  * (`RecentTimes`).
  */
 import type { DiskCounters } from '../base/counters.js';
 import type { MemberId } from '../base/ids.js';
 import type { TimesTaken } from '../base/recent-times.js';
 import type { Assembled } from '../member/assembly.js';
+import { EventList } from './event-list.js';
 import { LongSamples } from './long-samples.js';
 import { Samples } from './samples.js';
 import { longPeriods, recorded } from './views.js';
@@ -20,7 +21,8 @@ export class Recorder {
   readonly seconds = new Samples(recorded, secondsKept);
   /** An hour, and a day. */
   readonly longer: readonly LongSamples[] = longPeriods.map((seconds) => new LongSamples(seconds, secondsKept));
-  readonly minutes = new Samples(['sizeBytes'], minutesKept);
+  readonly minutes = new Samples(['sizeBytes', 'revision'], minutesKept);
+  readonly events = new EventList();
   /** What each follower last took to answer that it has an entry on disk. Empty unless this member leads. */
   readonly answers = new Map<MemberId, TimesTaken>();
   readonly #assembled: Assembled;
@@ -45,9 +47,8 @@ export class Recorder {
     this.seconds.add(second, row);
     for (const long of this.longer) long.add(second, row);
     const minute = Math.floor(second / 60);
-    if (minute !== this.minutes.last) {
-      this.minutes.add(minute, { sizeBytes: this.#assembled.store.values.sizeBytes() });
-    }
+    if (minute !== this.minutes.last) this.minutes.add(minute, row);
+    if (!this.#assembled.restoring.active) this.events.look(this.#assembled, second);
     this.#takeAnswers();
   }
 

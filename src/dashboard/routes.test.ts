@@ -4,8 +4,9 @@ import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import { Chores } from '../base/chores.js';
+import { forSeeds } from '../base/seeds.js';
 import { Permission_Type as Type } from '../gen/authpb/auth_pb.js';
-import { Auth, KV } from '../gen/etcdserverpb/rpc_pb.js';
+import { Auth, KV, Lease } from '../gen/etcdserverpb/rpc_pb.js';
 import { hashKvHandler } from '../http/hash-kv-peers.js';
 import type { HttpRequest } from '../http/message.js';
 import { router, wholeRoutes } from '../http/router.js';
@@ -17,6 +18,7 @@ import { DataComparison } from './data-comparison.js';
 import { Recorder } from './recorder.js';
 import { peerViewRoutes, viewRoutes } from './routes.js';
 import { SlowRequests } from './slow-requests.js';
+import type { ClusterEvent, KeyChange, KeyHistory } from './views.js';
 
 const rules = { cors: ['*'], hostWhitelist: ['*'] };
 
@@ -293,4 +295,75 @@ test('pages of other sites are refused, and so are names that are not of this cl
   servers.enableAuth();
   const headers = { authorization: servers.login(1, 'root') };
   equal(status({ host: 'etcd.example', headers }), 200, 'a page of another name has no token');
+});
+
+test('the history of a key has all its puts and deletions that are kept, in pages', () => {
+  forSeeds(5, (random) => {
+    const { servers, get } = served(1);
+    const { store } = servers.member(1).parts;
+    let expected: [revision: number, version: number][] = [];
+    for (let step = 0; step < 400; step++) {
+      const [, version = 0] = expected[0] ?? [];
+      const deletes = version > 0 && random.oneIn(5);
+      if (deletes) servers.request(1, KV.method.deleteRange, { key: utf8('a') });
+      else servers.request(1, KV.method.put, { key: utf8('a') });
+      expected.unshift([store.revision, deletes ? 0 : version + 1]);
+      if (random.oneIn(2)) servers.request(1, KV.method.put, { key: utf8('b') });
+      if (step !== 50) continue;
+      servers.request(1, KV.method.compact, { revision: BigInt(store.revision) });
+      expected = expected.slice(0, deletes ? 0 : 1);
+    }
+    const found: KeyChange[] = [];
+    for (let next: number | undefined = 0; next !== undefined; ) {
+      const page: KeyHistory = get(1, `/quorate/history?key=a&limit=7&revision=${next}`).json();
+      found.push(...page.changes);
+      next = page.next;
+    }
+    deepEqual(
+      found.map(({ revision, version }) => [revision, version]),
+      expected,
+    );
+    deepEqual(get(1, '/quorate/history?key=never').json().changes, []);
+    for (const query of ['', 'key=a&revision=2', 'key=a&revision=x'])
+      equal(get(1, `/quorate/history?${query}`).status, 400);
+  });
+});
+
+test('locks and queues are found among many leases, by those who may read them', () => {
+  const { servers, get } = served(1);
+  const put = (key: string, lease = 0n) => servers.request(1, KV.method.put, { key: utf8(key), lease });
+  for (let id = 1n; id <= 2500n; id++) {
+    servers.request(1, Lease.method.leaseGrant, { ID: id, TTL: 9000n });
+    put(`nodes/worker/node-${id}`, id);
+  }
+  put('locks/nightly/9c4', 2500n);
+  put('mail/taken/1');
+  put('mail/worker/1', 7n);
+  deepEqual(get(1, '/quorate/locks').json(), { locks: ['locks/nightly'], queues: ['mail'], isAll: true });
+  deepEqual(get(1, '/quorate/locks?limit=1').json(), { locks: [], queues: ['mail'], isAll: false });
+  const { keys, storedBytes } = get(1, '/quorate/keys?under=nodes/').json().entries[0];
+  deepEqual(get(1, '/quorate/size?under=nodes/').json(), { keys, storedBytes });
+  servers.enableAuth('ada');
+  const ada = { headers: { authorization: servers.login(1, 'ada') } };
+  deepEqual(get(1, '/quorate/locks', ada).json(), { locks: [], queues: [], isAll: true });
+  deepEqual(get(1, '/quorate/size', ada).json(), { keys: 0, storedBytes: 0 });
+  equal(get(1, '/quorate/history?key=mail/taken/1', ada).status, 403);
+  for (const path of ['locks', 'size', 'history?key=a', 'events']) equal(get(1, `/quorate/${path}`).status, 401);
+});
+
+test('compactions and new leaders are events', () => {
+  const { servers, get } = served(3);
+  const old = Number(servers.untilLed().id);
+  servers.pass(1500);
+  servers.request(1, KV.method.put, { key: utf8('a') });
+  servers.request(1, KV.method.compact, { revision: 2n });
+  servers.pass(1500);
+  servers.isolate(old);
+  servers.pass(6000);
+  const kinds = (member: number): string[] =>
+    get(member, '/quorate/events')
+      .json()
+      .events.map(({ kind }: ClusterEvent) => kind);
+  deepEqual(kinds(old), ['leaderless', 'compacted']);
+  equal(kinds((old % 3) + 1)[0], 'leads');
 });

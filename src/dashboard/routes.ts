@@ -22,8 +22,12 @@ import { askAll, membersJson } from './all-members.js';
 import { foreignPage } from './browsers.js';
 import { clusterView, type Instruments, memberPath } from './cluster-view.js';
 import { folderView } from './folder-view.js';
+import { historyView } from './history-view.js';
+import { locksView } from './locks-view.js';
 import { memberView, wantedOf } from './member-view.js';
 import { pageHeaders } from './page.js';
+import { Query } from './query.js';
+import { sizeView } from './size-view.js';
 
 type HttpRoute = readonly [path: string, handler: Handler];
 
@@ -32,6 +36,8 @@ const told: Readonly<Record<string, (instruments: Instruments) => JsonOut>> = {
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
 };
+
+const keyViews = { keys: folderView, size: sizeView, history: historyView, locks: locksView };
 
 /** For other members. */
 export function peerViewRoutes(assembled: Assembled, instruments: Instruments): readonly HttpRoute[] {
@@ -48,8 +54,8 @@ export function peerViewRoutes(assembled: Assembled, instruments: Instruments): 
 }
 
 export function viewRoutes(assembled: Assembled, instruments: Instruments, rules: AccessRules): readonly HttpRoute[] {
-  const { store, restoring, member, guard } = assembled;
-  const { chores } = instruments;
+  const { store, leases, restoring, member, guard } = assembled;
+  const { chores, recorder } = instruments;
   const forReaders = forUsers(assembled, rules, (caller) => guard.readable(caller));
   const forRoot = forUsers(assembled, rules, (caller) => guard.root(caller) ?? []);
   return [
@@ -60,14 +66,22 @@ export function viewRoutes(assembled: Assembled, instruments: Instruments, rules
       ),
     ],
     [
-      '/quorate/keys',
-      forReaders(({ query }, respond, readable) => {
-        if (restoring.active) return respond(busyRestoring);
-        folderView({ store, readable, chores, nowMs: () => member.nowMs() }, query, (found) =>
-          respond('json' in found ? viewResponse(found.json) : errorResponse(400, found.fault)),
-        );
-      }),
+      '/quorate/events',
+      forReaders((_, respond) => respond(viewResponse(jsonText({ events: recorder.events.newest })))),
     ],
+    ...Object.entries(keyViews).map(
+      ([name, view]): HttpRoute => [
+        `/quorate/${name}`,
+        forReaders(({ query }, respond, readable) => {
+          if (restoring.active) return respond(busyRestoring);
+          view({ store, leases, readable, chores, nowMs: () => member.nowMs() }, new Query(query), (found) =>
+            respond(
+              'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
+            ),
+          );
+        }),
+      ],
+    ),
     ...Object.entries(told).map(
       ([name, own]): HttpRoute => [
         `/quorate/${name}`,

@@ -58,7 +58,7 @@ export type View = {
   /** Only a leader knows how far the others are. */
   readonly followers: readonly Follower[];
   readonly seconds: Series<Figure>;
-  readonly minutes: Series<'sizeBytes'>;
+  readonly minutes: Series<'sizeBytes' | 'revision'>;
   /** Only if it was asked for: rows of `period` seconds. */
   readonly long?: Series<Figure>;
 };
@@ -108,4 +108,25 @@ export type Cluster = {
   readonly members: readonly Member[];
   /** Null before the first comparison. */
   readonly compared: Compared | null;
+};
+
+/** A put, or with the version 0 a deletion. */
+export type KeyChange = {
+  readonly revision: number;
+  readonly version: number;
+  readonly storedBytes?: number;
+  readonly lease?: string;
+};
+
+/** `/quorate/history`. With `next`, there are older changes, up to that revision. */
+export type KeyHistory = { readonly compacted: number; readonly changes: readonly KeyChange[]; readonly next?: number };
+
+/** `/quorate/locks` */
+export type Locks = { readonly locks: readonly string[]; readonly queues: readonly string[]; readonly isAll: boolean };
+
+/** One of `/quorate/events`. `about` is a member, an alarm or a revision. */
+export type ClusterEvent = {
+  readonly second: number;
+  readonly kind: 'leads' | 'leaderless' | 'added' | 'votes' | 'removed' | 'alarm' | 'disarmed' | 'compacted';
+  readonly about: string;
 };

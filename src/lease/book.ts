@@ -15,7 +15,7 @@ import { check } from '../base/check.js';
 import { mixHash } from '../base/hash.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { SlotTable } from '../base/slot-table.js';
-import type { Budget, Work } from '../base/work.js';
+import { Budget, finish, type Work } from '../base/work.js';
 import { buckets } from '../mvcc/buckets.js';
 import type { LeaseAttachments } from '../mvcc/lease-attachments.js';
 import type { ValueStore } from '../mvcc/value-store.js';
@@ -161,6 +161,13 @@ export class LeaseBook implements LeaseAttachments {
 
   checkpointedSecondsOf(slot: LeaseSlot): number {
     return this.#remainingSeconds[slot] as number;
+  }
+
+  /** Returns the attached keys, or none if there are more than `max`. */
+  fewKeysOf(slot: LeaseSlot, max: number): Bytes[] {
+    const keys: Bytes[] = [];
+    if (this.#keys.countOf(slot) <= max) finish(this.#keys.eachOf(slot, (key) => keys.push(key.slice()), new Budget()));
+    return keys;
   }
 
   /** Returns the attached keys, encoded as fields of the time-to-live response. */

@@ -51,6 +51,8 @@ export interface KeyIndex {
    * Returns false when the key was not alive then.
    */
   findAt(key: Bytes, revision: number, into: KeyState): boolean;
+  /** The main revision of the key's last put or tombstone with main <= `until`; 0 if none is kept. */
+  changedAt(key: Bytes, until: number): number;
 
   /**
    * Records a put at (main, sub) and fills `into` with the new state. If `find` would fail, a generation begins with

@@ -126,6 +126,10 @@ export class PlainIndex implements KeyIndex {
     return true;
   }
 
+  changedAt(key: Bytes, until: number): number {
+    return this.#entries.find(key)?.changes.findLast(({ main }) => main <= until)?.main ?? 0;
+  }
+
   put(key: Bytes, main: number, sub: number, lease: LeaseId, into: KeyState): LeaseId {
     const entry = this.#entries.find(key) ?? this.#insert(key);
     const before = aliveAt(entry, 0);

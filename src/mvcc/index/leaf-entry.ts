@@ -180,4 +180,14 @@ export class LeafEntry {
     }
     return false;
   }
+
+  /** The main revision of the last put or tombstone up to `until`, or 0. */
+  changedAt(until: number, history: OlderRevisions): number {
+    if (this.main <= until) return this.main;
+    for (let record = this.history; record !== noRecord; record = history.older(record)) {
+      if (history.isMilestone(record)) record = history.seek(record, until);
+      else if (history.main(record) <= until) return history.main(record);
+    }
+    return 0;
+  }
 }

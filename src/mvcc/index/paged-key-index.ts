@@ -67,6 +67,10 @@ export class PagedKeyIndex implements KeyIndex {
     return this.#locate(key) && this.#entry.fillAt(revision, this.history, into);
   }
 
+  changedAt(key: Bytes, until: number): number {
+    return this.#locate(key) ? this.#entry.changedAt(until, this.history) : 0;
+  }
+
   put(key: Bytes, main: number, sub: number, lease: LeaseId, into: KeyState): LeaseId {
     check(this.#scans === 0, 'the visitor of a scan does not change the index');
     const entry = this.#lastPut;

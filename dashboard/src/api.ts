@@ -34,6 +34,23 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal): 
   throw new Refused(reason);
 }
 
+/** The messages of a stream, which has one on each line. */
+export async function* resultsIn<Result>(response: Response): AsyncGenerator<Result> {
+  const reader = response.body?.getReader();
+  const decoder = new TextDecoder();
+  for (let rest = ''; reader !== undefined; ) {
+    const { done, value } = await reader.read();
+    if (done) return;
+    const lines = (rest + decoder.decode(value, { stream: true })).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines.filter((each) => each !== '')) {
+      const { result } = JSON.parse(line) as { result?: Result };
+      if (result === undefined) throw new Refused(reasonIn(line));
+      yield result;
+    }
+  }
+}
+
 /** `/v3/` answers with JSON, the other endpoints with text. */
 function reasonIn(text: string): string {
   try {

@@ -2,10 +2,11 @@
 import type { Cluster, Member, Row } from '../../src/dashboard/views';
 import { fullestOf } from './cluster';
 import { size, whole, withMs } from './figures';
+import { syncMsMax } from './syncs';
 import { rowOf } from './tapes';
 import { t } from './texts';
 import { partedFrom } from './troubles/data';
-import { laggardsOf, syncMsMax } from './troubles/speed';
+import { laggardsOf } from './troubles/speed';
 import { isSilent } from './troubles/trouble';
 
 export interface Check {

@@ -3,6 +3,7 @@ import { computed, signal } from '@preact/signals';
 import type { Cluster, Member, View } from '../../src/dashboard/views';
 import { ask, Refused } from './api';
 import { mustLogIn } from './session';
+import { mayBecomeSlow } from './syncs';
 import { newestSecond, newSeconds, record } from './tapes';
 
 /** A member that was added and has not started yet has no name. */
@@ -77,9 +78,11 @@ async function look(): Promise<void> {
 }
 
 const lookMs = 1000;
-/** The next look comes sooner if a member has missed a question, so that trouble is seen within 3 s. */
+/** The next look comes sooner if a member has missed a question or had a slow write, so that trouble is seen within 3 s. */
 const doubtMs = 200;
-const isInDoubt = () => [...misses.values()].some((missed) => missed > 0 && missed < missesMax);
+const isInDoubt = () =>
+  lost.value === undefined &&
+  [...misses].some(([id, missed]) => (missed > 0 && missed < missesMax) || mayBecomeSlow(id));
 
 /** Looks once a second, while somebody can see the page. */
 export async function follow(): Promise<void> {

@@ -19,7 +19,7 @@ export function onKeyDown(event: KeyboardEvent): void {
     isTyping ||
     !areLettersOn() ||
     mustLogIn.value ||
-    opened.value !== undefined ||
+    document.querySelector('dialog[open]') !== null ||
     event.ctrlKey ||
     event.metaKey ||
     event.altKey

@@ -1,12 +1,12 @@
 /** The first page: a sentence and a number; what to do; the picture of one write; the recorder. */
 import { useState } from 'preact/hooks';
-import type { Member } from '../../src/dashboard/views';
 import { canChange } from './can-change';
 import { type Check, checksOf } from './checks';
-import { cluster, leader, nameOf } from './cluster';
+import { cluster, leader } from './cluster';
 import { Command } from './command';
 import { verdict } from './facts';
 import { Mark } from './mark';
+import { PageOf } from './page-of';
 import { Picture } from './picture';
 import { linkTo } from './place';
 import { Recorder } from './recorder';
@@ -87,7 +87,7 @@ function WhatToDo({ mood, remedy }: { mood: Verdict['mood']; remedy: Remedy | un
               <span>{text}</span>
               {command !== undefined && <Command text={command} />}
               {pagesOf.map((member) => (
-                <PageOf key={member.id} {...member} />
+                <PageOf key={member.id} member={member} />
               ))}
             </div>
           </li>
@@ -97,12 +97,6 @@ function WhatToDo({ mood, remedy }: { mood: Verdict['mood']; remedy: Remedy | un
       {remedy.after !== undefined && <p class="quiet">{remedy.after}</p>}
     </div>
   );
-}
-
-/** Another member's own page. */
-function PageOf({ clientUrls, ...member }: Member) {
-  const url = clientUrls.find((each) => /^https?:/.test(each));
-  return url === undefined ? null : <a href={`${url}/ui/`}>{nameOf(member)}</a>;
 }
 
 function Checks({ found, isTrouble }: { found: readonly Check[]; isTrouble: boolean }) {

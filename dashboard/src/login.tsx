@@ -1,5 +1,6 @@
 /** Asks for a user of etcd. The page can then do what that user may. */
 import { logIn } from './api';
+import { takeFocus } from './focus';
 import { user } from './session';
 import { useSubmission } from './submission';
 import { t } from './texts';
@@ -21,7 +22,7 @@ export function Login() {
         </p>
         <label>
           {t('Name')}
-          <input type="text" name="name" autocomplete="username" required autofocus defaultValue={user.value} />
+          <input type="text" name="name" autocomplete="username" required ref={takeFocus} defaultValue={user.value} />
         </label>
         <label>
           {t('Password')}
@@ -32,7 +33,7 @@ export function Login() {
             {t('Not logged in.')} <code>{refusal}</code>
           </p>
         )}
-        <button type="submit" class="main" disabled={isSending}>
+        <button type="submit" class="main" aria-disabled={isSending}>
           {t('Log in')}
         </button>
       </form>

@@ -6,6 +6,7 @@ import { cluster, follow, lost } from './cluster';
 import { verdict } from './facts';
 import { clock } from './figures';
 import { Opened } from './find';
+import { keepFocus } from './focus';
 import { onKeyDown } from './keyboard';
 import { Login } from './login';
 import { pages } from './pages';
@@ -64,5 +65,6 @@ function Notice({ isLive }: { isLive: boolean }) {
 }
 
 addEventListener('keydown', onKeyDown);
+keepFocus();
 render(<App />, document.body);
 void follow();

@@ -1,6 +1,7 @@
 /** The database of each member to scale, and what frees its space. */
 import type { View } from '../../src/dashboard/views';
 import { ask } from './api';
+import { backup } from './backup';
 import { canChange } from './can-change';
 import { cluster, nameOf, ownMember } from './cluster';
 import { Command } from './command';
@@ -15,6 +16,8 @@ interface Deed {
   readonly command: string;
   /** Missing if this member's page cannot do it. */
   readonly asked?: Asked | undefined;
+  /** It changes nothing, so a page that may only show offers it, too. */
+  readonly onlyReads?: boolean;
 }
 
 export function Maintenance() {
@@ -34,14 +37,14 @@ export function Maintenance() {
         ))}
       </ul>
       <ul class="deeds">
-        {deeds().map(({ label, about, command, asked: deed }) => (
+        {deeds().map(({ label, about, command, asked: deed, onlyReads }) => (
           <li key={label}>
             <div>
               <h2>{label}</h2>
               <p class="quiet">{about}</p>
             </div>
             <Command text={command} />
-            {canChange.value && deed !== undefined && (
+            {(canChange.value || onlyReads) && deed !== undefined && (
               <button type="button" onClick={() => askFirst(deed)}>
                 {deed.label}…
               </button>
@@ -133,6 +136,8 @@ function deeds(): readonly Deed[] {
       label: t('Back up'),
       about: t('All keys, leases and users in one file, as of one moment. The cluster goes on serving.'),
       command: 'etcdctl snapshot save backup.db',
+      asked: backup(),
+      onlyReads: true,
     },
   ];
 }

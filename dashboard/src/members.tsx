@@ -5,9 +5,11 @@ import { ask } from './api';
 import { canChange } from './can-change';
 import { cluster, leader, nameOf, quorumOf, votersAmong } from './cluster';
 import { Command } from './command';
+import { Events } from './events';
 import { size, whole, withMs } from './figures';
 import { decimalOf } from './ids';
 import { quoted } from './keys/quoted';
+import { PageOf } from './page-of';
 import { type Asked, askFirst } from './question';
 import { useSubmission } from './submission';
 import { lastOf } from './tapes';
@@ -99,7 +101,14 @@ export function Members() {
           </tbody>
         </table>
       </div>
+      {canChange.value && leader.value !== undefined && leader.value.id !== cluster.value?.seenFrom && (
+        <p class="quiet">
+          {t('Only the leader can hand over the lead. Do that on its page:')}{' '}
+          <PageOf member={leader.value} hash="#/members" />
+        </p>
+      )}
       {canChange.value && <Adding />}
+      <Events />
     </div>
   );
 }
@@ -154,10 +163,10 @@ function Adding() {
   const [url, setUrl] = useState('http://');
   const [added, setAdded] = useState('');
   const { refusal, submit } = useSubmission(async () => {
-    await ask('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
     const others = (cluster.value?.members ?? []).flatMap((each) =>
       each.peerUrls.map((peerUrl) => `${each.name}=${peerUrl}`),
     );
+    await ask('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
     setAdded(
       `quorate --name=${quoted(name)} --initial-advertise-peer-urls=${url} --listen-peer-urls=${url} --initial-cluster-state=existing --initial-cluster=${[...others, `${name}=${url}`].join(',')}`,
     );
@@ -186,6 +195,7 @@ function Adding() {
         />
         <button type="submit">{t('Add as learner')}</button>
       </form>
+      {name !== '' && <Command text={`etcdctl member add ${quoted(name)} --learner --peer-urls=${quoted(url)}`} />}
       {refusal !== '' && (
         <p class="bad" role="alert">
           {refusal}

@@ -8,6 +8,8 @@ export function useSubmission(send: (form: FormData) => Promise<unknown>) {
   const [isSending, setIsSending] = useState(false);
   const submit = async (event: SubmitEvent) => {
     event.preventDefault();
+    // Its button is not disabled meanwhile, because it would lose the focus.
+    if (isSending) return;
     setIsSending(true);
     setRefusal('');
     try {

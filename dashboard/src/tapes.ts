@@ -12,6 +12,8 @@ interface Tape {
   last: number;
   readonly rows: Map<Figure, Row>;
   minutes: Row;
+  /** The revision at the beginning of each minute. */
+  minuteRevisions: Row;
   lastMinute: number;
 }
 const tapes = new Map<string, Tape>();
@@ -39,7 +41,7 @@ export const minutesOf = (id: string): Row => tapes.get(id)?.minutes ?? [];
 
 /**
  * When a revision was written, to the second. Only a member that led at that time knows: others may have caught up with
- * it later. Undefined if that is longer ago than the figures go back.
+ * it later. For older ones, the minute is known. Undefined if that is longer ago than the figures go back.
  */
 export function timeOf(revision: number): number | undefined {
   for (const { rows, last } of tapes.values()) {
@@ -48,7 +50,14 @@ export function timeOf(revision: number): number | undefined {
     if (at > 0 && leads[at - 1] === 1 && (revisions[at - 1] ?? revision) < revision)
       return last - (revisions.length - 1 - at);
   }
-  return undefined;
+  const minutes = [...tapes.values()].flatMap((tape) => minuteOf(tape, revision) ?? []);
+  return minutes.length === 0 ? undefined : Math.min(...minutes) * 60;
+}
+
+/** The minute at whose beginning the member first had the revision. */
+function minuteOf({ minuteRevisions: revisions, lastMinute }: Tape, revision: number): number | undefined {
+  const at = revisions.findIndex((each) => each !== null && each >= revision);
+  return at > 0 && revisions[at - 1] !== null ? lastMinute - (revisions.length - 1 - at) : undefined;
 }
 
 /** How many seconds are new since the member's last answer. */
@@ -59,11 +68,12 @@ export function record(id: string, view: View): void {
   const known = tapes.get(id);
   const added = newSeconds(id, view);
   const isNew = known === undefined || added < 0 || added > secondsShown;
-  const tape: Tape = isNew ? { last: 0, rows: new Map(), minutes: [], lastMinute: 0 } : known;
+  const tape: Tape = isNew ? { last: 0, rows: new Map(), minutes: [], minuteRevisions: [], lastMinute: 0 } : known;
   for (const [name, row] of Object.entries(seconds)) {
     if (typeof row !== 'number') tape.rows.set(name as Figure, joined(tape.rows.get(name as Figure), row, added));
   }
   tape.minutes = joined(tape.minutes, minutes.sizeBytes, minutes.last - tape.lastMinute, minutesShown);
+  tape.minuteRevisions = joined(tape.minuteRevisions, minutes.revision, minutes.last - tape.lastMinute, minutesShown);
   tape.last = seconds.last;
   tape.lastMinute = minutes.last;
   tapes.set(id, tape);

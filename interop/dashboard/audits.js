@@ -33,9 +33,12 @@ async function isShown(page, name) {
   if (id !== name) await page.getByText('n: 1 → 2').waitFor();
 }
 
-async function seriousFaults(page) {
-  await page.evaluate(axe);
-  const { violations } = await page.evaluate(() => globalThis.axe.run({ resultTypes: ['violations'] }));
+export async function seriousFaults(page, within = 'html') {
+  if (await page.evaluate(() => globalThis.axe === undefined)) await page.evaluate(axe);
+  const { violations } = await page.evaluate(
+    (part) => globalThis.axe.run(part, { resultTypes: ['violations'] }),
+    within,
+  );
   return violations
     .filter(({ impact }) => impact === 'serious' || impact === 'critical')
     .flatMap(({ id, nodes }) => nodes.map(({ target, failureSummary }) => `${id}: ${target} ${failureSummary}`));

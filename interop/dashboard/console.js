@@ -1,17 +1,22 @@
 /** People type commands into the page. */
-import { equal } from 'node:assert/strict';
+
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { Random } from '../../dist/base/random.js';
 import { closePage, openPage } from './browser.js';
+import { load } from './source.js';
 import { end, picture, visit } from './visitor.js';
+
+async function type(page, line, answer) {
+  await page.getByRole('textbox', { name: 'quoratectl' }).fill(line);
+  await page.getByRole('button', { name: 'Run' }).click();
+  await page.getByRole('log').filter({ hasText: answer }).waitFor();
+  // It takes the next line when it has answered.
+  await page.getByRole('button', { name: 'Run' }).waitFor();
+}
 
 export const commands = {
   async 'the console runs commands of quoratectl, with the rights of its user and of the page'(given) {
-    const type = async (page, line, answer) => {
-      await page.getByRole('textbox', { name: 'quoratectl' }).fill(line);
-      await page.getByRole('button', { name: 'Run' }).click();
-      await page.getByRole('log').filter({ hasText: answer }).waitFor();
-      // It takes the next line when it has answered.
-      await page.locator('form button:enabled').waitFor();
-    };
     const opened = await visit(given, 'root', '#/console');
     await type(opened.page, 'put typed "a b"', /OK/);
     equal(await given.root.get('typed'), 'a b');
@@ -35,5 +40,43 @@ export const commands = {
     await shown.page.goto(`${given.lone.url}/ui/#/console`);
     await type(shown.page, 'put a b', 'this page may only show');
     await closePage(shown.page);
+  },
+
+  async 'words are those that a shell would pass on'() {
+    const { readScript } = await load('console/shell.ts');
+    const random = new Random(1);
+    const signs = ['a', 'é', '/', ' ', ' ', "'", '"', '\\', '\\\n', '#', '$', '|', "$'\\x41\\n'", '--x='];
+    const lines = Array.from(
+      { length: 3000 },
+      () => `put ${Array.from({ length: 7 }, () => random.pick(signs)).join('')}z`,
+    );
+    const read = lines.map((line) => [line, readScript(line).commands]).filter(([, found]) => found?.length === 1);
+    ok(read.length > 300);
+    const input = `put() { printf '%s\\0' put "$@"; printf '\\1'; }\n${read.map(([line]) => line).join('\n')}\n`;
+    const passed = execFileSync('bash', { input, encoding: 'utf8' }).split('\0\x01');
+    for (const [i, [line, [{ words }]]] of read.entries()) deepEqual(words, passed[i].split('\0'), line);
+  },
+
+  async 'pasted lines run up to one that fails, and none runs that was meant for a shell or another cluster'(given) {
+    const { root } = given;
+    const opened = await visit(given, 'root', '#/console');
+    const { page } = opened;
+    await type(page, `# two\nETCDCTL_API=3 etcdctl put "p/"1 \\\n 'a\nb'\nput\nput p/2 x`, 'after it were not run');
+    await type(page, 'put p/2 x | jq', '| needs a shell');
+    await type(page, 'put p/2 "x', 'A " is not closed');
+    await type(page, '--endpoints=127.0.0.1:1 put p/2 x', 'this page only reaches');
+    await type(page, '--user nobody:wrong put p/2 x', '--user cannot be used');
+    // The two seconds in which a deletion can be interrupted last until it is.
+    await page.evaluate(() => {
+      const usual = globalThis.setTimeout;
+      globalThis.setTimeout = (then, ms) => (ms === 2000 ? 0 : usual(then, ms));
+    });
+    await page.getByRole('textbox').fill('del p/ p0');
+    await page.keyboard.press('Enter');
+    await page.getByText('Please interrupt').waitFor();
+    await page.keyboard.press('Control+c');
+    await page.getByText('Stopped.').waitFor();
+    deepEqual([await root.get('p/1'), await root.get('p/2')], ['a\nb', undefined]);
+    await end(opened);
   },
 };

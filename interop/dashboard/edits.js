@@ -1,6 +1,6 @@
 /** People change keys, also when others do so at the same time. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { base64, end, limits, limitsHash, limitsKey, logIn, picture, putLimits, visit } from './visitor.js';
+import { base64, confirm, end, limits, limitsHash, limitsKey, logIn, picture, putLimits, visit } from './visitor.js';
 
 /** Opens a value to change it. */
 async function editLimits(given) {
@@ -50,6 +50,7 @@ export const edits = {
     await given.root.put(limitsKey, limits(1));
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByRole('button', { name: 'Go on from their value' }).click();
+    await page.locator('.theirs', { hasText: /What you had typed.*mine/ }).waitFor();
     await editor.fill((await editor.inputValue()).replace('false', 'true'));
     // They go back to the value that was there at first.
     await given.root.put(limitsKey, limits(8000));
@@ -91,7 +92,7 @@ export const edits = {
     await page.getByText('Somebody has changed it meanwhile. Nothing was deleted.').waitFor();
     equal(await given.root.get(limitsKey), limits(1));
     await page.getByRole('button', { name: 'Cancel' }).click();
-    await page.getByText('daily: 8000 → 1').waitFor();
+    await page.locator('.history li').first().getByText('daily: 8000 → 1').waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
     await page.getByRole('textbox', { name: 'Value' }).fill(limits(2));
     await given.root.remove(limitsKey);
@@ -132,6 +133,33 @@ export const edits = {
     await page.getByText(/^Not JSON:/).waitFor();
     equal(await page.getByRole('button', { name: 'Save' }).isDisabled(), true);
     await page.getByRole('button', { name: 'Cancel' }).click();
+    await end(opened);
+  },
+
+  async 'plain text is joined by line, and keeps its line ends'(given) {
+    await given.root.put('hosts', 'a\r\nb\r\nc\r\n');
+    const opened = await visit(given, 'root', '#/keys/hosts');
+    const { page } = opened;
+    await page.getByRole('button', { name: 'Edit' }).click();
+    await page.getByRole('textbox', { name: 'Value' }).fill('mine\nb\nc\n');
+    await given.root.put('hosts', 'a\r\nb\r\ntheirs\r\n');
+    await page.getByRole('button', { name: 'Save' }).click();
+    await page.getByRole('button', { name: /^Save over revision/ }).click();
+    await page.getByRole('button', { name: 'Edit' }).waitFor();
+    equal(await given.root.get('hosts'), 'mine\r\nb\r\ntheirs\r\n');
+    await end(opened);
+  },
+
+  async 'bytes from before a deletion are put back as they were'(given) {
+    const { root } = given;
+    await root.ask('kv/put', { key: base64('raw'), value: '/wAB' });
+    await root.remove('raw');
+    await root.put('raw', 'text');
+    const opened = await visit(given, 'root', '#/keys/raw');
+    const { page } = opened;
+    await page.getByRole('button', { name: 'created' }).nth(1).click();
+    await confirm(page, page.getByRole('button', { name: 'Put this value back…' }));
+    equal((await root.ask('kv/range', { key: base64('raw') })).kvs[0].value, '/wAB');
     await end(opened);
   },
 };

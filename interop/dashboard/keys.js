@@ -23,12 +23,12 @@ export const keys = {
     }
     await page.keyboard.press('Enter');
     await page.getByRole('heading', { name: limitsKey }).waitFor();
-    await page.getByText('daily: 5000 → 8000').waitFor();
+    await page.locator('.history li').first().getByText('daily: 5000 → 8000').waitFor();
     await page.getByRole('button', { name: 'Edit' }).click();
     const editor = page.getByRole('textbox', { name: 'Value' });
     await editor.fill((await editor.inputValue()).replace('8000', '9000'));
     await editor.press('Control+Enter');
-    await page.getByText('daily: 8000 → 9000').waitFor();
+    await page.locator('.history li').first().getByText('daily: 8000 → 9000').waitFor();
     equal(await given.root.get(limitsKey), limits(9000));
     await picture(page, given.shots, 'keys');
     await page.keyboard.press('Control+k');
@@ -114,7 +114,7 @@ export const keys = {
     await page.locator('.history').getByText('no leader').waitFor();
     await page.unroute('**/v3/kv/range');
     await older.click();
-    await page.getByText('version 1', { exact: true }).waitFor();
+    await page.getByText('created', { exact: true }).waitFor();
     equal(await page.locator('.history li').count(), 12);
     equal(await page.getByText('no leader').count(), 0);
     await closePage(page);

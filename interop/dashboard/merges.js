@@ -1,13 +1,7 @@
 /** How two changes of one value are joined, checked without a browser: a change that only one side made always stays. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { buildSync } from 'esbuild';
 import { forSeeds } from '../../dist/base/seeds.js';
-
-function load(path) {
-  const entryPoints = [new URL(`../../dashboard/src/${path}`, import.meta.url).pathname];
-  const { outputFiles } = buildSync({ entryPoints, bundle: true, write: false, format: 'esm' });
-  return import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
-}
+import { load } from './source.js';
 
 const names = ['a', 'b', 'c.d', 'é"'];
 
@@ -103,5 +97,21 @@ export const merges = {
     const escapes = merged('{"é":1}', '{"é":2}', '{"\\u00e9":1,"n":1}');
     deepEqual(escapes.clashes, []);
     equal(escapes.text(new Set()).replace(/\s/g, ''), '{"é":2,"n":1}');
+  },
+
+  async 'changes of different lines are all kept, and somebody chooses where both changed one'() {
+    const { mergedLines } = await load('keys/line-merge.ts');
+    forSeeds(500, (random) => {
+      const base = Array.from({ length: 1 + random.below(30) }, (_, i) => `line ${i}`);
+      // Every second line stays, so that no two changes touch.
+      const owners = base.map((_, i) => (i % 2 === 1 ? random.pick(['me', 'them']) : ''));
+      const changes = base.map((line) => random.pick([[], [`${line}!`], [line, `after ${line}`]]));
+      const by = (...who) => base.flatMap((line, i) => (who.includes(owners[i]) ? changes[i] : line)).join('\n');
+      const { clashes, text } = mergedLines(by(), by('me'), by('them'));
+      deepEqual([clashes, text(new Set())], [[], by('me', 'them')]);
+    });
+    const { clashes, text } = mergedLines('a\nb\n', 'a\nmine\n', 'a\n');
+    deepEqual(clashes, [{ name: '#2', mine: 'mine', theirs: undefined }]);
+    deepEqual([text(new Set()), text(new Set(['#2']))], ['a\nmine\n', 'a\n']);
   },
 };

@@ -3,7 +3,8 @@ import { equal, rejects } from 'node:assert/strict';
 import { createServer, request } from 'node:http';
 import { closePage, openPage } from './browser.js';
 import { clientOf } from './cluster.js';
-import { confirm, end, logIn, picture, putLimits, visit } from './visitor.js';
+import { told } from './troubles.js';
+import { base64, confirm, end, logIn, picture, putLimits, visit } from './visitor.js';
 
 export const pages = {
   async 'the first page shows who leads, and a write on its way'(given) {
@@ -31,8 +32,8 @@ export const pages = {
     ]) {
       await page.goto(`${lone.url}/ui/#/${hash}`);
       await page.getByRole('heading', { name: shown, exact: true }).waitFor();
-      // An export changes nothing.
-      equal(await page.getByRole('button', { name: /(?<!Export)…$/ }).count(), 0);
+      // Exports and snapshots change nothing.
+      equal(await page.getByRole('button', { name: /(?<!Export|snapshot)…/ }).count(), 0);
     }
     await closePage(page);
   },
@@ -118,7 +119,10 @@ export const pages = {
     }
     await page.goto(`${given.cluster.url}/ui/#/leases`);
     const queueIs = (text) =>
-      page.waitForFunction((wanted) => document.querySelector('.queue')?.textContent === wanted, text);
+      page.waitForFunction(
+        (wanted) => [...document.querySelectorAll('.queue bdi')].map((who) => who.textContent).join('') === wanted,
+        text,
+      );
     await queueIs('firstsecond');
     await confirm(page, page.getByRole('button', { name: 'Release…' }));
     await queueIs('second');
@@ -131,10 +135,11 @@ export const pages = {
     const fill = async () => {
       for (;;) await client.put('big', value);
     };
-    await rejects(fill(), /database space exceeded/);
     const opened = await openPage(browser, `${lone.url}/ui/`);
     const { page } = opened;
-    await page.getByRole('heading', { name: 'Out of space. Writes are refused.' }).waitFor();
+    await page.locator('.checks').waitFor();
+    await rejects(fill(), /database space exceeded/);
+    await told(page, 'Out of space. Writes are refused.', 'Do it here');
     await page.getByRole('link', { name: 'Do it here' }).click();
     await confirm(page, page.getByRole('button', { name: 'Forget history…' }));
     await confirm(page, page.getByRole('button', { name: /^Defragment/ }));
@@ -195,5 +200,16 @@ export const pages = {
     given.cluster.say(`restart ${gone}`);
     await page.getByRole('heading', { name: /^Healthy/ }).waitFor();
     await end(opened);
+  },
+
+  async 'a watch shows a deletion of more keys than a call can have arguments'({ browser, lone }) {
+    const { page } = await openPage(browser, 'about:blank');
+    const events = Array(200_000).fill({ type: 'DELETE', kv: { key: base64('gone'), mod_revision: '9' } });
+    await page.route('**/v3/watch', (route) => route.fulfill({ body: `${JSON.stringify({ result: { events } })}\n` }), {
+      times: 1,
+    });
+    await page.goto(`${lone.url}/ui/#/watch`);
+    await page.getByText('gone').first().waitFor();
+    await closePage(page);
   },
 };

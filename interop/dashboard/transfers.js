@@ -59,12 +59,48 @@ export const transfers = {
       await asking;
     };
     await putting(1000);
-    await page.getByRole('button', { name: 'Cancel' }).click();
-    await page.getByRole('dialog').waitFor({ state: 'detached' });
+    await page.getByRole('button', { name: 'Stop' }).click();
     goOn();
+    await page.getByText('Stopped. 127 of 1,000 keys were put.').waitFor();
+    await page.getByRole('button', { name: 'Close' }).click();
     await putting(300);
     await page.getByText('173 of 300 keys were put.').waitFor();
     equal(sent, 4, 'one transaction of 127 keys, then three');
+    await end(opened);
+  },
+
+  async 'an import reads what etcdctl wrote, outlasts an election, and names what it cannot put'(given) {
+    const { root } = given;
+    await root.ask('auth/user/add', { name: 'ida', password: 'ida' });
+    await root.ask('auth/role/add', { name: 'in' });
+    await root.ask('auth/role/grant', {
+      name: 'in',
+      perm: { permType: 'READWRITE', key: base64('in/'), range_end: base64('in0') },
+    });
+    await root.ask('auth/user/grant', { user: 'ida', role: 'in' });
+    const opened = await visit(given, 'ida', '#/keys');
+    const { page } = opened;
+    const importing = async (buffer, answer) => {
+      await page.getByRole('button', { name: 'Import…' }).click();
+      await page.getByLabel('File').setInputFiles({ name: 'keys', mimeType: 'text/plain', buffer });
+      await page.getByRole('button', { name: 'Import', exact: true }).click();
+      await page.getByText(answer).waitFor();
+      await page.getByRole('button', { name: /^(Close|Cancel)$/ }).click();
+    };
+    const ofEtcdctl = (...keys) =>
+      JSON.stringify({
+        header: {},
+        kvs: keys.map((key) => ({ key: base64(key), mod_revision: 2, value: base64('é') })),
+      });
+    const timedOut = { status: 503, json: { message: 'etcdserver: request timed out' } };
+    await page.route('**/v3/kv/txn', (route) => route.fulfill(timedOut), { times: 1 });
+    await importing(Buffer.from(`\ufeff${ofEtcdctl('in/a', 'in/b')}\r\n`, 'utf16le'), '2 of 2 keys were put.');
+    equal(await root.get('in/b'), 'é');
+    await importing(
+      Buffer.from(ofEtcdctl('in/b', 'in/c', 'out/d', 'in/e')),
+      'out/d: etcdserver: permission denied. 1 of 4 keys were put. 1 existed already.',
+    );
+    await importing(Buffer.from('{"key":"in/f","value":"café"}', 'latin1'), 'The file is not UTF-8.');
     await end(opened);
   },
 };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { startCluster } from '../../bench/cluster.js';
-import { freePort } from '../../bench/servers.js';
+import { freePort, startServer } from '../../bench/servers.js';
 import { Links } from '../failures/links.js';
 
 const slowDisk = fileURLToPath(new URL('../slow-disk.cjs', import.meta.url));
@@ -13,11 +13,14 @@ export class TroubledCluster {
   #dir = mkdtempSync(join(tmpdir(), 'quorate-troubles-'));
   #cluster;
   #links;
+  #flags;
 
   static async start(flags = []) {
     const started = new TroubledCluster();
+    started.#flags = flags;
     const places = [];
-    for (let i = 0; i < 3; i++) places.push({ port: await freePort(), proxyPort: await freePort() });
+    // The fourth is for a member that joins.
+    for (let i = 0; i < 4; i++) places.push({ port: await freePort(), proxyPort: await freePort() });
     started.#links = await Links.start(places);
     started.#cluster = await startCluster('quorate', {
       dir: started.#dir,
@@ -35,8 +38,8 @@ export class TroubledCluster {
     return started;
   }
 
-  #tellPids() {
-    this.#links.pids(this.#cluster.members.map(({ pid }) => pid));
+  #tellPids(...others) {
+    this.#links.pids([...this.#cluster.members, ...others].map(({ pid }) => pid));
   }
 
   get urls() {
@@ -55,6 +58,21 @@ export class TroubledCluster {
   async start(i) {
     await this.#cluster.members[i].start(async () => true);
     this.#tellPids();
+  }
+
+  /** Starts a member that was added. The caller stops it. */
+  async join(name, peerPort, initialCluster) {
+    const place = {
+      name,
+      dir: join(this.#dir, `${name}-${peerPort}`),
+      port: await freePort(),
+      peerPort,
+      initialCluster,
+    };
+    const flags = [...this.#flags, '--initial-cluster-state=existing'];
+    const member = await startServer('quorate', { ...place, flags, ready: async () => true });
+    this.#tellPids(member);
+    return member;
   }
 
   /** Nothing passes between this member and the others until `heal`. Clients still reach it. */

@@ -10,9 +10,10 @@ async function pageOf({ browser, troubled }, i) {
   return opened.page;
 }
 
-async function told(page, title, remedy) {
+export async function told(page, title, remedy) {
   const beganMs = performance.now();
-  await page.getByRole('heading', { name: title }).waitFor();
+  // A locator would look only twice a second.
+  await page.waitForFunction((wanted) => document.querySelector('h1')?.textContent.match(wanted) != null, title);
   console.log(`        "${title}" after ${((performance.now() - beganMs) / 1000).toFixed(1)} s`);
   await page.locator('.remedy').getByText(remedy).waitFor();
 }

@@ -48,8 +48,10 @@ export async function confirm(page, button, fields = {}) {
 
 export async function picture(page, shots, name) {
   if (shots === undefined) return;
-  for (const theme of ['dark', 'light']) {
-    await page.screenshot({ path: join(shots, `${name}-${theme}.png`) });
-    await page.keyboard.press('Shift+D');
+  const before = await page.locator('html').getAttribute('data-theme');
+  for (const colorScheme of [before === 'dark' ? 'light' : 'dark', before]) {
+    await page.emulateMedia({ colorScheme });
+    await page.locator(`html[data-theme=${colorScheme}]`).waitFor();
+    await page.screenshot({ path: join(shots, `${name}-${colorScheme}.png`) });
   }
 }

@@ -37,8 +37,14 @@ Object.assign(globalThis, {
 export function readFileSync(): never {
   throw missing('there are no files here');
 }
+/** What `Ctrl C` is in a terminal. One command runs at a time. */
+export const running = { stopped: new AbortController().signal };
 /** Of `node:timers/promises`. */
-export const setTimeout = (ms: number): Promise<void> => new Promise((resolve) => globalThis.setTimeout(resolve, ms));
+export const setTimeout = (ms: number): Promise<void> =>
+  new Promise((resolve, reject) => {
+    globalThis.setTimeout(resolve, ms);
+    running.stopped.addEventListener('abort', reject);
+  });
 /** Of `node:perf_hooks`. */
 export const { performance } = globalThis;
 /** Of `node:events`. The commands offered here wait for nothing. */

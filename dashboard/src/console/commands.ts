@@ -14,6 +14,7 @@ import { getCommand } from '../../../src/cli/ctl/kv/get';
 import { putCommand } from '../../../src/cli/ctl/kv/put';
 import { leaseCommand } from '../../../src/cli/ctl/lease/lease';
 import { helpCommand } from '../../../src/cli/help-command';
+import { running } from './around';
 import { ownEndpoint } from './connect';
 
 const commands: Command = {
@@ -36,9 +37,10 @@ const commands: Command = {
   ],
 };
 
-export { wordsOf } from '../../../src/cli/ctl/kv/words';
+export { readScript } from './shell';
 
-export const run = (words: readonly string[], print: (text: string) => void): Promise<number> => {
+export const run = (words: readonly string[], print: (text: string) => void, stopped: AbortSignal): Promise<number> => {
+  running.stopped = stopped;
   const decoder = new TextDecoder();
   const out = (text: string | Uint8Array) => print(typeof text === 'string' ? text : decoder.decode(text));
   return runCommand(commands, words, { out, err: out });

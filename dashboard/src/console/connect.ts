@@ -3,13 +3,16 @@
  * logged in.
  */
 import type { FieldKind, Init, Method, Table } from '../../../src/base/message-table';
-import type { Caller, CallOptions } from '../../../src/client/caller';
+import { badArguments } from '../../../src/cli/ctl/failure';
+import type { Session } from '../../../src/cli/ctl/session';
+import type { Caller } from '../../../src/client/caller';
 import { EtcdError } from '../../../src/client/errors';
 import { AlarmRequestAlarmAction } from '../../../src/gen/api';
 import { grpcCode } from '../../../src/wire/grpc/service';
 import { ask, reasonOf } from '../api';
 import { fromBase64, toBase64 } from '../bytes';
 import { canChange } from '../can-change';
+import { running } from './around';
 
 const prefix = '/etcdserverpb.';
 /** Where the gateway has the methods that the commands use, and whether they change anything. */
@@ -50,19 +53,18 @@ const paths: Readonly<Record<string, readonly [path: string, changes?: 'changes'
 export const ownEndpoint = location.host;
 
 class GatewayCaller implements Caller {
-  async call<Request, Response>(
-    method: Method<Request, Response>,
-    request: Init<Request>,
-    { endpoint = ownEndpoint }: CallOptions = {},
-  ): Promise<Response> {
-    if (endpoint !== ownEndpoint) throw new EtcdError(grpcCode.unavailable, `this page only reaches ${ownEndpoint}`);
+  async call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response> {
     const [path, changes] = paths[method.path.replace(prefix, '')] ?? [];
     if (path === undefined) throw new EtcdError(grpcCode.unimplemented, 'this needs quoratectl itself');
     if (changes && !isQuestion(request as Json) && !canChange.value)
       throw new EtcdError(grpcCode.permissionDenied, 'this page may only show: the member runs without --ui=on');
     try {
-      return messageIn(method.response, await ask<Json>(`v3/${path}`, jsonOf(method.request, request)));
+      return messageIn(
+        method.response,
+        await ask<Json>(`v3/${path}`, jsonOf(method.request, request), running.stopped),
+      );
     } catch (cause) {
+      running.stopped.throwIfAborted();
       throw new EtcdError(grpcCode.unknown, reasonOf(cause));
     }
   }
@@ -74,7 +76,18 @@ class GatewayCaller implements Caller {
   close(): void {}
 }
 
-export const openChannel = async () => new GatewayCaller();
+const identityFlags = ['user', 'password', 'auth-jwt-token', 'cert', 'key'];
+
+/** A command that was written for another cluster or another user must not run here. */
+export async function openChannel(session: Session): Promise<Caller> {
+  const isOwn = session.text('endpoints').replace(/^https?:\/\/|\/$/g, '') === ownEndpoint;
+  if (!isOwn || session.isOn('cluster') || session.isGiven('discovery-srv'))
+    throw badArguments(`this page only reaches ${ownEndpoint}`);
+  const identity = identityFlags.find((flag) => session.isGiven(flag));
+  if (identity !== undefined)
+    throw badArguments(`--${identity} cannot be used: commands run with the login of this page`);
+  return new GatewayCaller();
+}
 
 type Json = { readonly [name: string]: unknown };
 

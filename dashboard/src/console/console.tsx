@@ -2,10 +2,12 @@
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { reasonOf } from '../api';
+import { takeFocus } from '../focus';
 import { t } from '../texts';
 
 /** Long answers would make the page slow. */
 const lettersMax = 200_000;
+const rowsMax = 8;
 
 /** What was typed and answered. It stays while other pages are open. */
 const transcript = signal('');
@@ -15,41 +17,73 @@ const print = (text: string): void => {
   transcript.value = (transcript.value + text).slice(-lettersMax);
 };
 
-async function runLine(line: string): Promise<void> {
-  print(`${transcript.value === '' ? '' : '\n'}$ quoratectl ${line}\n`);
-  try {
-    // Most people never open this page, so it is loaded then.
-    const { run, wordsOf } = await import('./commands');
-    await run(wordsOf(line), print);
-  } catch (cause) {
-    print(`${reasonOf(cause)}\n`);
+/** Of the commands that are running. */
+const stopping = signal<AbortController | undefined>(undefined);
+const program = /^(?:ETCDCTL_API=3\s+)?(?:quorate|etcd)ctl(?:\s+|$)/;
+
+function echo(text: string): void {
+  print(`${transcript.value === '' ? '' : '\n'}$ quoratectl ${text.replace(program, '')}\n`);
+}
+
+/** Runs one command after the other, up to one that fails. */
+async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
+  // Most people never open this page, so it is loaded then.
+  const { run, readScript } = await import('./commands');
+  const script = readScript(typed);
+  if (!script.ok) {
+    echo(typed);
+    const { sign } = script;
+    const isOpen = `'"\\`.includes(sign);
+    throw new Error(
+      t(
+        isOpen
+          ? 'A {sign} is not closed. Nothing was run.'
+          : "{sign} needs a shell. Within '…' it is plain text. Nothing was run.",
+        { sign },
+      ),
+    );
   }
+  for (const [at, { text, words }] of script.commands.entries()) {
+    echo(text);
+    const first = program.test(text) ? words.findIndex((word) => program.test(word)) + 1 : 0;
+    const code = await run(words.slice(first), print, stopped);
+    if (code !== 0 && at < script.commands.length - 1) throw new Error(t('The commands after it were not run.'));
+  }
+}
+
+async function start(typed: string): Promise<void> {
+  stopping.value = new AbortController();
+  const stopped = stopping.value.signal;
+  await runAll(typed, stopped).catch((cause) => print(`${stopped.aborted ? t('Stopped.') : reasonOf(cause)}\n`));
+  stopping.value = undefined;
 }
 
 export function Console() {
   const [line, setLine] = useState('');
   const [at, setAt] = useState(0);
-  const [isRunning, setIsRunning] = useState(false);
   const output = useRef<HTMLPreElement>(null);
-  useEffect(() => output.current?.scrollTo(0, output.current.scrollHeight), [transcript.value]);
-  const submit = async (event: SubmitEvent) => {
-    event.preventDefault();
-    const typed = line.trim().replace(/^(quorate|etcd)ctl\s+/, '');
-    if (typed === '' || isRunning) return;
-    typedLines.push(typed);
+  useEffect(() => void output.current?.scrollTo(0, output.current.scrollHeight), [transcript.value]);
+  const submit = () => {
+    if (line.trim() === '' || stopping.value !== undefined) return;
+    typedLines.push(line);
     setAt(0);
     setLine('');
-    setIsRunning(true);
-    await runLine(typed);
-    setIsRunning(false);
+    void start(line);
   };
-  const goBack = (event: KeyboardEvent) => {
-    const step = { ArrowUp: 1, ArrowDown: -1 }[event.key];
-    if (step === undefined) return;
+  const goBack = (step: number) => {
     const next = Math.min(Math.max(0, at + step), typedLines.length);
     setAt(next);
-    setLine(typedLines.at(-next) ?? '');
-    if (next === 0) setLine('');
+    setLine(next === 0 ? '' : (typedLines.at(-next) ?? ''));
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    const { key, ctrlKey, shiftKey, isComposing } = event;
+    // In several lines that somebody is writing, arrows move the cursor.
+    const isBrowsing = !line.includes('\n') || (at > 0 && line === typedLines.at(-at));
+    if (isComposing) return;
+    if (key === 'Enter' && !shiftKey) submit();
+    else if (stopping.value !== undefined && (key === 'Escape' || (ctrlKey && key === 'c'))) stopping.value.abort();
+    else if (isBrowsing && (key === 'ArrowUp' || key === 'ArrowDown')) goBack(key === 'ArrowUp' ? 1 : -1);
+    else return;
     event.preventDefault();
   };
   return (
@@ -63,21 +97,26 @@ export function Console() {
       <pre ref={output} role="log" aria-label={t('Answers')} tabIndex={0}>
         {transcript.value}
       </pre>
-      <form onSubmit={submit}>
+      <form>
         <label for="line">quoratectl</label>
-        <input
+        <textarea
           id="line"
-          type="text"
-          autofocus
+          ref={takeFocus}
+          rows={Math.min(rowsMax, line.split('\n').length)}
+          autocapitalize="off"
           autocomplete="off"
           spellcheck={false}
           placeholder="get --prefix config/"
           value={line}
           onInput={(event) => setLine(event.currentTarget.value)}
-          onKeyDown={goBack}
+          onKeyDown={onKeyDown}
         />
-        <button type="submit" class="main" disabled={isRunning}>
-          {t('Run')}
+        <button
+          type="button"
+          class="main"
+          onClick={() => (stopping.value === undefined ? submit() : stopping.value.abort())}
+        >
+          {stopping.value === undefined ? t('Run') : t('Stop')}
         </button>
       </form>
     </div>

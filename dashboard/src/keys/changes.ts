@@ -1,8 +1,9 @@
 /** What differs between two versions of a value: for JSON by field, for other text by line. */
+import { equalBytes } from '../../../src/base/bytes';
 import { textOf } from '../bytes';
 import { t } from '../texts';
 import { isJson, linesOf } from './json';
-import type { Version } from './store';
+import { isDeletion, type Version } from './store';
 
 /** Fields with their values as text. Lines of plain text are their own names. */
 export function fieldsOf(value: Uint8Array): ReadonlyMap<string, string> {
@@ -28,7 +29,9 @@ const partsShown = 3;
 
 /** `daily: 5000 → 8000` */
 export function summary(now: Version, old: Version | undefined): string {
-  if (old === undefined) return now.version === 1 ? t('created') : t('the oldest value kept');
+  if (isDeletion(now)) return t('deleted');
+  if (now.version === 1) return t('created');
+  if (old === undefined) return t('the oldest value kept');
   const [fresh, past] = [fieldsOf(now.value), fieldsOf(old.value)];
   const parts: string[] = [];
   for (const [name, value] of fresh) {
@@ -37,7 +40,7 @@ export function summary(now: Version, old: Version | undefined): string {
     else if (was !== value) parts.push(`${name === '' ? '' : `${name}: `}${was} → ${value}`);
   }
   for (const [name, value] of past) if (!fresh.has(name)) parts.push(`− ${fieldText(name, value)}`);
-  if (parts.length === 0) return t('put again, unchanged');
+  if (parts.length === 0) return equalBytes(now.value, old.value) ? t('put again, unchanged') : t('Changed');
   const rest = parts.length - partsShown;
   return parts.slice(0, partsShown).join(', ') + (rest > 0 ? `, ${t('{n} more', { n: rest })}` : '');
 }
@@ -56,7 +59,7 @@ export function lastChanges(versions: readonly Version[]): ReadonlyMap<string, C
   const found = new Map<string, Change>();
   for (const [at, version] of versions.entries()) {
     const older = versions[at + 1];
-    if (older === undefined) break;
+    if (older === undefined || isDeletion(older)) break;
     const past = fieldsOf(older.value);
     for (const [name, value] of fieldsOf(version.value)) {
       const was = past.get(name);

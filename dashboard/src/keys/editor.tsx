@@ -5,39 +5,41 @@
 import { useState } from 'preact/hooks';
 import { bytesOf, shownKey, textOf, typedKey } from '../bytes';
 import { cluster } from '../cluster';
+import { Command } from '../command';
 import { whole } from '../figures';
+import { takeFocus } from '../focus';
 import { useSubmission } from '../submission';
 import { t } from '../texts';
 import { drafts, ofNewKey } from './drafts';
 import { Joining } from './joining';
 import { compact, faultOf, isJson, laidOut } from './json';
+import { mergedLines } from './line-merge';
 import { type Merge, merged } from './merge';
+import { quotedKey } from './quoted';
 import { put, type Version } from './store';
 import { ValueText } from './value-text';
 
 export interface EditorProps {
   /** Undefined for a new key. */
   readonly version: Version | undefined;
-  /** The text to begin with, if not the value itself. */
-  readonly text?: string | undefined;
   /** The beginning of a new key. */
   readonly folder?: string;
-  readonly onSaved: (key: Uint8Array) => void;
+  readonly onSaved: (key: Uint8Array) => void | Promise<void>;
   readonly onClose: () => void;
 }
 
-/** The text to begin with: JSON is laid out. */
-export const editable = (value: Uint8Array): string => {
+/** The text to begin with: JSON is laid out, and lines end as in every text field. */
+const editable = (value: Uint8Array): string => {
   const text = textOf(value) ?? '';
-  return isJson(text) ? laidOut(text) : text;
+  return isJson(text) ? laidOut(text) : text.replace(/\r\n?/g, '\n');
 };
 
-export function Editor({ version: newest, text: given, folder = '', onSaved, onClose }: EditorProps) {
+export function Editor({ version: newest, folder = '', onSaved, onClose }: EditorProps) {
   const id = newest === undefined ? ofNewKey : shownKey(newest.key);
-  const [begun] = useState(given === undefined ? drafts.get(id) : undefined);
+  const [begun] = useState(drafts.get(id));
   const [version, setVersion] = useState(begun?.version ?? newest);
   const [name, setName] = useState(folder);
-  const [text, setText] = useState(begun?.text ?? given ?? (version === undefined ? '' : editable(version.value)));
+  const [text, setText] = useState(begun?.text ?? (version === undefined ? '' : editable(version.value)));
   const write = (typed: string, over = version) => {
     setText(typed);
     drafts.set(id, { text: typed, version: over });
@@ -51,12 +53,16 @@ export function Editor({ version: newest, text: given, folder = '', onSaved, onC
   const [isGone, setIsGone] = useState(false);
   /** Both changes, until somebody types again. */
   const [merge, setMerge] = useState<(Merge & { readonly typed: string }) | undefined>(undefined);
+  /** What was typed before somebody went on from the other value. */
+  const [earlier, setEarlier] = useState<string | undefined>(undefined);
   const wasJson = version !== undefined && isJson(textOf(version.value) ?? '');
   const fault = wasJson || /^\s*[{[]/.test(text) ? faultOf(text) : undefined;
   const isFull = cluster.value?.alarms.some(({ alarm }) => alarm === 'NOSPACE') === true;
+  const isBlocked = isFull || (fault !== undefined && wasJson);
   const over = isGone ? 0 : ((theirs ?? version)?.revision ?? 0);
 
   const { refusal, isSending, submit } = useSubmission(async () => {
+    if (isBlocked) return;
     const key = version?.key ?? typedKey(name);
     const done = await put(key, bytesOf(asBefore(text, version)), over);
     if (done.ok) {
@@ -65,7 +71,7 @@ export function Editor({ version: newest, text: given, folder = '', onSaved, onC
     }
     setTheirs(done.theirs);
     setIsGone(done.theirs === undefined);
-    const found = version && done.theirs && merged(editable(version.value), text, editable(done.theirs.value));
+    const found = version && done.theirs && mergeOf(version, text, done.theirs);
     if (found === undefined) return setMerge(undefined);
     // From now on, the text is made from their value.
     setVersion(done.theirs);
@@ -82,7 +88,7 @@ export function Editor({ version: newest, text: given, folder = '', onSaved, onC
             type="text"
             value={name}
             required
-            autofocus
+            ref={takeFocus}
             spellcheck={false}
             onInput={(event) => {
               setName(event.currentTarget.value);
@@ -118,6 +124,7 @@ export function Editor({ version: newest, text: given, folder = '', onSaved, onC
           <button
             type="button"
             onClick={() => {
+              setEarlier(text);
               setVersion(theirs);
               write(editable(theirs.value), theirs);
             }}
@@ -126,16 +133,26 @@ export function Editor({ version: newest, text: given, folder = '', onSaved, onC
           </button>
         </div>
       )}
+      {earlier !== undefined && (
+        <div class="theirs">
+          <b>{t('What you had typed:')}</b>
+          <ValueText value={bytesOf(earlier)} changes={new Map()} />
+        </div>
+      )}
+      {hasMixedLineEnds(version) && (
+        <p class="theirs">{t('Its lines end in different ways. Saving makes all of them LF.')}</p>
+      )}
       {isGone && (
         <p class="theirs" role="alert">
           {t('Somebody has deleted this key meanwhile. Saving creates it again.')}
+          {version?.lease !== '0' && ` ${t('It had a lease, and would then stay for good.')}`}
         </p>
       )}
       <textarea
         aria-label={t('Value')}
         aria-invalid={fault !== undefined}
         spellcheck={false}
-        autofocus={version !== undefined}
+        ref={newest === undefined ? null : takeFocus}
         value={text}
         onInput={(event) => {
           write(event.currentTarget.value);
@@ -146,15 +163,20 @@ export function Editor({ version: newest, text: given, folder = '', onSaved, onC
         }}
       />
       <div class="under">
+        <Command
+          text={`etcdctl put ${quotedKey(version === undefined ? name : shownKey(version.key))}${over === 0 ? '' : ' --ignore-lease'} < value`}
+        />
+      </div>
+      <div class="under">
         <span class={fault === undefined ? 'quiet grow' : 'bad grow'} role="status">
           {isFull
             ? t('Out of space: nothing can be saved now.')
-            : refusal || (fault === undefined ? savedHow(version, over) : `${t('Not JSON:')} ${fault}`)}
+            : refusal || (fault === undefined ? savedHow(over) : `${t('Not JSON:')} ${fault}`)}
         </span>
         <button type="button" onClick={close}>
           {t('Cancel')}
         </button>
-        <button type="submit" class="main" disabled={isSending || isFull || (fault !== undefined && wasJson)}>
+        <button type="submit" class="main" disabled={isBlocked} aria-disabled={isSending}>
           {theirs === undefined
             ? version === undefined
               ? t('Create key')
@@ -166,13 +188,28 @@ export function Editor({ version: newest, text: given, folder = '', onSaved, onC
   );
 }
 
-/** A value that was in one line goes back into one line. */
-function asBefore(text: string, version: Version | undefined): string {
-  const before = version === undefined ? '' : (textOf(version.value) ?? '');
-  return isJson(before) && isJson(text) && compact(before) === before ? compact(text) : text;
+/** Undefined if the two changes cannot be joined. */
+function mergeOf(base: Version, mine: string, theirs: Version): Merge | undefined {
+  if (textOf(theirs.value) === undefined) return undefined;
+  const before = editable(base.value);
+  return (isJson(before) ? merged : mergedLines)(before, mine, editable(theirs.value));
 }
 
-const savedHow = (version: Version | undefined, revision: number): string =>
-  version === undefined
+const storedText = (version: Version | undefined): string => (version && textOf(version.value)) ?? '';
+
+function hasMixedLineEnds(version: Version | undefined): boolean {
+  const text = storedText(version);
+  return text.includes('\r') && /[\r\n]/.test(text.replaceAll('\r\n', ''));
+}
+
+/** A value that was in one line goes back into one line, and lines end as they did. */
+function asBefore(text: string, version: Version | undefined): string {
+  const before = storedText(version);
+  if (isJson(before) && isJson(text) && compact(before) === before) return compact(text);
+  return before.includes('\r\n') && !hasMixedLineEnds(version) ? text.replaceAll('\n', '\r\n') : text;
+}
+
+const savedHow = (revision: number): string =>
+  revision === 0
     ? t('It is created only if it does not exist.')
     : t('Saved only over revision {n}.', { n: whole(revision) });

@@ -2,7 +2,7 @@
  * The tree of keys as far as somebody has opened it, or the keys that a search found. A folder is read in pages, each when
  * it scrolls into view, so the tree stands at once however many keys there are.
  */
-import { effect, signal } from '@preact/signals';
+import { computed, effect, signal } from '@preact/signals';
 import { ask, reasonOf } from '../api';
 import { fromBase64, percentEncoded, shownKey } from '../bytes';
 import { type Asked, asked, isSearch, queryFor } from './asked';
@@ -77,7 +77,7 @@ export async function loadMore(name = top): Promise<void> {
   if (under.has(name) || (known !== undefined && known.next === undefined)) return;
   under.add(name);
   try {
-    const page = await read(about, name, known?.next, pageEntries);
+    const page = await read(about, name, known?.next, known === undefined ? pageEntries : entriesMax);
     if (asked.value !== about) return;
     folders.value = new Map(folders.value).set(name, {
       ...page,
@@ -110,19 +110,20 @@ export function reveal(bytes: Uint8Array): void {
 export async function refresh(): Promise<void> {
   const about = asked.value;
   if (isSearch(about) || about.revision !== 0) return;
-  const fresh = new Map(folders.value);
   for (const [name, { entries }] of folders.value) {
     if (entries.length > entriesMax || loading.has(name) || (name !== top && !open.value.has(name))) continue;
     try {
-      fresh.set(name, await read(about, name, undefined, Math.max(pageEntries, entries.length)));
+      const fresh = await read(about, name, undefined, Math.max(pageEntries, entries.length));
+      // A further page may have come meanwhile, or another question.
+      if (folders.value.get(name)?.entries === entries) folders.value = new Map(folders.value).set(name, fresh);
     } catch {
       return;
     }
   }
-  if (asked.value === about) folders.value = fresh;
 }
 
-export function rows(): readonly TreeRow[] {
+/** Scrolling draws the tree for each frame, so this must not be worked out each time. */
+export const rows = computed((): readonly TreeRow[] => {
   const found: TreeRow[] = [];
   const add = (name: string, depth: number) => {
     const folder = folders.value.get(name);
@@ -137,7 +138,7 @@ export function rows(): readonly TreeRow[] {
   };
   add(top, 0);
   return found;
-}
+});
 
 /** What is shown, with how many keys there are. */
 export const shown = (): Folder | undefined => folders.value.get(top);

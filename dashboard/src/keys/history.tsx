@@ -3,7 +3,7 @@ import { whole } from '../figures';
 import { t } from '../texts';
 import { summary } from './changes';
 import { type OpenKey, readOlder, shownRevision } from './open-key';
-import { agoOf } from './value-text';
+import { timeAgoOf } from './value-text';
 
 export function History({ opened: { versions, end, refusal } }: { opened: OpenKey }) {
   const [now] = versions;
@@ -25,8 +25,8 @@ export function History({ opened: { versions, end, refusal } }: { opened: OpenKe
               }}
             >
               <code>{summary(version, versions[at + 1])}</code>
-              <span>{agoOf(version.revision)}</span>
-              <small>{t('version {n}', { n: whole(version.version) })}</small>
+              <span>{timeAgoOf(version.revision)}</span>
+              <small>{t('revision {n}', { n: whole(version.revision) })}</small>
             </button>
           </li>
         ))}
@@ -37,7 +37,7 @@ export function History({ opened: { versions, end, refusal } }: { opened: OpenKe
           {t('Older versions')}
         </button>
       )}
-      {end === 'compacted' && oldest !== undefined && (
+      {end === 'all' && oldest !== undefined && oldest.version > 1 && (
         <p class="quiet">{t('{n} older versions were forgotten by compaction.', { n: whole(oldest.version - 1) })}</p>
       )}
     </section>

@@ -6,12 +6,13 @@ import { go, place } from '../place';
 import { askFirst } from '../question';
 import { t } from '../texts';
 import { asked } from './asked';
-import { exporting, importing } from './carry';
 import { drafts, ofNewKey } from './drafts';
 import { Editor } from './editor';
 import { refresh, reveal } from './entries';
+import { exporting } from './exporting';
 import { History } from './history';
-import { openAt, openKey } from './open-key';
+import { importing } from './importing';
+import { openAt, openKey, showNewest } from './open-key';
 import { Ruler } from './ruler';
 import { Search } from './search';
 import { Tree } from './tree';
@@ -44,7 +45,7 @@ export function Keys() {
       <header>
         <h1>{t('Keys')}</h1>
         <Search />
-        <button type="button" class="plain" onClick={() => askFirst(exporting(folder))}>
+        <button type="button" class="plain" onClick={() => askFirst(exporting(folder, revision))}>
           {t('Export…')}
         </button>
         {canChange.value && revision === 0 && (
@@ -77,6 +78,7 @@ export function Keys() {
                 setIsNew(false);
                 void refresh();
                 go('keys', shownKey(key));
+                void openAt(key);
               }}
             />
           </section>
@@ -89,7 +91,7 @@ export function Keys() {
               opened={opened}
               onGone={() => {
                 void refresh();
-                go('keys');
+                void showNewest();
               }}
             />
             <History opened={opened} />

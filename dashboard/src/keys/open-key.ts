@@ -1,7 +1,7 @@
 /** The key that is open: its versions as far as they were read, and which of them is shown. */
 import { signal } from '@preact/signals';
 import { reasonOf } from '../api';
-import { before, get, type Past, type Version } from './store';
+import { get, type Past, pastOf, type Version } from './store';
 
 const readAtOnce = 8;
 
@@ -9,7 +9,7 @@ export interface OpenKey {
   readonly key: Uint8Array;
   /** 0 for the key as it is, otherwise as it was. */
   readonly revision: number;
-  /** Newest first. Empty if the key does not exist. */
+  /** Newest first. Empty if nothing is known of the key. */
   readonly versions: readonly Version[];
   readonly end: Past['end'] | 'reading';
   readonly refusal: string;
@@ -25,13 +25,20 @@ export async function openAt(key: Uint8Array, revision = 0): Promise<void> {
   await reread(key);
 }
 
+/** Shows what was just done to the open key. */
+export async function showNewest(): Promise<void> {
+  shownRevision.value = undefined;
+  if (openKey.value !== undefined) await reread(openKey.value.key);
+}
+
 /** Reads the key again, and its history if it has changed. */
 export async function reread(key: Uint8Array): Promise<void> {
   try {
-    const now = await get(key, openKey.value?.revision);
+    const revision = openKey.value?.revision ?? 0;
+    const now = (await get(key, revision)) ?? (await pastOf(key, revision, 1)).versions[0];
     const opened = openKey.value;
     if (opened?.key !== key) return;
-    if (now === undefined) openKey.value = { ...opened, versions: [], end: 'created', refusal: '' };
+    if (now === undefined) openKey.value = { ...opened, versions: [], end: 'all', refusal: '' };
     else if (now.revision !== opened.versions[0]?.revision) {
       openKey.value = { ...opened, versions: [now], end: 'reading', refusal: '' };
       await readOlder();
@@ -46,7 +53,7 @@ export async function readOlder(): Promise<void> {
   const oldest = opened?.versions.at(-1);
   if (opened === undefined || oldest === undefined) return;
   try {
-    const past = await before(oldest, readAtOnce);
+    const past = await pastOf(oldest.key, oldest.revision - 1, readAtOnce);
     if (openKey.value?.key === opened.key && openKey.value.versions.at(-1) === oldest)
       openKey.value = { ...opened, versions: [...opened.versions, ...past.versions], end: past.end, refusal: '' };
   } catch (cause) {

@@ -1,3 +1,7 @@
 /** A word as a shell reads it. */
 export const quoted = (word: string): string =>
   /^[\w./:@%+=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+
+/** A key as it is shown, in which `\xff` stands for a byte. */
+export const quotedKey = (shown: string): string =>
+  shown.includes('\\x') ? `$'${shown.replaceAll("'", '\\x27')}'` : quoted(shown);

@@ -1,15 +1,19 @@
 /** Reads and writes keys through `/v3/`, with the permissions of the user. */
+import { rangeEndOfPrefix } from '../../../src/base/range-ends';
+import type { KeyHistory } from '../../../src/dashboard/views';
 import { ask, reasonOf } from '../api';
-import { fromBase64, toBase64 } from '../bytes';
+import { fromBase64, percentEncoded, toBase64 } from '../bytes';
 
 export interface Version {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly revision: number;
-  /** How often the key was put since it was created. */
+  /** How often the key was put since it was created; 0 stands for its deletion. */
   readonly version: number;
   readonly lease: string;
 }
+
+export const isDeletion = ({ version }: Version): boolean => version === 0;
 
 /** 64-bit numbers are text in the gateway's JSON, and fields that are 0 or empty are missing. */
 interface KeyValue {
@@ -40,28 +44,28 @@ export async function get(key: Uint8Array, revision = 0): Promise<Version | unde
   return kvs?.[0] && versionOf(kvs[0]);
 }
 
-const pageKeys = 1000;
+/** Pages grow while their values are small, because a thousand large ones would be more than a browser can parse. */
+const pageKeysMin = 16;
+const pageKeysMax = 1024;
+const pageBytes = 4 << 20;
 
 /** All keys that begin with the prefix, in pages, as they were at one revision. 0 is that of the first page. */
 export async function* rangeOf(prefix: Uint8Array, revision: number): AsyncIterable<readonly Version[]> {
   let [key, at]: [Uint8Array, string] = [prefix.length === 0 ? Uint8Array.of(0) : prefix, String(revision)];
-  const end = toBase64(endOf(prefix));
+  const end = toBase64(rangeEndOfPrefix(prefix));
+  let pageKeys = pageKeysMin;
   for (let isMore = true; isMore; ) {
     const request = { key: toBase64(key), range_end: end, limit: String(pageKeys), revision: at };
     const { header, kvs = [], more = false } = await ask<RangeAnswer>('v3/kv/range', request);
     const page = kvs.map(versionOf);
     yield page;
+    const bytes = page.reduce((sum, { value }) => sum + value.length, 0);
+    pageKeys = bytes > pageBytes ? pageKeysMin : Math.min(2 * pageKeys, pageKeysMax);
     const last = page.at(-1);
     if (at === '0') at = header?.revision ?? '0';
     isMore = more && last !== undefined;
     if (last !== undefined) key = Uint8Array.of(...last.key, 0);
   }
-}
-
-/** The first key after all that begin with the prefix. A zero means that there is none. */
-function endOf(prefix: Uint8Array): Uint8Array {
-  const at = prefix.findLastIndex((byte) => byte < 0xff);
-  return at < 0 ? Uint8Array.of(0) : Uint8Array.of(...prefix.subarray(0, at), (prefix[at] ?? 0) + 1);
 }
 
 interface TxnAnswer {
@@ -108,30 +112,32 @@ export const put = (key: Uint8Array, value: Uint8Array, revision: number): Promi
   // A key keeps the lease that it is attached to.
   change(key, revision, { request_put: { key: toBase64(key), value: toBase64(value), ignore_lease: revision !== 0 } });
 
+/** The lease `0` is none. */
+export const attach = (key: Uint8Array, lease: string, revision: number): Promise<Written> =>
+  change(key, revision, { request_put: { key: toBase64(key), lease, ignore_value: true } });
+
 export const remove = (key: Uint8Array, revision: number): Promise<Written> =>
   change(key, revision, { request_delete_range: { key: toBase64(key) } });
 
 export interface Past {
   readonly versions: readonly Version[];
-  /** `created`: nothing is older. `compacted`: the rest is forgotten. `more`: there is more to read. */
-  readonly end: 'created' | 'compacted' | 'more';
+  /** `all`: nothing older is kept. `more`: there is more to read. */
+  readonly end: 'all' | 'more';
 }
 
-/** The versions before this one, newest first. */
-export async function before(version: Version, count: number): Promise<Past> {
+/** The versions and deletions of a key up to a revision, newest first. */
+export async function pastOf(key: Uint8Array, until: number, count: number): Promise<Past> {
   const versions: Version[] = [];
-  let last = version;
-  while (versions.length < count) {
-    if (last.version === 1) return { versions, end: 'created' };
-    try {
-      const older = await get(last.key, last.revision - 1);
-      if (older === undefined) return { versions, end: 'created' };
-      versions.push(older);
-      last = older;
-    } catch (cause) {
-      if (reasonOf(cause).includes('compacted')) return { versions, end: 'compacted' };
-      throw cause;
+  try {
+    const query = `key=${percentEncoded(key)}&revision=${until}&limit=${count}`;
+    const { changes, compacted, next } = await ask<KeyHistory>(`quorate/history?${query}`);
+    for (const { revision, version } of changes) {
+      const found = version === 0 ? undefined : await get(key, Math.max(revision, compacted));
+      versions.push(found ?? { key, value: new Uint8Array(), revision, version: 0, lease: '0' });
     }
+    return { versions, end: next === undefined ? 'all' : 'more' };
+  } catch (cause) {
+    if (reasonOf(cause).includes('compacted')) return { versions, end: 'all' };
+    throw cause;
   }
-  return { versions, end: 'more' };
 }

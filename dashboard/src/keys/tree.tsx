@@ -1,26 +1,33 @@
 /** Draws the rows of the tree that are in view. Arrows walk it, as in every tree. */
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { short, size } from '../figures';
 import { t } from '../texts';
 import { type Entry, loadMore, refusal, rows, type TreeRow, toggle } from './entries';
+import { measure, sizeOf } from './sizes';
 
 /** As in `keys.css`. */
 const rowHigh = 24;
 /** Rows above and below the visible ones, so that fast scrolling shows no gaps. */
 const spare = 12;
+/** The next page of a folder is read this many rows before it comes into view. */
+const ahead = 100;
 
 export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: Entry) => void }) {
   const box = useRef<HTMLDivElement>(null);
   const [view, setView] = useState({ top: 0, high: 800 });
   const [active, setActive] = useState('');
-  const all = rows();
-  const at = Math.max(
-    0,
-    all.findIndex((row) => row.kind === 'entry' && row.entry.key === (active || chosen)),
+  const all = rows.value;
+  const at = useMemo(
+    () =>
+      Math.max(
+        0,
+        all.findIndex((row) => row.kind === 'entry' && row.entry.key === (active || chosen)),
+      ),
+    [all, active, chosen],
   );
   const first = Math.max(0, Math.floor(view.top / rowHigh) - spare);
   const shown = all.slice(first, first + Math.ceil(view.high / rowHigh) + 2 * spare);
-  const missing = shown.find((row) => row.kind === 'more');
+  const missing = all.slice(first, first + shown.length + ahead).find((row) => row.kind === 'more');
 
   useEffect(() => {
     const element = box.current;
@@ -33,10 +40,12 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
   }, []);
   useEffect(() => {
     if (missing?.kind === 'more') void loadMore(missing.folder);
+    void measure(shown.flatMap((row) => (row.kind === 'entry' ? [row.entry] : [])));
   });
 
   const goTo = (place: number) => {
-    const row = all[Math.min(Math.max(0, place), all.length - 1)];
+    const wanted = Math.min(Math.max(0, place), all.length - 1);
+    const row = all[all[wanted]?.kind === 'more' ? wanted - 1 : wanted];
     if (row?.kind !== 'entry') return;
     setActive(row.entry.key);
     const [element, top] = [box.current, all.indexOf(row) * rowHigh];
@@ -90,6 +99,7 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
               key={row.kind === 'entry' ? row.entry.key : `${row.folder} more`}
               row={row}
               place={first + i}
+              sizeBytes={row.kind === 'entry' ? sizeOf(row.entry) : undefined}
               isChosen={row.kind === 'entry' && row.entry.key === chosen}
               isActive={first + i === at}
               onPress={() => press(row)}
@@ -110,12 +120,13 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
 interface RowProps {
   readonly row: TreeRow;
   readonly place: number;
+  readonly sizeBytes: number | undefined;
   readonly isChosen: boolean;
   readonly isActive: boolean;
   readonly onPress: () => void;
 }
 
-function Row({ row, place, isChosen, isActive, onPress }: RowProps) {
+function Row({ row, place, sizeBytes, isChosen, isActive, onPress }: RowProps) {
   const style = { top: `${place * rowHigh}px`, paddingLeft: `${10 + row.depth * 14}px` };
   if (row.kind === 'more')
     return (
@@ -146,7 +157,7 @@ function Row({ row, place, isChosen, isActive, onPress }: RowProps) {
         <bdi>{name}</bdi>
       </span>
       {isFolder && <small>{entry.keys == null ? '…' : short(entry.keys)}</small>}
-      <small class="size">{entry.storedBytes === undefined ? '' : size(entry.storedBytes)}</small>
+      <small class="size">{sizeBytes === undefined ? '' : size(sizeBytes)}</small>
     </div>
   );
 }

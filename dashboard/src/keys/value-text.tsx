@@ -54,11 +54,13 @@ export function ValueText({ value, changes }: { value: Uint8Array; changes: Read
 }
 
 /** Times are known for as long as the figures go back. Before that, there is the revision. */
-export function agoOf(revision: number): string {
+export const agoOf = (revision: number): string => timeAgoOf(revision) ?? t('revision {n}', { n: whole(revision) });
+
+export function timeAgoOf(revision: number): string | undefined {
   // Read first, so that a time that is not known yet is looked for again each second.
   const now = newestSecond.value;
   const second = timeOf(revision);
-  if (second === undefined) return t('revision {n}', { n: whole(revision) });
+  if (second === undefined) return undefined;
   return t('{time} ago', { time: duration(now - second) });
 }
 

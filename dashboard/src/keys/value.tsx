@@ -3,17 +3,20 @@ import { useEffect, useState } from 'preact/hooks';
 import { shownKey, textOf } from '../bytes';
 import { canChange } from '../can-change';
 import { Command, CopyButton } from '../command';
-import { size, whole } from '../figures';
+import { duration, size, whole } from '../figures';
 import { hexOf } from '../ids';
-import { type Asked, askFirst } from '../question';
+import { leaseOf, secondsLeft } from '../leases/book';
+import { usePolled } from '../polled';
+import { askFirst } from '../question';
 import { t } from '../texts';
 import { lastChanges } from './changes';
+import { deletion, expiry, restoring } from './deeds';
 import { drafts } from './drafts';
-import { Editor, editable } from './editor';
-import { type OpenKey, openAt, reread, shownRevision } from './open-key';
-import { quoted } from './quoted';
-import { remove, type Version } from './store';
-import { agoOf, ValueText } from './value-text';
+import { Editor } from './editor';
+import { type OpenKey, reread, showNewest, shownRevision } from './open-key';
+import { quotedKey } from './quoted';
+import { isDeletion, type Version } from './store';
+import { timeAgoOf, ValueText } from './value-text';
 
 /** A key that others change is read again as often as this. */
 const rereadMs = 2000;
@@ -21,8 +24,7 @@ const rereadMs = 2000;
 export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void }) {
   const { key, revision, versions, end, refusal } = opened;
   const name = shownKey(key);
-  const [edited, setEdited] = useState<{ readonly text?: string } | undefined>(drafts.has(name) ? {} : undefined);
-  const isEditing = edited !== undefined;
+  const [isEditing, setIsEditing] = useState(drafts.has(name));
   useEffect(() => {
     if (isEditing) return;
     const timer = setInterval(() => !document.hidden && void reread(key), rereadMs);
@@ -35,50 +37,52 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
   if (now === undefined || shown === undefined)
     return <Missing name={name} isReading={end === 'reading'} refusal={refusal} isPast={revision !== 0} />;
   const isPast = shown !== now || revision !== 0;
-  const text = textOf(shown.value);
+  const text = isDeletion(shown) ? undefined : textOf(shown.value);
+  const restorable = isDeletion(shown) ? versions[versions.indexOf(shown) + 1] : isPast ? shown : undefined;
+  const mayChange = canChange.value && revision === 0;
   return (
     <section class="value" data-past={isPast}>
       <header>
         <h2>{name}</h2>
-        {text !== undefined && !isEditing && <CopyButton kind="plain" text={text} />}
-        {canChange.value && !isEditing && revision === 0 && (
-          <>
-            {!isPast && (
+        {/* They stay while the editor is open, so that the focus can return to them. */}
+        <div class="acts" hidden={isEditing}>
+          {text !== undefined && <CopyButton kind="plain" text={text} />}
+          {mayChange && restorable !== undefined && (
+            <button type="button" onClick={() => askFirst(restoring(restorable, now))}>
+              {isDeletion(shown) ? t('Put its last value back…') : t('Put this value back…')}
+            </button>
+          )}
+          {mayChange && !isPast && !isDeletion(now) && (
+            <>
+              <button type="button" class="plain" onClick={() => askFirst(expiry(now))}>
+                TTL…
+              </button>
               <button type="button" class="plain" onClick={() => askFirst(deletion(now, onGone))}>
                 {t('Delete…')}
               </button>
-            )}
-            {text !== undefined && (
-              <button type="button" onClick={() => setEdited(isPast ? { text: editable(shown.value) } : {})}>
-                {isPast ? t('Put this value back…') : t('Edit')}
-              </button>
-            )}
-          </>
-        )}
+              {text !== undefined && (
+                <button type="button" onClick={() => setIsEditing(true)}>
+                  {t('Edit')}
+                </button>
+              )}
+            </>
+          )}
+        </div>
       </header>
-      <div class="facts">
-        <span>
-          {isPast ? t('As of revision {n}', { n: whole(shown.revision) }) : `${t('Changed')} ${agoOf(shown.revision)}`}
-        </span>
-        <span>{t('version {n}', { n: whole(shown.version) })}</span>
-        <span>{size(shown.value.length)}</span>
-        <span>{shown.lease === '0' ? t('no lease') : t('lease {id}', { id: hexOf(shown.lease) })}</span>
-      </div>
+      <Facts shown={shown} isPast={isPast} />
       {isEditing ? (
         <Editor
           version={now}
-          text={edited.text}
-          onClose={() => setEdited(undefined)}
-          onSaved={() => {
-            setEdited(undefined);
-            void openAt(key);
-          }}
+          onClose={() => setIsEditing(false)}
+          onSaved={() => showNewest().then(() => setIsEditing(false))}
         />
+      ) : isDeletion(shown) ? (
+        <p class="empty">{t('This key was deleted.')}</p>
       ) : (
         <>
           <ValueText value={shown.value} changes={lastChanges(versions.slice(Math.max(0, at)))} />
           <div class="under">
-            <Command text={`etcdctl get ${quoted(name)}${isPast ? ` --rev=${shown.revision}` : ''}`} />
+            <Command text={`etcdctl get ${quotedKey(name)}${isPast ? ` --rev=${shown.revision}` : ''}`} />
           </div>
         </>
       )}
@@ -86,20 +90,32 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
   );
 }
 
-function deletion({ key, revision }: Version, onGone: () => void): Asked {
-  const name = shownKey(key);
-  return {
-    title: t('Delete {name}?', { name }),
-    cost: t('Programs that read it find nothing from then on. Its old values stay readable until the next compaction.'),
-    command: `etcdctl del ${quoted(name)}`,
-    label: t('Delete key'),
-    isDanger: true,
-    async run() {
-      const done = await remove(key, revision);
-      if (!done.ok) throw new Error(t('Somebody has changed it meanwhile. Nothing was deleted.'));
-      onGone();
-    },
-  };
+function Facts({ shown, isPast }: { shown: Version; isPast: boolean }) {
+  const { revision, version, value, lease } = shown;
+  const ago = timeAgoOf(revision);
+  return (
+    <div class="facts">
+      {ago !== undefined && (
+        <span>
+          {t('Changed')} <b>{ago}</b>
+        </span>
+      )}
+      <span>{t(isPast ? 'As of revision {n}' : 'revision {n}', { n: whole(revision) })}</span>
+      {!isDeletion(shown) && (
+        <>
+          <span>{t('version {n}', { n: whole(version) })}</span>
+          <span>{size(value.length)}</span>
+          <span>{lease === '0' ? t('no lease') : t('lease {id}', { id: hexOf(lease) })}</span>
+        </>
+      )}
+      {lease !== '0' && !isPast && <Countdown key={lease} lease={lease} />}
+    </div>
+  );
+}
+
+function Countdown({ lease }: { lease: string }) {
+  const { found } = usePolled(() => leaseOf(lease, false));
+  return found === undefined ? null : <b>{t('ends in {time}', { time: duration(secondsLeft(found)) })}</b>;
 }
 
 interface MissingProps {

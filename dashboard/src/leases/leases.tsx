@@ -1,102 +1,118 @@
 /** Who holds a lock and who waits for it, and all leases. */
-import { useEffect, useState } from 'preact/hooks';
+import { useState } from 'preact/hooks';
 import { ask } from '../api';
 import { shownKey } from '../bytes';
 import { canChange } from '../can-change';
 import { Command } from '../command';
 import { whole } from '../figures';
 import { decimalOf } from '../ids';
-import { type Asked, askFirst } from '../question';
+import { agoOf } from '../keys/value-text';
+import { linkTo } from '../place';
+import { usePolled } from '../polled';
+import { askFirst } from '../question';
 import { t } from '../texts';
-import { type Found, type Lease, leasesMax, type Queue, readLeases } from './book';
+import { type Found, type Lease, leasesMax, readLeases, secondsLeft } from './book';
+import { type Line, type Place, readLines } from './lines';
 
-const readMs = 3000;
-/** The rest of a queue is only counted. */
-const waitingShown = 6;
+/** The other keys of a lease are only counted. */
+const keysShown = 3;
+
+/** Asks whether to end a lease. */
+type End = (lease: { readonly id: string; readonly name: string; readonly cost: string }) => void;
 
 export function Leases() {
-  const [found, setFound] = useState<Found | undefined>(undefined);
-  const [refusal, setRefusal] = useState('');
-  useEffect(() => {
-    const look = () =>
-      readLeases().then(
-        (answer) => {
-          setFound(answer);
-          setRefusal('');
-        },
-        (cause: Error) => setRefusal(cause.message),
-      );
-    void look();
-    const timer = setInterval(() => !document.hidden && void look(), readMs);
-    return () => clearInterval(timer);
-  }, []);
+  const [part, setPart] = useState('');
+  const [all, held] = [usePolled(() => readLeases(part), part), usePolled(readLines)];
+  const end: End = ({ id, name, cost }) =>
+    askFirst({
+      title: t('End the lease of {name}?', { name }),
+      cost,
+      command: `etcdctl lease revoke ${id}`,
+      label: t('End the lease'),
+      isDanger: true,
+      async run() {
+        await ask('v3/lease/revoke', { ID: decimalOf(id) });
+        all.again();
+        held.again();
+      },
+    });
+  const { lines = [], isAll = true } = held.found ?? {};
+  const refusal = all.refusal || held.refusal;
   return (
-    <div class="page">
+    <div class="page leases">
       <header>
         <h1>{t('Leases and locks')}</h1>
-        <span class="quiet">{found !== undefined && t('{n} leases', { n: whole(found.total) })}</span>
+        <span class="quiet grow">{all.found !== undefined && t('{n} leases', { n: whole(all.found.total) })}</span>
+        <input
+          type="search"
+          aria-label={t('Part of a lease ID')}
+          placeholder={t('Part of a lease ID')}
+          onChange={(event) => setPart(event.currentTarget.value)}
+        />
       </header>
       {refusal !== '' && <p class="bad">{refusal}</p>}
-      {found !== undefined && found.queues.length > 0 && <Queues queues={found.queues} />}
-      {found !== undefined && <All {...found} />}
+      {lines.length > 0 && (
+        <section>
+          <h2>{t('Who holds, and who waits')}</h2>
+          <table>
+            <tbody>
+              {lines.map((line) => (
+                <LineRow key={line.name} line={line} end={end} />
+              ))}
+            </tbody>
+          </table>
+          {!isAll && <p class="quiet">{t('There are more than these.')}</p>}
+        </section>
+      )}
+      {all.found !== undefined && <All found={all.found} isFiltered={part !== ''} end={end} />}
     </div>
   );
 }
 
-const ending = (name: string, id: string, cost: string): Asked => ({
-  title: t('End the lease of {name}?', { name }),
-  cost,
-  command: `etcdctl lease revoke ${id}`,
-  label: t('End the lease'),
-  isDanger: true,
-  run: () => ask('v3/lease/revoke', { ID: decimalOf(id) }),
-});
-
-const releaseCost = () =>
-  t(
+function LineRow({ line: { name, holders, waiting, more, items }, end }: { line: Line; end: End }) {
+  const cost = t(
     'The holder is not asked. If it still works, two may do the same work for a moment. The next in the queue follows.',
   );
-
-function Queues({ queues }: { queues: readonly Queue[] }) {
+  const [holder] = holders;
   return (
-    <section>
-      <h2>{t('Who holds, and who waits')}</h2>
-      <table>
-        <tbody>
-          {queues.map(({ name, waiting: [holder, ...others] }) => (
-            <tr key={name}>
-              <th scope="row" class="mono">
-                {name}
-              </th>
-              <td>
-                <div class="queue">
-                  <b>{holder?.value || holder?.lease}</b>
-                  {others.slice(0, waitingShown).map(({ lease, value }) => (
-                    <span key={lease}>{value || lease}</span>
-                  ))}
-                  {others.length > waitingShown && t('{n} more', { n: others.length - waitingShown })}
-                </div>
-              </td>
-              <td class="number">
-                {canChange.value && holder !== undefined && (
-                  <button
-                    type="button"
-                    class="plain"
-                    onClick={() => askFirst(ending(name, holder.lease, releaseCost()))}
-                  >
-                    {t('Release')}…
-                  </button>
-                )}
-              </td>
-            </tr>
+    <tr>
+      <th scope="row" class="mono">
+        {name}
+      </th>
+      <td>
+        <div class="queue">
+          {holders.map((place) => (
+            <b key={place.since}>
+              <Who {...place} />
+            </b>
           ))}
-        </tbody>
-      </table>
-    </section>
+          {waiting.map((place) => (
+            <span key={place.since}>
+              <Who {...place} />
+            </span>
+          ))}
+          {more > 0 && t('{n} more', { n: whole(more) })}
+          {items !== undefined && <span>{t('{n} items wait', { n: whole(items) })}</span>}
+        </div>
+      </td>
+      <td class="number">
+        {canChange.value && holder !== undefined && items === undefined && (
+          <button type="button" class="plain" onClick={() => end({ id: holder.lease, name, cost })}>
+            {t('Release')}…
+          </button>
+        )}
+      </td>
+    </tr>
   );
 }
 
-function All({ total, leases }: Found) {
+const Who = ({ who, since }: Place) => (
+  <>
+    <bdi>{who}</bdi> <small>{agoOf(since)}</small>
+  </>
+);
+
+function All({ found: { total, leases }, isFiltered, end }: { found: Found; isFiltered: boolean; end: End }) {
   return (
     <section>
       <h2>
@@ -104,7 +120,7 @@ function All({ total, leases }: Found) {
           ? t('{n} leases of {total}, the shortest time first', { n: leasesMax, total: whole(total) })
           : t('Leases, the shortest time first')}
       </h2>
-      {total === 0 && (
+      {total === 0 && !isFiltered && (
         <div class="empty">
           <p>{t('There are no leases. Keys with a lease go when its time is over:')}</p>
           <Command text="etcdctl lease grant 60" />
@@ -113,7 +129,7 @@ function All({ total, leases }: Found) {
       <table>
         <tbody>
           {leases.map((lease) => (
-            <Row key={lease.id} {...lease} />
+            <LeaseRow key={lease.id} lease={lease} end={end} />
           ))}
         </tbody>
       </table>
@@ -121,32 +137,46 @@ function All({ total, leases }: Found) {
   );
 }
 
-function Row({ id, ttl, granted, keys }: Lease) {
-  const [first, ...others] = keys;
+function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
+  const { id, granted, keys } = lease;
+  const left = secondsLeft(lease);
+  const cost = t('{n} keys are deleted with it.', { n: keys?.length ?? '?' });
   return (
     <tr>
       <th scope="row" class="mono">
         {id}
       </th>
       <td class="mono">
-        {first === undefined ? <span class="quiet">{t('no keys')}</span> : shownKey(first)}
-        {others.length > 0 && <span class="quiet"> {t('and {n} more', { n: others.length })}</span>}
+        {keys === undefined ? <span class="quiet">{t('You may not read this.')}</span> : <Attached keys={keys} />}
       </td>
       <td class="time">
-        <meter value={granted === 0 ? 0 : ttl / granted} />
+        <meter value={granted === 0 ? 0 : left / granted} />
       </td>
-      <td class="number">{t('{n} of {all} s', { n: ttl, all: granted })}</td>
+      <td class="number">{t('{n} of {all} s', { n: left, all: granted })}</td>
       <td class="number">
         {canChange.value && (
-          <button
-            type="button"
-            class="plain"
-            onClick={() => askFirst(ending(id, id, t('{n} keys are deleted with it.', { n: keys.length })))}
-          >
+          <button type="button" class="plain" onClick={() => end({ id, name: id, cost })}>
             {t('End')}…
           </button>
         )}
       </td>
     </tr>
+  );
+}
+
+function Attached({ keys }: { keys: readonly Uint8Array[] }) {
+  return (
+    <div class="acts">
+      {keys.length === 0 && <span class="quiet">{t('no keys')}</span>}
+      {keys
+        .slice(0, keysShown)
+        .map(shownKey)
+        .map((key) => (
+          <a key={key} href={linkTo('keys', key)}>
+            {key}
+          </a>
+        ))}
+      {keys.length > keysShown && <span class="quiet">{t('and {n} more', { n: keys.length - keysShown })}</span>}
+    </div>
   );
 }

@@ -9,8 +9,9 @@ export const cutOff: Trouble = ({ cluster, leader }) => {
   const { members, seenFrom } = cluster;
   const own = members.find(({ id }) => id === seenFrom);
   const others = members.filter((each) => each !== own);
-  // Who hears a leader is not cut off, however busy the others are.
-  if (leader !== undefined || own === undefined || others.length < 2 || !others.every(isSilent)) return undefined;
+  // Who hears a leader is not cut off, however busy the others are. A leader itself takes seconds to step down.
+  const hearsLeader = leader !== undefined && leader.id !== seenFrom;
+  if (hearsLeader || own === undefined || others.length < 2 || !others.every(isSilent)) return undefined;
   const name = nameOf(own);
   return {
     mood: 'bad',

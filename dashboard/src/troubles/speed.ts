@@ -2,26 +2,12 @@
 import type { Follower, Member } from '../../../src/dashboard/views';
 import { nameOf } from '../cluster';
 import { ms, whole } from '../figures';
-import { rowOf } from '../tapes';
+import { slowSyncOf } from '../syncs';
 import { t } from '../texts';
 import { isSilent, type Trouble } from './trouble';
 
 /** Entries that a follower may lack before it counts as behind. etcd keeps about this many for it. */
 const lagMax = 5000;
-/** etcd's documents call a disk slow from here on. */
-export const syncMsMax = 100;
-/** One slow moment is not a slow disk. */
-const slowSeconds = 2;
-const lookedSeconds = 5;
-
-/** The newest time of a disk that is slow now, second after second. */
-function slowSyncOf(id: string): number | undefined {
-  const measured = rowOf(id, 'syncP50')
-    .slice(-lookedSeconds)
-    .filter((value) => value !== null)
-    .slice(-slowSeconds);
-  return measured.length === slowSeconds && measured.every((value) => value > syncMsMax) ? measured.at(-1) : undefined;
-}
 
 export const slowDisk: Trouble = ({ cluster, leader }) => {
   const member = cluster.members.find((each) => !isSilent(each) && slowSyncOf(each.id) !== undefined);

@@ -1,7 +1,11 @@
 /** Every change of users and roles: what is asked, what it costs, and the request. */
+
+import { equalBytes } from '../../../src/base/bytes';
+import { rangeEndOfPrefix } from '../../../src/base/range-ends';
 import { ask } from '../api';
-import { quoted } from '../keys/quoted';
-import type { Asked } from '../question';
+import { shownKey } from '../bytes';
+import { quoted, quotedKey } from '../keys/quoted';
+import { type Asked, textIn } from '../question';
 import { t } from '../texts';
 import { type Book, type Permission, shownRange, typedRange, wireRange } from './book';
 
@@ -10,13 +14,21 @@ export interface Form extends Asked {
   readonly button: string;
 }
 
-const textIn = (form: FormData, name: string): string => String(form.get(name) ?? '');
+/** The keys of a permission, as arguments of etcdctl. */
+function rangeWords({ key, end }: Pick<Permission, 'key' | 'end'>): string {
+  const isZero = (bytes: Uint8Array) => bytes.length === 1 && bytes[0] === 0;
+  const from = quotedKey(isZero(key) ? '' : shownKey(key));
+  if (end.length === 0) return from;
+  if (isZero(end)) return `--from-key ${from}`;
+  return equalBytes(end, rangeEndOfPrefix(key)) ? `--prefix ${from}` : `${from} ${quotedKey(shownKey(end))}`;
+}
 
 export const userForms = {
   add: (): Form => ({
     button: t('Add user'),
     title: t('Add a user'),
     cost: t('It may do nothing until it has a role.'),
+    command: (form) => `etcdctl user add ${quoted(textIn(form, 'name'))}`,
     label: t('Add user'),
     fields: [
       { name: 'name', label: t('Name') },
@@ -29,6 +41,10 @@ export const userForms = {
     button: t('Roles'),
     title: t('The roles of {name}', { name: user }),
     cost: t('Its clients can do more, or less, from the next request on.'),
+    command(form) {
+      const role = textIn(form, 'role');
+      return `etcdctl user ${held.includes(role) ? 'revoke' : 'grant'}-role ${quoted(user)} ${quoted(role)}`;
+    },
     label: t('Change'),
     fields: [
       {
@@ -53,6 +69,7 @@ export const userForms = {
     button: t('Password'),
     title: t('A new password for {name}', { name }),
     cost: t('All its clients must log in again.'),
+    command: `etcdctl user passwd ${quoted(name)}`,
     label: t('Change password'),
     fields: [{ name: 'password', label: t('New password'), isSecret: true }],
     run: (form) => ask('v3/auth/user/changepw', { name, password: textIn(form, 'password') }),
@@ -74,6 +91,7 @@ export const roleForms = {
     button: t('Add role'),
     title: t('Add a role'),
     cost: t('It allows nothing until it has a permission.'),
+    command: (form) => `etcdctl role add ${quoted(textIn(form, 'name'))}`,
     label: t('Add role'),
     fields: [{ name: 'name', label: t('Name') }],
     run: (form) => ask('v3/auth/role/add', { name: textIn(form, 'name') }),
@@ -83,6 +101,8 @@ export const roleForms = {
     button: t('Allow'),
     title: t('What may {name} do?', { name }),
     cost: t('All users with this role can do it from then on. A key that ends with * stands for all that begin so.'),
+    command: (form) =>
+      `etcdctl role grant-permission ${quoted(name)} ${textIn(form, 'type').toLowerCase()} ${rangeWords(typedRange(textIn(form, 'range')))}`,
     label: t('Allow it'),
     fields: [
       {
@@ -107,6 +127,7 @@ export const roleForms = {
     button: t('Forbid'),
     title: t('Forbid {range}?', { range: shownRange(permission) }),
     cost: t('Users with the role {role} lose these keys, unless another role allows them.', { role }),
+    command: `etcdctl role revoke-permission ${quoted(role)} ${rangeWords(permission)}`,
     label: t('Forbid it'),
     isDanger: true,
     run: () => ask('v3/auth/role/revoke', { role, ...wireRange(permission) }),

@@ -53,7 +53,8 @@ function Refusal() {
 }
 
 function May({ found }: { found: Book }) {
-  const [name, setName] = useState(found.users[0]?.name ?? '');
+  const [chosen, setName] = useState('');
+  const { name = '' } = found.users.find((each) => each.name === chosen) ?? found.users[0] ?? {};
   const [access, setAccess] = useState<'READ' | 'WRITE'>('READ');
   const [key, setKey] = useState('');
   const role = roleThatLets(found, name, access, key);
@@ -109,7 +110,10 @@ function UserList({ users, roles: all }: Book) {
               <td>{roles.join(', ') || <span class="quiet">{t('no role')}</span>}</td>
               {canChange.value && (
                 <td>
-                  <Acts forms={[userForms.roles(all, name, roles), userForms.password(name), userForms.remove(name)]} />
+                  <Acts
+                    about={name}
+                    forms={[userForms.roles(all, name, roles), userForms.password(name), userForms.remove(name)]}
+                  />
                 </td>
               )}
             </tr>
@@ -136,23 +140,16 @@ function RoleList({ roles }: Book) {
               <td>
                 {name === 'root' && t('everything')}
                 {permissions.map((each) => (
-                  <div key={`${each.type}${shownRange(each)}`}>
+                  <div class="permission" key={`${each.type}${shownRange(each)}`}>
                     {{ READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[each.type]}{' '}
                     <code>{shownRange(each)}</code>
+                    {canChange.value && <Acts forms={[roleForms.revoke(name, each)]} about={shownRange(each)} />}
                   </div>
                 ))}
               </td>
               {canChange.value && (
                 <td>
-                  {name !== 'root' && (
-                    <Acts
-                      forms={[
-                        roleForms.grant(name),
-                        ...permissions.map((each) => roleForms.revoke(name, each)),
-                        roleForms.remove(name),
-                      ]}
-                    />
-                  )}
+                  {name !== 'root' && <Acts about={name} forms={[roleForms.grant(name), roleForms.remove(name)]} />}
                 </td>
               )}
             </tr>
@@ -166,18 +163,26 @@ function RoleList({ roles }: Book) {
 function open(form: Form): void {
   askFirst({
     ...form,
-    async run(filled, closed) {
-      await form.run(filled, closed);
+    async run(filled, running) {
+      await form.run(filled, running);
       await readBook();
     },
   });
 }
 
-function Acts({ forms }: { forms: readonly Form[] }) {
+/** `about` tells the buttons of different rows apart, for those who hear the page. */
+function Acts({ forms, about = '' }: { forms: readonly Form[]; about?: string }) {
   return (
     <div class="acts">
       {forms.map((form) => (
-        <button type="button" class="plain" key={form.title} title={form.title} onClick={() => open(form)}>
+        <button
+          type="button"
+          class="plain"
+          key={form.title}
+          title={form.title}
+          aria-label={`${form.button}… ${about}`}
+          onClick={() => open(form)}
+        >
           {form.button}…
         </button>
       ))}

@@ -2,7 +2,7 @@
 
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../../src/base/range-ends';
-import { Refused, send } from '../api';
+import { Refused, resultsIn, send } from '../api';
 import { fromBase64, shownKey, toBase64 } from '../bytes';
 
 export interface Change {
@@ -22,13 +22,11 @@ interface KeyValue {
   readonly mod_revision?: string;
 }
 
-interface Line {
-  readonly result?: {
-    readonly events?: readonly { readonly type?: string; readonly kv: KeyValue; readonly prev_kv?: KeyValue }[];
-    readonly compact_revision?: string;
-    readonly cancel_reason?: string;
-  };
-  readonly error?: { readonly message: string };
+interface Result {
+  readonly header?: { readonly revision?: string };
+  readonly events?: readonly { readonly type?: string; readonly kv: KeyValue; readonly prev_kv?: KeyValue }[];
+  readonly compact_revision?: string;
+  readonly cancel_reason?: string;
 }
 
 const keptMax = 500;
@@ -46,7 +44,8 @@ let pending: Change[] = [];
 
 function add(found: readonly Change[]): void {
   if (pending.length === 0) setTimeout(draw, drawMs);
-  pending.push(...found);
+  // One deletion may have a million events, which are too many for the arguments of a call.
+  for (const change of found) pending.push(change);
 }
 
 function draw(): void {
@@ -58,6 +57,7 @@ function draw(): void {
 /** Watches all keys that begin with `prefix`, from a revision on or, with 0, from now. Returns what ends it. */
 export function watch(prefix: Uint8Array, revision: number): () => void {
   const abort = new AbortController();
+  pending = [];
   changes.value = [];
   refusal.value = '';
   void listen(prefix, revision, abort.signal);
@@ -75,12 +75,12 @@ async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): P
         prev_kv: true,
       };
       const response = await send('v3/watch', { create_request: request }, signal);
-      for await (const { result, error } of linesIn(response)) {
-        if (error !== undefined) throw new Refused(error.message);
-        if (result?.compact_revision !== undefined) throw new Refused(`compacted ${result.compact_revision}`);
-        if (result?.cancel_reason) throw new Refused(result.cancel_reason);
-        const found = (result?.events ?? []).map(changeOf);
-        revision = Math.max(revision, ...found.map((change) => change.revision + 1));
+      for await (const result of resultsIn<Result>(response)) {
+        if (result.compact_revision !== undefined) throw new Refused(`compacted ${result.compact_revision}`);
+        if (result.cancel_reason) throw new Refused(result.cancel_reason);
+        const found = (result.events ?? []).map(changeOf);
+        revision ||= Number(result.header?.revision ?? -1) + 1;
+        revision = Math.max(revision, (found.at(-1)?.revision ?? -1) + 1);
         if (found.length > 0) add(found);
       }
     } catch (cause) {
@@ -90,18 +90,6 @@ async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): P
       }
     }
     await new Promise((resolve) => setTimeout(resolve, retryMs));
-  }
-}
-
-async function* linesIn(response: Response): AsyncGenerator<Line> {
-  const reader = response.body?.getReader();
-  const decoder = new TextDecoder();
-  for (let rest = ''; reader !== undefined; ) {
-    const { done, value } = await reader.read();
-    if (done) return;
-    const lines = (rest + decoder.decode(value, { stream: true })).split('\n');
-    rest = lines.pop() ?? '';
-    for (const line of lines) if (line !== '') yield JSON.parse(line) as Line;
   }
 }
 

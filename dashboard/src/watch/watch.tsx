@@ -174,14 +174,14 @@ function Detail({ change: { key, kind, value, before, revision } }: { change: Ch
       <code>{key}</code>
       <p class="quiet">{t('revision {n}', { n: whole(revision) })}</p>
       {names.length === 0 && <p class="quiet">{t('put again, unchanged')}</p>}
-      <dl>
+      <div>
         {names.map((name) => (
           <div key={name}>
             {old.has(name) && <del>{fieldText(name, old.get(name) ?? '')}</del>}
             {now.has(name) && <ins>{fieldText(name, now.get(name) ?? '')}</ins>}
           </div>
         ))}
-      </dl>
+      </div>
       <a href={linkTo('keys', key)}>{t('Open its history')}</a>
     </div>
   );

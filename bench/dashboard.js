@@ -1,0 +1,121 @@
+/**
+ * `node bench/dashboard.js [--keys 1000000] [--rounds 7]`: measures the dashboard in Chromium, on three
+ * members. Run `npm run build` first.
+ *
+ * Browsers run on other machines than members. So to see what ten open pages cost, their requests are recorded, and sent
+ * again without the browser.
+ */
+import { get, request } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { connect } from '../dist/client/index.js';
+import { closePage, openBrowser, openPage } from '../interop/dashboard/browser.js';
+import { putCompany } from '../interop/dashboard/company.js';
+import { generate } from './generators.js';
+import { withCluster } from './measure.js';
+
+const { values: options } = parseArgs({
+  options: { keys: { type: 'string', default: '1000000' }, rounds: { type: 'string', default: '7' } },
+});
+const tenPages = 'live live live keys/config%2Fmail%2Fretry keys watch leases members slow configuration'.split(' ');
+const seconds = 10;
+const puts = { work: 'put', pace: 1000, clients: 100, connections: 10, keys: 1000, warmup: 1, seconds: seconds - 1 };
+const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
+
+await withCluster('quorate', measure, 3);
+
+async function measure(cluster) {
+  const url = `http://${(await cluster.leader()).endpoint}`;
+  const etcd = connect(url, { timeoutMs: 180_000 });
+  await putCompany(etcd, Number(options.keys));
+  await Promise.all(Array.from({ length: 20 }, (_, i) => etcd.lock(`locks/job-${i}`)));
+  const browser = await openBrowser();
+  await paint(browser, url);
+  await scrollAndSearch(browser, url);
+  const requests = await recordPages(browser, url);
+  await browser.close();
+  await comparePuts(cluster, requests);
+  await etcd.close();
+}
+
+async function paint(browser, url) {
+  const [paints, verdicts] = [[], []];
+  for (let i = 0; i < 5; i++) {
+    const { page } = await openPage(browser, `${url}/ui/`);
+    const number = async (found) => (await page.waitForFunction(found)).jsonValue();
+    verdicts.push(await number(() => document.querySelector('.lane') && performance.now()));
+    paints.push(await number(() => performance.getEntriesByName('first-contentful-paint')[0]?.startTime));
+    await closePage(page);
+  }
+  console.log(`first paint: ${median(paints).toFixed(0)} ms; with all members: ${median(verdicts).toFixed(0)} ms`);
+}
+
+async function scrollAndSearch(browser, url) {
+  const { page } = await openPage(browser, `${url}/ui/#/keys/${encodeURIComponent('/registry/events/')}`);
+  await page.getByRole('treeitem', { name: /events.*iB/ }).waitFor();
+  const { frames, rows } = await page.getByRole('tree').evaluate(async (tree, ms) => {
+    let count = 0;
+    for (const endMs = performance.now() + ms; performance.now() < endMs; count++) {
+      tree.scrollTop += 120;
+      await new Promise(requestAnimationFrame);
+    }
+    return { frames: count, rows: Math.round(tree.scrollTop / 24) };
+  }, seconds * 1000);
+  console.log(`scrolling: ${(frames / seconds).toFixed(1)} frames/s over ${rows} rows`);
+  // Both find only the last keys, so they look at all.
+  for (const [mode, text] of Object.entries({ contains: 'search/timeouts', pattern: '(mail|search)/t.*s$' })) {
+    await page.getByRole('searchbox').fill('');
+    await page.getByText(/^[\d,]+ keys$/).waitFor();
+    await page.getByRole('button', { name: mode }).click();
+    const beganMs = performance.now();
+    await page.getByRole('searchbox').fill(text);
+    await page.waitForFunction(() => document.querySelector('[title="config/search/timeouts"]'));
+    console.log(`search, ${mode}: ${(performance.now() - beganMs).toFixed(0)} ms from the last letter`);
+  }
+  await closePage(page);
+}
+
+/** What open pages ask for in some seconds, and the watch that was begun before. */
+async function recordPages(browser, url) {
+  const requests = [];
+  for (const hash of tenPages) {
+    const { page } = await openPage(browser, 'about:blank');
+    page.on('request', (asked) => requests.push({ atMs: performance.now(), url: asked.url(), body: asked.postData() }));
+    await page.goto(`${url}/ui/#/${hash}`);
+  }
+  await sleep(3000);
+  const beganMs = performance.now();
+  await sleep(seconds * 1000);
+  return requests
+    .filter((each) => each.atMs >= beganMs || each.url.endsWith('/watch'))
+    .map((each) => ({ ...each, atMs: Math.max(0, each.atMs - beganMs) }));
+}
+
+async function comparePuts(cluster, requests) {
+  const p99With = async (some) => {
+    const sent = Promise.all(some.map(repeat));
+    const { p99Ms } = await generate('own', cluster, puts);
+    for (const each of await sent) each.destroy();
+    return p99Ms;
+  };
+  await p99With(requests);
+  const [alone, beside] = [[], []];
+  for (let round = 0; round < Number(options.rounds); round++) {
+    alone.push(await p99With([]));
+    beside.push(await p99With(requests));
+  }
+  const shown = (values) => `${median(values).toFixed(1)} ms (${values.map((ms) => ms.toFixed(1)).join(' ')})`;
+  console.log(`p99 of ${puts.pace} puts/s: ${shown(alone)}\nwith ten pages open: ${shown(beside)}`);
+  console.log(
+    `ratio: ${(median(beside) / median(alone)).toFixed(2)}, with ${requests.length / seconds} requests/s of the pages`,
+  );
+}
+
+async function repeat({ atMs, url, body }) {
+  await sleep(atMs);
+  const sent = body === null ? get(url) : request(url, { method: 'POST' }).end(body);
+  return sent.on('response', (response) => {
+    if (response.statusCode !== 200) throw new Error(`${url}: ${response.statusCode}`);
+    response.resume();
+  });
+}

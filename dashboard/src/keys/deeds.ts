@@ -1,0 +1,69 @@
+/** What can be done with a key without an editor. Each deed happens only if the key is still as it is shown. */
+import { ask } from '../api';
+import { shownKey } from '../bytes';
+import { whole } from '../figures';
+import { type Asked, textIn } from '../question';
+import { t } from '../texts';
+import { showNewest } from './open-key';
+import { quotedKey } from './quoted';
+import { attach, isDeletion, put, remove, type Version, type Written } from './store';
+
+export function deletion({ key, revision }: Version, onGone: () => void): Asked {
+  const name = shownKey(key);
+  return {
+    title: t('Delete {name}?', { name }),
+    cost: t('Programs that read it find nothing from then on. Its old values stay readable until the next compaction.'),
+    command: `etcdctl del ${quotedKey(name)}`,
+    label: t('Delete key'),
+    isDanger: true,
+    async run() {
+      const done = await remove(key, revision);
+      if (!done.ok) throw new Error(t('Somebody has changed it meanwhile. Nothing was deleted.'));
+      onGone();
+    },
+  };
+}
+
+export function restoring(old: Version, now: Version): Asked {
+  const name = quotedKey(shownKey(now.key));
+  const value = `etcdctl get ${name} --rev=${old.revision} -w json | jq -j '.kvs[0].value // ""' | base64 -d`;
+  return {
+    title: t('Put back the value of revision {n}?', { n: whole(old.revision) }),
+    cost: isDeletion(now)
+      ? t('The key is created again, without a lease.')
+      : t('It becomes a new version, to the byte. The present value stays in the history.'),
+    command: `${value} | etcdctl put ${name}${now.lease === '0' ? '' : ' --ignore-lease'}`,
+    label: t('Put it back'),
+    run: async () => show(await put(now.key, old.value, isDeletion(now) ? 0 : now.revision)),
+  };
+}
+
+export function expiry(now: Version): Asked {
+  const name = shownKey(now.key);
+  const secondsIn = (form: FormData) => textIn(form, 'seconds').trim();
+  return {
+    title: t('When shall {name} be deleted?', { name }),
+    cost: t(
+      'It gets a lease of its own that nobody renews, and leaves the one that it has. Without a time, it stays for good.',
+    ),
+    command(form) {
+      const lease = ` --lease=$(etcdctl lease grant ${quotedKey(secondsIn(form))} | cut -d' ' -f2)`;
+      return `etcdctl put ${quotedKey(name)} --ignore-value${secondsIn(form) === '' ? '' : lease}`;
+    },
+    label: t('Set TTL'),
+    fields: [{ name: 'seconds', label: t('Seconds from now'), isOptional: true }],
+    async run(form) {
+      const TTL = secondsIn(form);
+      if (!/^([1-9]\d*)?$/.test(TTL)) throw new Error(t('{text} is not a number of seconds.', { text: TTL }));
+      const { ID } = TTL === '' ? { ID: '0' } : await ask<{ ID: string }>('v3/lease/grant', { TTL });
+      const done = await attach(now.key, ID, now.revision);
+      if (!done.ok && ID !== '0') await ask('v3/lease/revoke', { ID });
+      await show(done);
+    },
+  };
+}
+
+async function show({ ok }: Written): Promise<void> {
+  if (!ok) throw new Error(t('Somebody has changed it meanwhile. Nothing was saved.'));
+  await showNewest();
+}

@@ -1,0 +1,43 @@
+/** Takes keys out of the cluster as lines of JSON, as `quoratectl export` does. */
+import { textOf, toBase64, typedKey } from '../bytes';
+import { download } from '../download';
+import { whole } from '../figures';
+import { hexOf } from '../ids';
+import { type Asked, textIn } from '../question';
+import { t } from '../texts';
+import { quotedKey } from './quoted';
+import { rangeOf, type Version } from './store';
+
+export function exporting(folder: string, revision: number): Asked {
+  return {
+    title: revision === 0 ? t('Export keys') : t('Export keys as of revision {n}', { n: whole(revision) }),
+    cost: t('All keys that begin so, with their values, as lines of JSON. They are from one moment.'),
+    command(form) {
+      const prefix = quotedKey(textIn(form, 'prefix'));
+      if (revision === 0) return `quoratectl export ${prefix} > keys.jsonl`;
+      return `etcdctl get --prefix ${prefix} --rev=${revision} -w json > keys.jsonl`;
+    },
+    label: t('Export'),
+    fields: [{ name: 'prefix', label: t('Beginning of the keys'), value: folder, isOptional: true }],
+    async run(form, { stopped, tell }) {
+      const parts: Blob[] = [];
+      let keys = 0;
+      for await (const page of rangeOf(typedKey(textIn(form, 'prefix')), revision)) {
+        stopped.throwIfAborted();
+        parts.push(new Blob([page.map(pairLine).join('')]));
+        keys += page.length;
+        tell(t('{n} keys', { n: whole(keys) }));
+      }
+      download(parts, 'keys.jsonl');
+    },
+  };
+}
+
+const pairLine = ({ key, value, lease }: Version): string =>
+  `${JSON.stringify({ ...named('key', key), ...named('value', value), ...(lease !== '0' && { lease: hexOf(lease) }) })}\n`;
+
+/** What is no text is in base64, under another name. */
+function named(name: string, bytes: Uint8Array): object {
+  const text = textOf(bytes);
+  return text === undefined ? { [`${name}64`]: toBase64(bytes) } : { [name]: text };
+}

@@ -1,0 +1,54 @@
+/** Joins two changes of a text that is not JSON, line by line, as version control does. */
+import type { Clash, Merge } from './merge';
+
+/** Comparing takes time and memory for each pair of lines. */
+const linesMax = 2000;
+
+/** Undefined if the texts are too long. The name of a clash is its line in `base`. */
+export function mergedLines(base: string, mine: string, theirs: string): Merge | undefined {
+  const [old, own, other] = [base.split('\n'), mine.split('\n'), theirs.split('\n')];
+  if (Math.max(old.length, own.length, other.length) > linesMax) return undefined;
+  const [inOwn, inOther] = [placesIn(own, old), placesIn(other, old)];
+  const parts: (string | Clash | undefined)[] = [];
+  let [oldStart, ownStart, otherStart] = [0, 0, 0];
+  // Lines that both have kept divide the text into parts, which are joined each by itself.
+  for (const [at, ownAt] of inOwn) {
+    const otherAt = inOther.get(at);
+    if (otherAt === undefined) continue;
+    const sides = { mine: textOf(own.slice(ownStart, ownAt)), theirs: textOf(other.slice(otherStart, otherAt)) };
+    parts.push(joined(textOf(old.slice(oldStart, at)), { name: `#${oldStart + 1}`, ...sides }), old[at]);
+    [oldStart, ownStart, otherStart] = [at + 1, ownAt + 1, otherAt + 1];
+  }
+  return {
+    clashes: parts.filter((part) => typeof part === 'object'),
+    text: (fromThem) =>
+      parts
+        .flatMap((part) => (typeof part === 'object' ? part[fromThem.has(part.name) ? 'theirs' : 'mine'] : part) ?? [])
+        .join('\n'),
+  };
+}
+
+const textOf = (lines: readonly string[]): string | undefined => (lines.length === 0 ? undefined : lines.join('\n'));
+
+function joined(was: string | undefined, clash: Clash): string | Clash | undefined {
+  if (clash.mine === was) return clash.theirs;
+  return clash.theirs === was || clash.theirs === clash.mine ? clash.mine : clash;
+}
+
+/** Where the kept lines of `old`, and its end, are in `now`: their longest common subsequence. */
+function placesIn(now: readonly string[], old: readonly string[]): ReadonlyMap<number, number> {
+  const width = now.length + 1;
+  const table = new Uint16Array((old.length + 1) * width);
+  const common = (i: number, k: number) => table[i * width + k] ?? 0;
+  for (let i = old.length - 1; i >= 0; i--)
+    for (let k = now.length - 1; k >= 0; k--)
+      table[i * width + k] =
+        old[i] === now[k] ? common(i + 1, k + 1) + 1 : Math.max(common(i + 1, k), common(i, k + 1));
+  const places = new Map<number, number>();
+  for (let [i, k] = [0, 0]; i < old.length && k < now.length; ) {
+    if (old[i] === now[k]) places.set(i++, k++);
+    else if (common(i + 1, k) >= common(i, k + 1)) i++;
+    else k++;
+  }
+  return places.set(old.length, now.length);
+}

@@ -15,6 +15,8 @@ interface Open {
   next: number;
 }
 
+const usualNodeLetters = 500;
+
 export class Listing {
   readonly #scope: Scope;
   readonly #nowMs: number;
@@ -31,9 +33,9 @@ export class Listing {
     return this.#open.length === 0;
   }
 
-  /** Writes up to `max` more nodes, and returns their text. */
+  /** Writes up to `max` more nodes, or fewer if they are large, and returns their text. */
   take(max: number): string {
-    for (let left = max; left > 0; left--) {
+    for (let left = max; left > 0 && this.#text.length < max * usualNodeLetters; left--) {
       const last = this.#open.at(-1);
       if (last === undefined) break;
       const child = last.children[last.next];

@@ -45,6 +45,19 @@ test('listings and writes take turns', () => {
   ok(write.body.includes('"key":"/late"') && small.body.includes('"key":"/d1/1"'));
 });
 
+test('a few large values are listed in slices, too', () => {
+  const few = new FewMembers(1, { servesV2: true });
+  const chores = new Chores();
+  const serve = serveV2(few.untilLed(), chores);
+  const writes = Array.from({ length: 10 }, (_, i) => askV2(serve, 'PUT', `/keys/d/${i}?value=${'<'.repeat(100_000)}`));
+  few.until(() => writes.every(({ status }) => status === 201), 'all keys');
+  const listing = askV2(serve, 'GET', '/keys/d');
+  let turns = 0;
+  for (; chores.busy; turns++) chores.run(few.nowMs);
+  ok(turns >= writes.length, `${turns} turns`);
+  equal(JSON.parse(listing.body).node.nodes.length, writes.length);
+});
+
 test('a member that stops does not wait for a listing', () => {
   const few = new FewMembers(1, { servesV2: true });
   const member = few.untilLed();

@@ -2,7 +2,7 @@
  * An HTTP/1 connection: requests go in, and the responses of a turn leave in one write.
  *
  * Requests are served one after the other. What a client sends before it has its response waits here, and the socket is
- * not read if that is much.
+ * not read if that is much. No request is begun while the client leaves much of its responses unread.
  */
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
@@ -73,7 +73,7 @@ export class Http1Connection implements Flushable, Carrier {
     socket.allowHalfOpen = true;
     readChunks(socket, (chunk) => this.#received(chunk));
     socket.on('end', () => this.#inputEnded());
-    socket.on('drain', () => this.#exchange?.drained());
+    socket.on('drain', () => this.#drained());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
       this.#exchange?.leave();
@@ -143,8 +143,9 @@ export class Http1Connection implements Flushable, Carrier {
     this.#steer();
   }
 
-  /** Begins the request at `at`. Returns the offset after its head, or `at` if the head is incomplete. */
+  /** Begins the request at `at`. Returns the offset after its head, or `at` if it cannot begin yet. */
   #begin(input: Buffer, at: number): number {
+    if (!this.hasRoom) return at;
     const known = this.#last;
     const after = known?.match(input, at) ?? -1;
     if (known !== undefined && after > 0) {
@@ -204,9 +205,17 @@ export class Http1Connection implements Flushable, Carrier {
     exchange.completeIfReceived();
   }
 
+  #drained(): void {
+    if (this.#exchange !== undefined) return this.#exchange.drained();
+    this.#read();
+    if (this.socket.readableEnded) this.#inputEnded();
+    this.#parts.turn.begin();
+  }
+
   #inputEnded(): void {
     const exchange = this.#exchange;
-    if (exchange === undefined) return this.#finish();
+    // Requests that wait for room are still served.
+    if (exchange === undefined) return this.hasRoom ? this.#finish() : undefined;
     exchange.inputEnded();
     this.#parts.turn.begin();
   }
@@ -298,7 +307,7 @@ export class Http1Connection implements Flushable, Carrier {
     writeChunks(this.socket, unsent);
     if (this.#awaited === 'end') this.socket.end();
     // If the kernel takes everything at once, there is no `drain` event.
-    else if (wasFull && this.hasRoom) this.#exchange?.drained();
+    else if (wasFull && this.hasRoom) this.#drained();
   }
 }
 

@@ -1,6 +1,7 @@
 // Proves: HTTP/1.1 requests are served one after the other, however they arrive. Clients that end their side early still
 // get their response, and the limits hold.
 import { deepEqual, equal, match } from 'node:assert/strict';
+import { once } from 'node:events';
 import { performance } from 'node:perf_hooks';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
@@ -82,6 +83,24 @@ test('requests that arrive together are answered in order', async () => {
   deepEqual(bodies(await exchange(later, all)), ['/a 1;', '/b 0;', '/c 3;', '/d 0;']);
   // The same, byte by byte.
   deepEqual(bodies(await exchange(later, ...all)), ['/a 1;', '/b 0;', '/c 3;', '/d 0;']);
+});
+
+test('requests wait while their client reads no responses, also if it has ended its side', async () => {
+  let served = 0;
+  const serve = whole((_, respond) => respond({ status: 200, headers: {}, body: String(++served).padEnd(200_000) }));
+  let read = () => {};
+  const reading = new Promise<void>((resolve) => {
+    read = resolve;
+  });
+  const socket = new Duplex({ read() {}, write: (_chunk, _, done) => void reading.then(() => done()) });
+  new Http1Server(serve, limits).connect(socket);
+  socket.push('GET / HTTP/1.1\r\nHost: h\r\n\r\n'.repeat(50));
+  socket.push(null);
+  for (let turn = 0; turn < 10; turn++) await new Promise(setImmediate);
+  equal(served, 1);
+  read();
+  await once(socket, 'finish');
+  equal(served, 50);
 });
 
 test('a client that ends its side after its request gets the response', async () => {

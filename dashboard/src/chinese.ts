@@ -545,4 +545,7 @@ export const chinese = {
   "{sign} needs a shell. Within '…' it is plain text. Nothing was run.":
     "{sign} 需要 shell。放在 '…' 中则为普通文本。未运行任何命令。",
   'The commands after it were not run.': '其后的命令未运行。',
+  'No shell can pass on a key with a zero byte.': 'shell 无法传递含零字节的键。',
+  'overwrites without a check': '不经检查直接覆盖',
+  'Only users who may read the keys of all leases may list them.': '只有能读取所有租约的键的用户才能列出租约。',
 } as const;

@@ -24,6 +24,8 @@ export function CopyButton({ text, kind = '' }: { text: string; kind?: string })
 
 /** A command line to copy. */
 export function Command({ text }: { text: string }) {
+  // A shell would cut the word there, and so name another key.
+  if (/\$'[^']*\\x00/.test(text)) return <p class="quiet">{t('No shell can pass on a key with a zero byte.')}</p>;
   return (
     <div class="command">
       <code>{text}</code>

@@ -1,27 +1,21 @@
 /**
  * Keeps the focus on the page. If the element that has it disappears, a browser drops it, and `Tab` begins at the top
- * again. Here it goes back to where it was before.
+ * again. Here it goes back to what has opened the dialog or the editor, or else to the page. It never goes to a neighbour,
+ * which might be a dangerous button.
  */
-const trailMax = 100;
-
-/** The elements that had the focus, newest first. */
-let trail: HTMLElement[] = [];
-
 export function keepFocus(): void {
+  let focused: HTMLElement | undefined;
+  let opener: HTMLElement | undefined;
   addEventListener('focusin', ({ target }) => {
     if (!(target instanceof HTMLElement)) return;
-    trail = [target, ...trail.filter((each) => each !== target && each.isConnected)].slice(0, trailMax);
+    focused = target;
+    if (target.closest('dialog, .editor, .login') === null) opener = target;
   });
+  const isLost = () => document.activeElement === document.body && focused?.isConnected === false;
   new MutationObserver(() => {
-    if (document.activeElement === document.body && trail[0]?.isConnected === false) goBack();
+    if (isLost()) opener?.focus({ preventScroll: true });
+    if (isLost()) document.querySelector('main')?.focus({ preventScroll: true });
   }).observe(document.body, { childList: true, subtree: true });
-}
-
-function goBack(): void {
-  for (const element of [...trail, document.querySelector('main')]) {
-    element?.focus({ preventScroll: true });
-    if (document.activeElement === element) return;
-  }
 }
 
 /** The `ref` of an element that takes the focus when it appears. `autofocus` works only once for a document. */

@@ -5,6 +5,10 @@ import { language } from './session';
 export type Text = keyof typeof chinese;
 
 export function t(text: Text, values: Readonly<Record<string, string | number>> = {}): string {
-  const shown: string = language.value === 'zh' ? chinese[text] : text;
+  const shown: string = language.value === 'zh' ? chinese[text] : inNumber(text, values.n);
   return shown.replace(/\{(\w+)\}/g, (all, name: string) => String(values[name] ?? all));
 }
+
+/** One key, two keys. */
+const inNumber = (text: string, n: unknown): string =>
+  String(n) === '1' ? text.replace(/^(\{n\} \w+)s$/, '$1') : text;

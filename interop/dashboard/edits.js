@@ -150,6 +150,16 @@ export const edits = {
     await end(opened);
   },
 
+  async 'a command line never names another key'(given) {
+    for (const key of ['-x', 'nul\0x']) await given.root.put(key, '');
+    const opened = await visit(given, 'root', '#/keys/-x');
+    await opened.page.getByText('etcdctl get -- -x').waitFor();
+    await opened.page.goto(`${given.cluster.url}/ui/#/keys/nul%5Cx00x`);
+    await opened.page.getByText('No shell can pass on a key with a zero byte.').waitFor();
+    for (const key of ['-x', 'nul\0x']) await given.root.remove(key);
+    await end(opened);
+  },
+
   async 'bytes from before a deletion are put back as they were'(given) {
     const { root } = given;
     await root.ask('kv/put', { key: base64('raw'), value: '/wAB' });

@@ -110,6 +110,7 @@ export const merges = {
       const { clashes, text } = mergedLines(by(), by('me'), by('them'));
       deepEqual([clashes, text(new Set())], [[], by('me', 'them')]);
     });
+    equal(mergedLines('a: 1\nb: 2', 'x: 1\na: 1\nb: 2', 'a: 1\nb: 2\nx: 2'), undefined, 'no field is there twice');
     const { clashes, text } = mergedLines('a\nb\n', 'a\nmine\n', 'a\n');
     deepEqual(clashes, [{ name: '#2', mine: 'mine', theirs: undefined }]);
     deepEqual([text(new Set()), text(new Set(['#2']))], ['a\nmine\n', 'a\n']);

@@ -2,7 +2,7 @@
  * An operator uses every page and every action, with the keyboard alone: first without users in the dark theme, then with
  * users in the light one. Each question must show its command line, and axe must find no serious fault anywhere.
  */
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, fail } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { freePort } from '../../bench/servers.js';
@@ -36,6 +36,7 @@ async function round({ browser, troubled, shots, keyCount }, user, colorScheme) 
   for (const [title, use] of Object.entries(uses)) {
     const look = async () => {
       deepEqual(await seriousFaults(page), [], title);
+      await fitsPhone(page, title);
       await picture(page, user && shots, `round-${title.split(' ')[0].toLowerCase()}`);
     };
     await operator.open(title);
@@ -160,6 +161,16 @@ const uses = {
   },
 };
 
+async function fitsPhone(page, title) {
+  const usual = page.viewportSize();
+  await page.setViewportSize({ width: 390, height: 844 });
+  // Plots take their new width a moment later.
+  await page
+    .waitForFunction(() => document.documentElement.scrollWidth === 390)
+    .catch(() => fail(`${title} is too wide`));
+  await page.setViewportSize(usual);
+}
+
 async function writeKey({ operator, page, client }) {
   await client.remove(limitsKey);
   await operator.press('New key…');
@@ -182,7 +193,7 @@ async function restoreKey({ operator, page, client }) {
   equal(await client.get(limitsKey), limits(8000));
   await operator.do('TTL…', 'lease grant 7200', { 'Seconds from now': '7200' });
   await operator.sees('ends in 2 h');
-  await operator.do('TTL…', /--ignore-value$/);
+  await operator.do('TTL…', `--ignore-value ${limitsKey}`);
   await operator.sees('no lease');
   await operator.do('Delete…', 'etcdctl del');
   equal(await client.get(limitsKey), undefined);

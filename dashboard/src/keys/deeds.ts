@@ -5,7 +5,7 @@ import { whole } from '../figures';
 import { type Asked, textIn } from '../question';
 import { t } from '../texts';
 import { showNewest } from './open-key';
-import { quotedKey } from './quoted';
+import { keyArgument, quoted } from './quoted';
 import { attach, isDeletion, put, remove, type Version, type Written } from './store';
 
 export function deletion({ key, revision }: Version, onGone: () => void): Asked {
@@ -13,7 +13,7 @@ export function deletion({ key, revision }: Version, onGone: () => void): Asked 
   return {
     title: t('Delete {name}?', { name }),
     cost: t('Programs that read it find nothing from then on. Its old values stay readable until the next compaction.'),
-    command: `etcdctl del ${quotedKey(name)}`,
+    command: `etcdctl del ${keyArgument(name)}`,
     label: t('Delete key'),
     isDanger: true,
     async run() {
@@ -25,14 +25,14 @@ export function deletion({ key, revision }: Version, onGone: () => void): Asked 
 }
 
 export function restoring(old: Version, now: Version): Asked {
-  const name = quotedKey(shownKey(now.key));
-  const value = `etcdctl get ${name} --rev=${old.revision} -w json | jq -j '.kvs[0].value // ""' | base64 -d`;
+  const name = keyArgument(shownKey(now.key));
+  const value = `etcdctl get --rev=${old.revision} -w json ${name} | jq -j '.kvs[0].value // ""' | base64 -d`;
   return {
     title: t('Put back the value of revision {n}?', { n: whole(old.revision) }),
     cost: isDeletion(now)
       ? t('The key is created again, without a lease.')
       : t('It becomes a new version, to the byte. The present value stays in the history.'),
-    command: `${value} | etcdctl put ${name}${now.lease === '0' ? '' : ' --ignore-lease'}`,
+    command: `${value} | etcdctl put${now.lease === '0' ? '' : ' --ignore-lease'} ${name}`,
     label: t('Put it back'),
     run: async () => show(await put(now.key, old.value, isDeletion(now) ? 0 : now.revision)),
   };
@@ -40,15 +40,18 @@ export function restoring(old: Version, now: Version): Asked {
 
 export function expiry(now: Version): Asked {
   const name = shownKey(now.key);
-  const secondsIn = (form: FormData) => textIn(form, 'seconds').trim();
+  const secondsIn = (form: FormData) =>
+    textIn(form, 'seconds')
+      .trim()
+      .replace(/^0+(?=\d)/, '');
   return {
     title: t('When shall {name} be deleted?', { name }),
     cost: t(
       'It gets a lease of its own that nobody renews, and leaves the one that it has. Without a time, it stays for good.',
     ),
     command(form) {
-      const lease = ` --lease=$(etcdctl lease grant ${quotedKey(secondsIn(form))} | cut -d' ' -f2)`;
-      return `etcdctl put ${quotedKey(name)} --ignore-value${secondsIn(form) === '' ? '' : lease}`;
+      const lease = ` --lease=$(etcdctl lease grant ${quoted(secondsIn(form))} | cut -d' ' -f2)`;
+      return `etcdctl put --ignore-value${secondsIn(form) === '' ? '' : lease} ${keyArgument(name)}`;
     },
     label: t('Set TTL'),
     fields: [{ name: 'seconds', label: t('Seconds from now'), isOptional: true }],

@@ -15,7 +15,7 @@ import { Joining } from './joining';
 import { compact, faultOf, isJson, laidOut } from './json';
 import { mergedLines } from './line-merge';
 import { type Merge, merged } from './merge';
-import { quotedKey } from './quoted';
+import { keyArgument } from './quoted';
 import { put, type Version } from './store';
 import { ValueText } from './value-text';
 
@@ -163,9 +163,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         }}
       />
       <div class="under">
-        <Command
-          text={`etcdctl put ${quotedKey(version === undefined ? name : shownKey(version.key))}${over === 0 ? '' : ' --ignore-lease'} < value`}
-        />
+        <Command text={putCommand(version === undefined ? name : shownKey(version.key), over)} />
       </div>
       <div class="under">
         <span class={fault === undefined ? 'quiet grow' : 'bad grow'} role="status">
@@ -208,6 +206,9 @@ function asBefore(text: string, version: Version | undefined): string {
   if (isJson(before) && isJson(text) && compact(before) === before) return compact(text);
   return before.includes('\r\n') && !hasMixedLineEnds(version) ? text.replaceAll('\n', '\r\n') : text;
 }
+
+const putCommand = (key: string, over: number): string =>
+  `etcdctl put${over === 0 ? '' : ' --ignore-lease'} ${keyArgument(key)} < value  # ${t('overwrites without a check')}`;
 
 const savedHow = (revision: number): string =>
   revision === 0

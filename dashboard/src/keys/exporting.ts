@@ -5,7 +5,7 @@ import { whole } from '../figures';
 import { hexOf } from '../ids';
 import { type Asked, textIn } from '../question';
 import { t } from '../texts';
-import { quotedKey } from './quoted';
+import { keyArgument } from './quoted';
 import { rangeOf, type Version } from './store';
 
 export function exporting(folder: string, revision: number): Asked {
@@ -13,9 +13,9 @@ export function exporting(folder: string, revision: number): Asked {
     title: revision === 0 ? t('Export keys') : t('Export keys as of revision {n}', { n: whole(revision) }),
     cost: t('All keys that begin so, with their values, as lines of JSON. They are from one moment.'),
     command(form) {
-      const prefix = quotedKey(textIn(form, 'prefix'));
+      const prefix = keyArgument(textIn(form, 'prefix'));
       if (revision === 0) return `quoratectl export ${prefix} > keys.jsonl`;
-      return `etcdctl get --prefix ${prefix} --rev=${revision} -w json > keys.jsonl`;
+      return `etcdctl get --prefix --rev=${revision} -w json ${prefix} > keys.jsonl`;
     },
     label: t('Export'),
     fields: [{ name: 'prefix', label: t('Beginning of the keys'), value: folder, isOptional: true }],

@@ -4,7 +4,7 @@ import type { Clash, Merge } from './merge';
 /** Comparing takes time and memory for each pair of lines. */
 const linesMax = 2000;
 
-/** Undefined if the texts are too long. The name of a clash is its line in `base`. */
+/** Undefined if the texts are too long, or a field would be there twice. The name of a clash is its line in `base`. */
 export function mergedLines(base: string, mine: string, theirs: string): Merge | undefined {
   const [old, own, other] = [base.split('\n'), mine.split('\n'), theirs.split('\n')];
   if (Math.max(old.length, own.length, other.length) > linesMax) return undefined;
@@ -19,13 +19,20 @@ export function mergedLines(base: string, mine: string, theirs: string): Merge |
     parts.push(joined(textOf(old.slice(oldStart, at)), { name: `#${oldStart + 1}`, ...sides }), old[at]);
     [oldStart, ownStart, otherStart] = [at + 1, ownAt + 1, otherAt + 1];
   }
-  return {
+  const merge: Merge = {
     clashes: parts.filter((part) => typeof part === 'object'),
     text: (fromThem) =>
       parts
         .flatMap((part) => (typeof part === 'object' ? part[fromThem.has(part.name) ? 'theirs' : 'mine'] : part) ?? [])
         .join('\n'),
   };
+  return repeatsIn(merge.text(new Set())) > Math.max(repeatsIn(mine), repeatsIn(theirs)) ? undefined : merge;
+}
+
+/** Counts the lines `name: value` and `name = value` at the top level whose name was there before. */
+function repeatsIn(text: string): number {
+  const names = text.match(/^[\w.-]+(?= *[:=])/gm) ?? [];
+  return names.length - new Set(names).size;
 }
 
 const textOf = (lines: readonly string[]): string | undefined => (lines.length === 0 ? undefined : lines.join('\n'));

@@ -5,3 +5,6 @@ export const quoted = (word: string): string =>
 /** A key as it is shown, in which `\xff` stands for a byte. */
 export const quotedKey = (shown: string): string =>
   shown.includes('\\x') ? `$'${shown.replaceAll("'", '\\x27')}'` : quoted(shown);
+
+/** A key as the last word of a command. It must not be taken for a flag. */
+export const keyArgument = (shown: string): string => `${shown.startsWith('-') ? '-- ' : ''}${quotedKey(shown)}`;

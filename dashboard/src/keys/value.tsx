@@ -14,7 +14,7 @@ import { deletion, expiry, restoring } from './deeds';
 import { drafts } from './drafts';
 import { Editor } from './editor';
 import { type OpenKey, reread, showNewest, shownRevision } from './open-key';
-import { quotedKey } from './quoted';
+import { keyArgument } from './quoted';
 import { isDeletion, type Version } from './store';
 import { timeAgoOf, ValueText } from './value-text';
 
@@ -82,7 +82,7 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
         <>
           <ValueText value={shown.value} changes={lastChanges(versions.slice(Math.max(0, at)))} />
           <div class="under">
-            <Command text={`etcdctl get ${quotedKey(name)}${isPast ? ` --rev=${shown.revision}` : ''}`} />
+            <Command text={`etcdctl get${isPast ? ` --rev=${shown.revision}` : ''} ${keyArgument(name)}`} />
           </div>
         </>
       )}

@@ -50,7 +50,13 @@ export function Leases() {
           onChange={(event) => setPart(event.currentTarget.value)}
         />
       </header>
-      {refusal !== '' && <p class="bad">{refusal}</p>}
+      {refusal !== '' && (
+        <p class="bad">
+          {refusal.includes('permission denied') &&
+            `${t('Only users who may read the keys of all leases may list them.')} `}
+          <code>{refusal}</code>
+        </p>
+      )}
       {lines.length > 0 && (
         <section>
           <h2>{t('Who holds, and who waits')}</h2>

@@ -50,21 +50,19 @@ async function placesIn(folder: string) {
     sort_order: 'ASCEND',
     limit: placesMax,
   });
-  const places = kvs.flatMap(({ lease, value = '', create_revision: since }): Place[] => {
+  const places = kvs.flatMap(({ key, lease, value = '', create_revision: since }): Place[] => {
     if (lease === undefined) return [];
-    return [
-      {
-        lease: hexOf(lease),
-        who: shownKey(fromBase64(value)).slice(0, lettersMax) || hexOf(lease),
-        since: Number(since),
-      },
-    ];
+    // A lock whose name is below this one stands in its line, too.
+    const inner = shownKey(fromBase64(key)).slice(0, -hexOf(lease).length);
+    const isInner = !folder.endsWith('/worker/') && inner !== folder && inner.endsWith('/');
+    const who = shownKey(fromBase64(value)).slice(0, lettersMax) || hexOf(lease);
+    return [{ lease: hexOf(lease), who: isInner ? `${who} (${inner})` : who, since: Number(since) }];
   });
   return { places, more: Number(count) - kvs.length };
 }
 
 function rangeOf(folder: string, how: object) {
-  type Answer = { kvs?: { value?: string; lease?: string; create_revision: string }[]; count?: string };
+  type Answer = { kvs?: { key: string; value?: string; lease?: string; create_revision: string }[]; count?: string };
   const key = bytesOf(folder);
   return ask<Answer>('v3/kv/range', { key: toBase64(key), range_end: toBase64(rangeEndOfPrefix(key)), ...how });
 }

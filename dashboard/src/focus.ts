@@ -13,6 +13,7 @@ export function keepFocus(): void {
   });
   const isLost = () => document.activeElement === document.body && focused?.isConnected === false;
   new MutationObserver(() => {
+    if (isLost()) document.querySelector<HTMLElement>('.login input')?.focus();
     if (isLost()) opener?.focus({ preventScroll: true });
     if (isLost()) document.querySelector('main')?.focus({ preventScroll: true });
   }).observe(document.body, { childList: true, subtree: true });

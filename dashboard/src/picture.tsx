@@ -211,10 +211,12 @@ function Arrow({ from: [x1, y1], to: [x2, y2] }: { from: readonly [number, numbe
 }
 
 function Committed({ x, high, isLate, text }: { x: number; high: number; isLate: boolean; text: string }) {
+  // On a phone, the text fits on neither side of the line.
+  const isNarrow = innerWidth <= 720;
   return (
     <g class="committed">
-      <line x1={x} x2={x} y1="8" y2={high - 22} />
-      <text x={x + (isLate ? -8 : 8)} y="19" text-anchor={isLate ? 'end' : 'start'}>
+      <line x1={x} x2={x} y1={isNarrow ? 26 : 8} y2={high - 22} />
+      <text x={isNarrow ? 8 : x + (isLate ? -8 : 8)} y="19" text-anchor={isLate && !isNarrow ? 'end' : 'start'}>
         {text}
       </text>
     </g>

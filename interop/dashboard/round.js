@@ -36,8 +36,8 @@ async function round({ browser, troubled, shots, keyCount }, user, colorScheme) 
   for (const [title, use] of Object.entries(uses)) {
     const look = async () => {
       deepEqual(await seriousFaults(page), [], title);
-      await fitsPhone(page, title);
       await picture(page, user && shots, `round-${title.split(' ')[0].toLowerCase()}`);
+      await fitsPhone(page, title);
     };
     await operator.open(title);
     await use({ ...given, look });

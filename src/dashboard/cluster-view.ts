@@ -6,7 +6,7 @@ import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { Assembled } from '../member/assembly.js';
 import { askAll, membersJson } from './all-members.js';
 import type { DataComparison } from './data-comparison.js';
-import { memberView, type Wanted } from './member-view.js';
+import { memberView, type Wanted, wantedOf } from './member-view.js';
 import type { Recorder } from './recorder.js';
 import type { SlowRequests } from './slow-requests.js';
 import type { Cluster, Setting } from './views.js';
@@ -23,8 +23,31 @@ export interface Instruments {
   readonly chores: Chores;
 }
 
-/** Calls `done` with the JSON text. */
-export function clusterView(
+/** Asking all members costs milliseconds. So pages that ask the same within this time share one answer. */
+const sharedMs = 400;
+
+export class ClusterViews {
+  readonly #assembled: Assembled;
+  readonly #instruments: Instruments;
+  #last: { readonly query: string; readonly json: string; readonly askedMs: number } | undefined;
+
+  constructor(assembled: Assembled, instruments: Instruments) {
+    this.#assembled = assembled;
+    this.#instruments = instruments;
+  }
+
+  /** Calls `done` with the JSON text. */
+  get(query: string, done: (json: string) => void): void {
+    const askedMs = this.#assembled.member.nowMs();
+    if (this.#last?.query === query && askedMs - this.#last.askedMs < sharedMs) return done(this.#last.json);
+    clusterView(this.#assembled, this.#instruments, wantedOf(query), (json) => {
+      this.#last = { query, json, askedMs };
+      done(json);
+    });
+  }
+}
+
+function clusterView(
   assembled: Assembled,
   { recorder, comparison }: Instruments,
   wanted: Wanted,

@@ -115,6 +115,16 @@ test('any member shows all, with what each of them measured', () => {
   equal(commits.filter((ms: number | null) => ms !== null).length, 1, 'the leader measures the commit');
 });
 
+test('pages that ask at about the same time share one answer', () => {
+  const { servers, get } = served(1);
+  const revision = () => get(1, '/quorate/cluster?seconds=1').json().members[0].view.revision;
+  const before = revision();
+  servers.request(1, KV.method.put, { key: utf8('a') });
+  equal(revision(), before);
+  servers.pass(400);
+  equal(revision(), before + 1);
+});
+
 test('the last hour has a row for each six seconds', () => {
   const { servers, get } = served(1);
   const long = () => get(1, '/quorate/cluster?period=6').json().members[0].view.long;

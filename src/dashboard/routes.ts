@@ -20,7 +20,7 @@ import type { Assembled } from '../member/assembly.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { askAll, membersJson } from './all-members.js';
 import { foreignPage } from './browsers.js';
-import { clusterView, type Instruments, memberPath } from './cluster-view.js';
+import { ClusterViews, type Instruments, memberPath } from './cluster-view.js';
 import { folderView } from './folder-view.js';
 import { historyView } from './history-view.js';
 import { locksView } from './locks-view.js';
@@ -56,14 +56,13 @@ export function peerViewRoutes(assembled: Assembled, instruments: Instruments): 
 export function viewRoutes(assembled: Assembled, instruments: Instruments, rules: AccessRules): readonly HttpRoute[] {
   const { store, leases, restoring, member, guard } = assembled;
   const { chores, recorder } = instruments;
+  const clusterViews = new ClusterViews(assembled, instruments);
   const forReaders = forUsers(assembled, rules, (caller) => guard.readable(caller));
   const forRoot = forUsers(assembled, rules, (caller) => guard.root(caller) ?? []);
   return [
     [
       '/quorate/cluster',
-      forReaders(({ query }, respond) =>
-        clusterView(assembled, instruments, wantedOf(query), (json) => respond(viewResponse(json))),
-      ),
+      forReaders(({ query }, respond) => clusterViews.get(query, (json) => respond(viewResponse(json)))),
     ],
     [
       '/quorate/events',

@@ -99,16 +99,25 @@ async function comparePuts(cluster, requests) {
     return p99Ms;
   };
   await p99With(requests);
-  const [alone, beside] = [[], []];
+  // The page Watch gets every put with its previous value, which costs what any such watcher costs.
+  const isWatch = ({ url }) => url.endsWith('/watch');
+  const cases = [
+    { name: 'alone', some: [], p99s: [] },
+    { name: 'with ten pages open', some: requests.filter((each) => !isWatch(each)), p99s: [] },
+    { name: 'if one of them watches all these puts', some: requests, p99s: [] },
+  ];
+  // The order changes, so that nothing that members do regularly always meets the same case.
   for (let round = 0; round < Number(options.rounds); round++) {
-    alone.push(await p99With([]));
-    beside.push(await p99With(requests));
+    for (const i of cases.keys()) {
+      const { some, p99s } = cases[(round + i) % cases.length];
+      p99s.push(await p99With(some));
+    }
   }
-  const shown = (values) => `${median(values).toFixed(1)} ms (${values.map((ms) => ms.toFixed(1)).join(' ')})`;
-  console.log(`p99 of ${puts.pace} puts/s: ${shown(alone)}\nwith ten pages open: ${shown(beside)}`);
-  console.log(
-    `ratio: ${(median(beside) / median(alone)).toFixed(2)}, with ${requests.length / seconds} requests/s of the pages`,
-  );
+  for (const { name, p99s } of cases) {
+    const ratio = (median(p99s) / median(cases[0].p99s)).toFixed(2);
+    const all = p99s.map((ms) => ms.toFixed(1)).join(' ');
+    console.log(`p99 of ${puts.pace} puts/s ${name}: ${median(p99s).toFixed(1)} ms, ${ratio} times (${all})`);
+  }
 }
 
 async function repeat({ atMs, url, body }) {

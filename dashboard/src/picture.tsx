@@ -106,12 +106,7 @@ function Drawing({ scene, width, onSwept }: DrawingProps) {
   const high = yOf(lanes.length - 1) + 48;
   const marks = Array.from({ length: Math.round(endMs / stepMs) + 1 }, (_, i) => i * stepMs);
   const committed = committedMs !== undefined && (
-    <Committed
-      x={x(committedMs)}
-      high={high}
-      isLate={x(committedMs) > width - saidWide}
-      text={committedText(committedMs, quorum, voters)}
-    />
+    <Committed x={x(committedMs)} high={high} width={width} text={committedText(committedMs, quorum, voters)} />
   );
   return (
     <svg width={width} height={high} role="img" aria-label={described(scene)}>
@@ -210,9 +205,10 @@ function Arrow({ from: [x1, y1], to: [x2, y2] }: { from: readonly [number, numbe
   );
 }
 
-function Committed({ x, high, isLate, text }: { x: number; high: number; isLate: boolean; text: string }) {
-  // On a phone, the text fits on neither side of the line.
-  const isNarrow = innerWidth <= 720;
+function Committed({ x, high, width, text }: { x: number; high: number; width: number; text: string }) {
+  const isLate = x > width - saidWide;
+  // On a phone, the text may fit on neither side of the line.
+  const isNarrow = isLate && x < saidWide;
   return (
     <g class="committed">
       <line x1={x} x2={x} y1={isNarrow ? 26 : 8} y2={high - 22} />

@@ -204,7 +204,7 @@ test('members whose data differ are told apart by their hashes, at one revision'
   const stored = store.values.get(store.revision, 0);
   stored?.set([1], stored.length - 1);
   let compared = null;
-  while (compared === null) ({ compared } = get(1, '/quorate/cluster?seconds=1').json());
+  for (; compared === null; servers.pass(500)) ({ compared } = get(1, '/quorate/cluster?seconds=1').json());
   equal(compared.revision, store.revision);
   const { 1: first, 2: second, 3: third } = compared.hashes;
   equal(first, third);

@@ -113,9 +113,9 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
 
   /** An abort of `signal` ends this attempt, and nobody sees the key. */
   async #enter(signal?: AbortSignal): Promise<Stay> {
-    const value = this.#value;
     const { key, encode } = this.#terms;
     const lease = await this.#freshLease(signal ?? this.#left.signal);
+    const value = this.#value;
     try {
       const spot = this.#keys.at(key);
       const put = spot.put(encode(value), { lease });

@@ -83,6 +83,25 @@ test('an instance that was cut off disappears, and returns by itself', async () 
   await registration.leave();
 });
 
+test('an instance returns with what was set while it waited for its lease', async () => {
+  using relay = await Relay.to(member.clientUrl);
+  await using behind = connect(relay.url, access);
+  const registration = await service(behind, 'waited').register('a:1', { metadata: 'old' });
+  const { revision } = await etcd.put('waited-since', '');
+  const returned = once(registration, 'returned');
+  const lost = once(registration, 'lost');
+  registration.once('lost', () => relay.stick());
+  await etcd.delete('waited/a:1');
+  await lost;
+  await registration.set('new');
+  relay.resume();
+  await returned;
+  using puts = etcd.watch('waited/a:1', { revision, only: 'put' });
+  const { value: first } = await puts.next();
+  equal(first?.type === 'put' && first.pair.json<{ Metadata: string }>().Metadata, 'new');
+  await registration.leave();
+});
+
 test('an instance whose key or lease somebody deletes returns', async () => {
   const registration = await service(etcd, 'deleted').register('a:1');
   for (const end of [

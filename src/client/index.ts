@@ -52,3 +52,4 @@ export { WatchCompacted } from './watch/compacted.js';
 export type { Current, Reset, Step } from './watch/follow.js';
 export { type Seen, untilChanged, untilDeleted } from './watch/until-changed.js';
 export type { Watch, WatchOptions } from './watch/watch.js';
+export { whileWanted } from './while-wanted.js';

@@ -1,6 +1,7 @@
 /** A lease that this client keeps alive. */
 import type { CallOptions } from '../caller.js';
 import { jsonOf } from '../printable.js';
+import { Places } from './places.js';
 
 /** Why a lease has ended. It is the reason of the lease's signal. */
 export class LeaseEnded extends Error {
@@ -37,11 +38,8 @@ export class Lease implements AsyncDisposable {
   readonly #controller = new AbortController();
   /** On this process' clock. */
   #endMs: number;
-  /**
-   * The keys with which this process stands in line for locks and elections.
-   * @internal
-   */
-  readonly places = new Set<string>();
+  /** @internal */
+  readonly places = new Places();
 
   /** `askedMs` is when the lease was asked for. */
   constructor(host: LeaseHost, id: bigint, ttlSeconds: number, askedMs: number) {

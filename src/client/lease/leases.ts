@@ -4,9 +4,9 @@ import { leaseService } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import type { Space } from '../kv/space.js';
-import { listenForAbort } from '../listen-for-abort.js';
 import type { ClientParts } from '../parts.js';
 import { printable } from '../printable.js';
+import { whileWanted } from '../while-wanted.js';
 import type { LeaseKeeper } from './keeper.js';
 import { expired, Lease, LeaseEnded, type LeaseHost } from './lease.js';
 
@@ -58,16 +58,7 @@ export class Leases implements LeaseHost {
   /** If the caller gives up, the cluster may grant the lease nevertheless. Then it is revoked. */
   #grantWhileWanted(ttlSeconds: number, { signal, ...options }: { readonly id?: bigint } & CallOptions) {
     signal?.throwIfAborted();
-    const granting = this.grant(ttlSeconds, options);
-    if (signal === undefined) return granting;
-    return new Promise<Awaited<typeof granting>>((resolve, reject) => {
-      const abort = () => {
-        reject(signal.reason);
-        granting.then(({ id }) => this.revoke(id)).catch(() => {});
-      };
-      listenForAbort(signal, abort);
-      granting.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-    });
+    return whileWanted(this.grant(ttlSeconds, options), signal, ({ id }) => this.revoke(id));
   }
 
   /** Keeps a lease alive that exists already. Rejects with `leaseNotFound` if it does not. */

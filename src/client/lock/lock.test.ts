@@ -3,7 +3,8 @@ import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/stri
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
-import { connect, type Etcd, HoldingEnded } from '../index.js';
+import { connect, Etcd, HoldingEnded } from '../index.js';
+import { OvertakenChannel } from '../testing/overtaken-channel.js';
 import { Relay } from '../testing/relay.js';
 
 const { member, etcd } = await startTestedClient({ heartbeatMs: 20 });
@@ -51,6 +52,47 @@ test('a wait ends at once when it is aborted, and leaves no key', async () => {
   await first.release();
   ok((await third).isHeld);
   await (await third).release();
+});
+
+test('a wait that is aborted while its key is on the way does not block others for as long as its lease lives', async () => {
+  const channel = new OvertakenChannel({ endpoints: member.clientUrl });
+  await using client = new Etcd(channel);
+  await using lease = await client.lease(60);
+  const held = channel.holdNextWrite();
+  const patience = new AbortController();
+  const waiting = client.lock('overtaken', { lease, signal: patience.signal });
+  const pass = await held;
+  patience.abort(new Error('no patience'));
+  await rejects(waiting, /no patience/);
+  await client.put('overtaking', '');
+  await pass();
+  await (await etcd.lock('overtaken', { timeoutMs: 60_000 })).release();
+});
+
+test('a lock that is taken again with the same lease is not deleted by the release before', async () => {
+  const channel = new OvertakenChannel({ endpoints: member.clientUrl });
+  await using client = new Etcd(channel);
+  await using lease = await client.lease(60);
+  const first = await client.lock('again', { lease });
+  const held = channel.holdNextWrite();
+  const released = first.release();
+  const pass = await held;
+  const second = client.lock('again', { lease });
+  await client.put('overtaking', '');
+  await Promise.all([pass(), released]);
+  ok((await second).fencingToken > first.fencingToken);
+  equal(await etcd.count({ prefix: 'again/' }), 1);
+});
+
+test('a release that has run out of time is finished when the cluster is back', async () => {
+  using relay = await Relay.to(member.clientUrl);
+  await using behind = connect(relay.url);
+  await using lease = await behind.lease(60);
+  const lock = await behind.lock('late', { lease });
+  relay.stick();
+  await rejects(lock.release({ timeoutMs: 10 }), /deadline exceeded/);
+  relay.unstick();
+  await (await etcd.lock('late', { timeoutMs: 60_000 })).release();
 });
 
 test('a lock is taken only if it is free', async () => {

@@ -32,7 +32,6 @@ export class Place {
 
   /** Deletes the key, if it is still ours. */
   async leave(options?: CallOptions): Promise<void> {
-    this.lease.places.delete(this.key);
     await this.#keys.txn().if(this.isKept).then(this.#keys.at(this.key).delete()).commit(options);
   }
 }

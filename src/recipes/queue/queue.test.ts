@@ -1,12 +1,13 @@
 // Proves: items come out in their order, each once while all workers live, and again when a worker dies.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { HoldingEnded } from '../../client/index.js';
+import { Etcd, HoldingEnded } from '../../client/index.js';
+import { OvertakenChannel } from '../../client/testing/overtaken-channel.js';
 import { startTestedClient } from '../../host/tested-member.js';
 import { queue } from '../index.js';
 import { untilThere } from '../testing/until-there.js';
 
-const { etcd } = await startTestedClient({ heartbeatMs: 20 });
+const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 
 /** Takes and finishes so many items. */
 async function work(jobs: ReturnType<typeof queue>, count: number): Promise<string[]> {
@@ -34,6 +35,21 @@ test('smaller priorities come first', async () => {
   for (const priority of [5, -5, 0, 5, -49, 100]) await jobs.add(`${priority}`, { priority });
   deepEqual(await work(jobs, 6), ['-49', '-5', '0', '5', '5', '100']);
   await rejects(jobs.add('x', { priority: 1.5 }), /queue 'urgent': the priority 1.5 is not from/);
+});
+
+test('an item goes back if its worker gives up while it is being taken, although the lease lives on', async () => {
+  const channel = new OvertakenChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  await using client = new Etcd(channel);
+  await using lease = await client.lease(60);
+  await queue(etcd, 'unwanted').add('a');
+  const held = channel.holdNextWrite();
+  const patience = new AbortController();
+  const taking = queue(client, 'unwanted').take({ lease, signal: patience.signal });
+  const pass = await held;
+  patience.abort(new Error('no patience'));
+  await rejects(taking, /no patience/);
+  await pass();
+  await (await queue(etcd, 'unwanted').take({ timeoutMs: 60_000 })).done();
 });
 
 test('an item that was not done goes back to its place', async () => {

@@ -109,7 +109,8 @@ export class Shelves {
   }
 
   /** Resolves to undefined if somebody else was faster. */
-  async take(pair: Pair, lease: Lease, signal: AbortSignal): Promise<Taken | undefined> {
+  async take(pair: Pair, lease: Lease): Promise<Taken | undefined> {
+    const { signal } = lease;
     const item = this.itemOf(pair.key);
     const worker = this.#keys.at(this.worker(item));
     const earlier = this.#attempts(item).get();

@@ -8,9 +8,9 @@ import {
   type LineOptions,
   type Namespace,
   type Pair,
-  persistently,
+  whileWanted,
 } from '../../client/index.js';
-import { Item } from './item.js';
+import { Item, type Taken } from './item.js';
 import type { Lookout, Window } from './lookout.js';
 import type { Shelves } from './shelves.js';
 import { Shift } from './shift.js';
@@ -88,8 +88,7 @@ export class Worker {
         await lookout.untilNews(found, signal);
       }
     } finally {
-      // The lease may live long, so the others must not depend on its end.
-      persistently(() => turn.leave(), lease.signal).catch(() => {});
+      turn.leave().catch(() => {});
     }
   }
 
@@ -130,7 +129,9 @@ export class Worker {
   async #take(pair: Pair, signal: AbortSignal): Promise<Item | undefined> {
     const { shelves } = this.#place;
     const shift = this.#shift;
-    const taken = await shelves.take(pair, shift.lease, signal);
+    // The lease may live long, so an item that nobody wants any more is given back.
+    const giveBack = (unwanted: Taken | undefined) => unwanted && shelves.settle(unwanted, {});
+    const taken = await whileWanted(shelves.take(pair, shift.lease), signal, giveBack);
     this.#choice = taken === undefined ? Math.min(this.#choice * 2, choiceMax) : Math.max(this.#choice - 1, 1);
     if (taken === undefined) return undefined;
     shift.join();

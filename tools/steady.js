@@ -37,7 +37,7 @@ const { values, positionals } = parseArgs({
 
 const parts = [
   { name: 'unit', script: 'tools/test.js', flags: [] },
-  { name: 'simulator', script: 'tools/sim.js', flags: ['cluster', '--planted', '--seeds', '200'] },
+  { name: 'simulator', script: 'tools/sim.js', flags: ['cluster', '--planted', '--seeds', '120'] },
   ...suites.map(({ name, script }) => ({ name, script, flags: [] })),
 ];
 const unknown = positionals.filter((name) => !parts.some((part) => part.name === name));

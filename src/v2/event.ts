@@ -4,7 +4,10 @@
  */
 import { type Bytes, text } from '../base/bytes.js';
 import { Slab } from '../base/slab.js';
-import type { Node } from './node.js';
+import { Writer } from '../wire/proto/writer.js';
+import { writeAscii } from './json-bytes.js';
+import type { Content, Node } from './node.js';
+import { writeGoneNode, writeNode } from './node-json.js';
 
 export type Action = 'create' | 'set' | 'update' | 'compareAndSwap' | 'delete' | 'compareAndDelete' | 'expire';
 
@@ -27,26 +30,45 @@ interface Change {
   readonly action: Action;
   readonly index: number;
   readonly node: Node;
-  /** The JSON of the node now, and of the one that it replaces. */
-  readonly now: string;
-  readonly before?: string | undefined;
-  readonly isRefresh?: boolean;
+  /** What the event shows of the node, and what the node had before. */
+  readonly now: Content;
+  readonly before: Content | undefined;
+  /** The file that had `before`, if a directory has taken its place. */
+  readonly replaced?: Node | undefined;
+  readonly nowMs: number;
+  readonly isRefresh: boolean;
 }
 
 /** Events are forgotten in the order in which they have happened. */
 const slab = new Slab();
+const out = new Writer();
 
-export function eventOf({ action, index, node, now, before, isRefresh = false }: Change): EventFacts {
-  const isEnd = action === 'delete' || action === 'expire';
+export function eventOf(change: Change): EventFacts {
+  const { action, index, node, before, isRefresh } = change;
   return {
     action,
     index,
     isRefresh,
     path: node.path,
-    endsDirectory: isEnd && node.children !== undefined,
+    endsDirectory: (action === 'delete' || action === 'expire') && node.children !== undefined,
     isCreation: action === 'create' || (action === 'set' && before === undefined),
-    line: slab.utf8(`{"action":"${action}","node":${now}${before === undefined ? '' : `,"prevNode":${before}`}}\n`),
+    line: lineOf(change),
   };
+}
+
+function lineOf({ action, node, now, before, nowMs, replaced = node }: Change): Bytes {
+  out.reset();
+  writeAscii(out, '{"action":"');
+  writeAscii(out, action);
+  writeAscii(out, '","node":');
+  if (action === 'delete' || action === 'compareAndDelete' || action === 'expire') writeGoneNode(out, node, now);
+  else writeNode(out, node, now, nowMs);
+  if (before !== undefined) {
+    writeAscii(out, ',"prevNode":');
+    writeNode(out, replaced, before, nowMs);
+  }
+  writeAscii(out, '}\n');
+  return slab.copy(out.bytes, 0, out.at);
 }
 
 /** Reads an event that was recorded as `line`. */

@@ -14,6 +14,8 @@ const bytesMax = 32 * 1024 ** 2;
 
 export class History {
   readonly #events: (EventFacts | undefined)[] = new Array(eventsMax).fill(undefined);
+  /** The size of each, because reading it from an old event would miss the processor's cache. */
+  readonly #sizes = new Uint32Array(eventsMax);
   #bytes = 0;
   /** Everything since this index is known. */
   start = 1;
@@ -25,23 +27,33 @@ export class History {
     // Recorded events may begin anywhere.
     if (this.#last === 0 && index > firstIndex + 1) this.start = index;
     while (index - this.start >= eventsMax || (this.#bytes + event.line.length > bytesMax && this.start < index)) {
-      const old = this.#at(this.start);
-      if (old !== undefined) {
-        this.#bytes -= old.line.length;
-        this.#events[this.start % eventsMax] = undefined;
-      }
-      this.start++;
+      const at = this.start++ % eventsMax;
+      this.#bytes -= this.#sizes[at] as number;
+      this.#sizes[at] = 0;
+      this.#events[at] = undefined;
     }
     this.#events[index % eventsMax] = event;
+    this.#sizes[index % eventsMax] = event.line.length;
     this.#bytes += event.line.length;
     this.#last = index;
   }
 
   clear(): void {
     this.#events.fill(undefined);
+    this.#sizes.fill(0);
     this.#bytes = 0;
     this.start = 1;
     this.#last = 0;
+  }
+
+  /** The known events after an index, in their order. */
+  after(index: number): EventFacts[] {
+    const events: EventFacts[] = [];
+    for (let next = Math.max(index + 1, this.start); next <= this.#last; next++) {
+      const event = this.#at(next);
+      if (event !== undefined) events.push(event);
+    }
+    return events;
   }
 
   /** The first event from `since` on that concerns `path`. Everything from `since` on must be known. */

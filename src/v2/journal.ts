@@ -1,19 +1,23 @@
 /**
- * The nodes of the v2 store on disk. All changes since the last commit are appended as a few large records, the pages.
- * A record for each node would make the catalog rewrite 4 KiB for each change.
+ * The nodes of the v2 store on disk, and their values in memory. Each change is appended as a row to a large record, a
+ * page. A record for each node would make the catalog rewrite 4 KiB for each change.
  *
  *     page 7: /a=1  /b=1        page 8: /a=2  /c=1        page 9: /c removed
  *
  * Reading the pages in order gives the tree. While more than half of the journal is out of date, its oldest page is
- * dropped, and what still counts of it (here `/b`) is appended again.
+ * dropped, and what still counts of it (here `/b`) is appended again. That also frees the memory of old values, so the
+ * garbage collector never sees them.
  *
  * Rule: pages are dropped oldest first. So the removal of a node is kept for as long as any row of that node.
+ * Rule: a row never changes, so its value can still be read after its node has got another one.
  */
-import { type Bytes, concatBytes, text, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
-import { jsonText } from '../base/json.js';
+import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
 import { buckets } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import { Node, nodeBytes, noPage, permanent } from './node.js';
+import { Writer } from '../wire/proto/writer.js';
+import { writeAscii } from './json-bytes.js';
+import { type Node, nodeBytes, noPage } from './node.js';
+import { type Change, readRows, readSingleRow, rowBytesMax, writeRow } from './page-rows.js';
 
 /** The key of a page is this and its number. */
 export const pageMark = utf8('n~');
@@ -21,28 +25,31 @@ export const pageMark = utf8('n~');
 const pageBytesMax = 128 * 1024;
 /** One commit moves this much, in addition to twice what has changed. So it stays short, and still keeps up. */
 const movedBytesMin = 1024 * 1024;
-/** `Node.page` of a node that waits for the next commit. */
-const nextPage = -1;
-
-/** A node, or the path of one that was removed with everything in it. */
-export type Change = Node | string;
-/** A `Change` in a page, which is a JSON array of them. A directory has no value. */
-type Row = [path: string, created: number, modified: number, expiresMs: number, value?: string] | string;
+/** Pages follow each other in pieces of memory of this size. */
+const memoryBytes = 256 * 1024;
 
 interface Page {
-  readonly key: Bytes;
   /** The page has the latest row of those nodes whose `page` is this. */
   readonly id: number;
   readonly nodes: Node[];
   bytes: number;
+  /** Undefined until the page is written. */
+  key: Bytes | undefined;
+  /** What will be written, once the page is closed. */
+  rows: Bytes;
 }
 
 export class Journal {
   readonly #values: ValueStore;
-  #changes: Change[] = [];
+  readonly #out = new Writer(0);
   /** Oldest first. */
   #pages: Page[] = [];
+  /** The page that takes rows, and where it begins in `#out`. */
+  #open: Page | undefined;
+  #openAt = 0;
   #bytes = 0;
+  /** `#bytes` after the last `write`. */
+  #writtenBytes = 0;
   #lastId = noPage;
   /** The number in the key of the newest page. */
   #lastNumber = 0;
@@ -53,57 +60,69 @@ export class Journal {
 
   /** Forgets everything, but leaves the records. */
   clear(): void {
-    this.#changes = [];
     this.#pages = [];
+    this.#open = undefined;
     this.#bytes = 0;
+    this.#writtenBytes = 0;
   }
 
-  changed(node: Node): void {
-    if (node.page !== nextPage) this.#changes.push(node);
-    node.page = nextPage;
+  /**
+   * Appends a row. After a removal, the caller sets `page` of the node, and of all in it, to `noPage` before the next
+   * `write`.
+   */
+  append(change: Change): void {
+    const page = this.#pageFor(rowBytesMax(change));
+    writeRow(this.#out, change);
+    this.#count(page, change);
+    if (page.bytes >= pageBytesMax) this.#close();
   }
 
-  /** The caller sets `page` of the node, and of all in it, to `noPage` before the next `write`. */
-  removed({ path }: Node): void {
-    this.#changes.push(path);
+  /** Begins a row. */
+  #pageFor(bytesMax: number): Page {
+    const out = this.#out;
+    if (out.at + bytesMax > out.bytes.length) {
+      this.#close();
+      out.bytes = new Uint8Array(Math.max(bytesMax, memoryBytes));
+      out.reset();
+    }
+    if (this.#open === undefined) this.#openAt = out.at;
+    writeAscii(out, this.#open === undefined ? '[' : ',');
+    this.#open ??= this.#addPage(undefined);
+    return this.#open;
   }
 
-  /** `liveBytes` is the size of all nodes. */
+  #close(): void {
+    if (this.#open === undefined) return;
+    writeAscii(this.#out, ']');
+    this.#open.rows = this.#out.bytes.subarray(this.#openAt, this.#out.at);
+    this.#open = undefined;
+  }
+
+  /** `liveBytes` is the size of all nodes. A page that is out of date by now is never written. */
   write(liveBytes: number): void {
-    const before = this.#bytes;
-    this.#append();
-    this.#dropOldest(2 * liveBytes, movedBytesMin + 2 * (this.#bytes - before));
-    this.#append();
-  }
-
-  #append(): void {
-    const changes = this.#changes.filter((change) => typeof change === 'string' || change.page === nextPage);
-    this.#changes = [];
-    for (let at = 0; at < changes.length; ) {
-      const page = this.#addPage(concatBytes([pageMark, uint64Bytes(++this.#lastNumber)]));
-      const rows: string[] = [];
-      while (at < changes.length && page.bytes < pageBytesMax) {
-        const change = changes[at++] as Change;
-        this.#count(page, change);
-        rows.push(rowText(change));
-      }
-      this.#values.setRecord(buckets.v2, page.key, utf8(`[${rows.join()}]`));
+    this.#close();
+    this.#dropOldest(2 * liveBytes, movedBytesMin + 2 * (this.#bytes - this.#writtenBytes));
+    this.#close();
+    this.#writtenBytes = this.#bytes;
+    for (const page of this.#pages.slice(this.#pages.findLastIndex(({ key }) => key !== undefined) + 1)) {
+      page.key = concatBytes([pageMark, uint64Bytes(++this.#lastNumber)]);
+      this.#values.setRecord(buckets.v2, page.key, page.rows);
+      page.rows = noBytes;
     }
   }
 
   #dropOldest(keptBytesMax: number, movedBytesMax: number): void {
+    const count = this.#pages.length;
     let dropped = 0;
-    let movedBytes = 0;
-    for (const { key, id, nodes, bytes } of this.#pages) {
-      if (this.#bytes + movedBytes <= keptBytesMax || movedBytes >= movedBytesMax) break;
+    for (let movedBytes = 0; dropped < count && this.#bytes > keptBytesMax && movedBytes < movedBytesMax; dropped++) {
+      const { key, id, nodes, bytes } = this.#pages[dropped] as Page;
       for (const node of nodes) {
         if (node.page !== id) continue;
-        this.changed(node);
+        this.append(node);
         movedBytes += node.bytes;
       }
-      this.#values.deleteRecord(buckets.v2, key);
+      if (key !== undefined) this.#values.deleteRecord(buckets.v2, key);
       this.#bytes -= bytes;
-      dropped++;
     }
     this.#pages.splice(0, dropped);
   }
@@ -115,44 +134,25 @@ export class Journal {
   load(key: Bytes, value: Bytes, replay: (change: Change) => Change): number {
     const isPage = key[1] === pageMark[1];
     if (isPage) this.#lastNumber = uint64Of(key.subarray(pageMark.length));
-    const rows = isPage ? (JSON.parse(text(value)) as Row[]) : [singleRow(key, value)];
+    const rows = isPage ? readRows(value.slice()) : [readSingleRow(key, value)];
     const page = this.#addPage(key.slice());
-    for (const row of rows) this.#count(page, replay(changeOf(row)));
+    for (const row of rows) this.#count(page, replay(row));
+    this.#writtenBytes = this.#bytes;
     return rows.length;
   }
 
-  #addPage(key: Bytes): Page {
-    const page = { key, id: ++this.#lastId, nodes: [], bytes: 0 };
+  #addPage(key: Bytes | undefined): Page {
+    const page = { id: ++this.#lastId, nodes: [], bytes: 0, key, rows: noBytes };
     this.#pages.push(page);
     return page;
   }
 
   #count(page: Page, change: Change): void {
-    const bytes = typeof change === 'string' ? nodeBytes(change, '') : change.bytes;
+    const bytes = typeof change === 'string' ? nodeBytes(change, 0) : change.bytes;
     page.bytes += bytes;
     this.#bytes += bytes;
     if (typeof change === 'string') return;
     change.page = page.id;
     page.nodes.push(change);
   }
-}
-
-function rowText(change: Change): string {
-  if (typeof change === 'string') return jsonText(change);
-  const { pathJson, created, modified, expiresMs, children } = change;
-  return `[${pathJson},${created},${modified},${expiresMs}${children === undefined ? `,${change.valueJson}]` : ']'}`;
-}
-
-function changeOf(row: Row): Change {
-  if (typeof row === 'string') return row;
-  const [path, created, modified, expiresMs, value] = row;
-  return new Node(path, value === undefined, { created, modified, expiresMs, value: value ?? '' });
-}
-
-/** Earlier versions wrote a record for each node, under "n" and its path. These come before all pages. */
-function singleRow(key: Bytes, json: Bytes): Row {
-  type Single = { created: number; modified: number; expires?: number; value?: string };
-  const { created, modified, expires = permanent, value } = JSON.parse(text(json)) as Single;
-  const path = text(key.subarray(1));
-  return value === undefined ? [path, created, modified, expires] : [path, created, modified, expires, value];
 }

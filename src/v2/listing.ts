@@ -1,5 +1,9 @@
-/** The JSON of a directory with its children, written in slices. Between them, nothing may change in the store. */
-import { byPath, headText, type Node, nodeText, tailText } from './node.js';
+/** The response to a read, written in slices. Between them, nothing may change in the store. */
+import type { Bytes } from '../base/bytes.js';
+import { Writer } from '../wire/proto/writer.js';
+import { writeAscii } from './json-bytes.js';
+import { byPath, type Node } from './node.js';
+import { writeHead, writeNode, writeTail } from './node-json.js';
 
 /** How much of a directory is listed. */
 export interface Scope {
@@ -15,52 +19,59 @@ interface Open {
   next: number;
 }
 
-const usualNodeLetters = 500;
+const usualNodeBytes = 500;
+const out = new Writer();
 
 export class Listing {
   readonly #scope: Scope;
   readonly #nowMs: number;
   readonly #open: Open[] = [];
-  #text = '';
+  /** The node that was asked for, until it is begun. */
+  #top: Node | undefined;
 
   constructor(node: Node, scope: Scope, nowMs: number) {
     this.#scope = scope;
     this.#nowMs = nowMs;
-    this.#begin(node, true);
+    this.#top = node;
   }
 
   get isWhole(): boolean {
-    return this.#open.length === 0;
+    return this.#top === undefined && this.#open.length === 0;
   }
 
-  /** Writes up to `max` more nodes, or fewer if they are large, and returns their text. */
-  take(max: number): string {
-    for (let left = max; left > 0 && this.#text.length < max * usualNodeLetters; left--) {
+  /** Writes up to `max` more nodes, or fewer if they are large. The next call of any listing reuses the memory. */
+  take(max: number): Bytes {
+    out.reset();
+    if (this.#top !== undefined) {
+      writeAscii(out, '{"action":"get","node":');
+      this.#begin(this.#top, true);
+      this.#top = undefined;
+    }
+    for (let left = max; left > 0 && out.at < max * usualNodeBytes; left--) {
       const last = this.#open.at(-1);
       if (last === undefined) break;
       const child = last.children[last.next];
       if (child === undefined) this.#end(last);
       else {
-        if (last.next++ > 0) this.#text += ',';
+        if (last.next++ > 0) writeAscii(out, ',');
         this.#begin(child, this.#scope.recursive);
       }
     }
-    const text = this.#text;
-    this.#text = '';
-    return text;
+    if (this.isWhole) writeAscii(out, '}\n');
+    return out.bytes.subarray(0, out.at);
   }
 
   #begin(node: Node, isListed: boolean): void {
     const children = isListed && node.children !== undefined ? shownIn(node.children, this.#scope.sorted) : [];
-    if (children.length === 0) this.#text += nodeText(node, this.#nowMs);
-    else {
-      this.#text += `${headText(node, this.#nowMs)},"nodes":[`;
-      this.#open.push({ node, children, next: 0 });
-    }
+    if (children.length === 0) return writeNode(out, node, node.content, this.#nowMs);
+    writeHead(out, node, node.content, this.#nowMs);
+    writeAscii(out, ',"nodes":[');
+    this.#open.push({ node, children, next: 0 });
   }
 
   #end({ node }: Open): void {
-    this.#text += `]${tailText(node, node.modified)}`;
+    writeAscii(out, ']');
+    writeTail(out, node.content);
     this.#open.pop();
   }
 }

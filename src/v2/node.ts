@@ -1,7 +1,7 @@
-/** A file or a directory of the v2 store, and how clients see it. */
-import { compareBytes, utf8 } from '../base/bytes.js';
-import { jsonText, needsNoEscapes } from '../base/json.js';
-import { timeText } from './time-text.js';
+/** A file or a directory of the v2 store. */
+import { compareBytes, noBytes, utf8 } from '../base/bytes.js';
+import type { Writer } from '../wire/proto/writer.js';
+import { type Escaped, unescaped } from './json-bytes.js';
 
 /** Nodes that expire before the year 2000 are kept for good when they are created. Source: etcd `minExpireTime`. */
 const expiresMsMin = 946_684_800_000;
@@ -15,7 +15,7 @@ export const isPrivate = (path: string): boolean =>
 /** Memory of a node in addition to its path and its value. */
 const overheadBytes = 300;
 
-export const nodeBytes = (path: string, value: string): number => overheadBytes + 2 * path.length + value.length;
+export const nodeBytes = (path: string, valueBytes: number): number => overheadBytes + 2 * path.length + valueBytes;
 
 /** `Node.page` of a node that is not in the journal, or no longer in the tree. */
 export const noPage = 0;
@@ -27,46 +27,59 @@ export interface Content {
   /** Unix milliseconds, or `permanent`. */
   readonly expiresMs: number;
   /** Empty for a directory. */
-  readonly value: string;
+  readonly value: Escaped;
 }
 
-export class Node implements Content {
+export class Node {
   /** `/a/b`; empty for the root. */
   readonly path: string;
   readonly children: Map<string, Node> | undefined;
   created = 0;
   modified = 0;
   expiresMs = permanent;
-  value = '';
   /** The place in the heap of `Expiries`, or -1. */
   heapAt = -1;
   /** The page of the `Journal` that has its latest row. */
   page = noPage;
-  /** Path and value become JSON at least three times, but are searched for special characters only once. */
-  readonly #isPathPlain: boolean;
-  #isValuePlain = true;
+  /** The value is in that row. Three fields instead of an object, which each write would leave as old garbage. */
+  #memory = noBytes;
+  #valueStart = 0;
+  valueBytes = 0;
 
   constructor(path: string, isDirectory: boolean, content: Content) {
     this.path = path;
     this.children = isDirectory ? new Map() : undefined;
-    this.#isPathPlain = needsNoEscapes(path);
     this.assign(content);
   }
 
+  /** The memory of the value is only borrowed, until `moveValue`. */
   assign({ created, modified, expiresMs, value }: Content): void {
     this.created = created;
     this.modified = modified;
     this.expiresMs = expiresMs;
-    this.value = value;
-    this.#isValuePlain = needsNoEscapes(value);
+    this.#memory = value.bytes;
+    this.#valueStart = value.start;
+    this.valueBytes = value.end - value.start;
   }
 
-  get pathJson(): string {
-    return this.#isPathPlain ? `"${this.path}"` : jsonText(this.path);
+  /** Writes the value, and finds it there from now on. */
+  moveValue(out: Writer): void {
+    out.raw(this.#memory, this.#valueStart, this.#valueStart + this.valueBytes);
+    this.#memory = out.bytes;
+    this.#valueStart = out.at - this.valueBytes;
   }
 
-  get valueJson(): string {
-    return this.#isValuePlain ? `"${this.value}"` : jsonText(this.value);
+  get value(): Escaped {
+    return { bytes: this.#memory, start: this.#valueStart, end: this.#valueStart + this.valueBytes };
+  }
+
+  get valueText(): string {
+    return unescaped(this.value);
+  }
+
+  /** What it has now. The result stays as it is when the node changes. */
+  get content(): Content {
+    return { created: this.created, modified: this.modified, expiresMs: this.expiresMs, value: this.value };
   }
 
   get name(): string {
@@ -79,7 +92,7 @@ export class Node implements Content {
   }
 
   get bytes(): number {
-    return nodeBytes(this.path, this.value);
+    return nodeBytes(this.path, this.valueBytes);
   }
 }
 
@@ -101,32 +114,6 @@ export function isValidPath(path: string): boolean {
 export const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 export const parentOf = (path: string): string => path.slice(0, path.lastIndexOf('/'));
 export const expiryAtCreation = (expiresMs: number): number => (expiresMs < expiresMsMin ? permanent : expiresMs);
-
-/**
- * The first half of a node's JSON, before its children. This is written by hand, because a listing may have thousands of
- * nodes. What is empty is left out, except the value of a file. A node that is gone has neither value nor TTL.
- */
-export function headText(node: Node, nowMs: number, isGone = false): string {
-  if (node.path === '') return '{"dir":true';
-  let json = `{"key":${node.pathJson}`;
-  if (node.children !== undefined) json += ',"dir":true';
-  else if (!isGone) json += `,"value":${node.valueJson}`;
-  return node.expiresMs === permanent || isGone ? json : json + timesText(node.expiresMs, nowMs);
-}
-
-/** The time that is left is rounded up to seconds. */
-function timesText(expiresMs: number, nowMs: number): string {
-  const ttl = Math.ceil((expiresMs - nowMs) / 1000);
-  return `,"expiration":"${timeText(expiresMs)}"${ttl === 0 ? '' : `,"ttl":${ttl}`}`;
-}
-
-/** The rest of a node's JSON. */
-export function tailText({ created }: Node, modified: number): string {
-  return `${modified === 0 ? '' : `,"modifiedIndex":${modified}`}${created === 0 ? '' : `,"createdIndex":${created}`}}`;
-}
-
-/** The node without its children. */
-export const nodeText = (node: Node, nowMs: number): string => headText(node, nowMs) + tailText(node, node.modified);
 
 const surrogate = /[\ud800-\udfff]/;
 

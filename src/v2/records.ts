@@ -6,15 +6,17 @@
  *     "open"            empty: the cluster has a v2 store
  *     "taken"           the applied index at which a snapshot was taken; only in snapshots
  *
- * Changes are collected in memory until somebody needs the records, which is at most ten times a second. So a node that
- * changes often is written rarely, and an event that is forgotten soon is not written at all.
+ * Changes are collected in memory until somebody needs the records, which is at most ten times a second. So an event
+ * that is forgotten soon is not written at all.
  */
 import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { buckets, readRecordedNumber, v2OpenKey, v2TakenKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { type EventFacts, recordedEvent } from './event.js';
-import { type Change, Journal, pageMark } from './journal.js';
+import type { History } from './history.js';
+import { Journal, pageMark } from './journal.js';
+import type { Change } from './page-rows.js';
 
 const eventMark = utf8('e');
 const told = new Uint8Array([0]);
@@ -40,8 +42,6 @@ export class Records {
   readonly journal: Journal;
   /** The key of the first record that `load` has not read yet. */
   #unloaded: Bytes = noBytes;
-  /** Events since `write`. */
-  #events: EventFacts[] = [];
   /** The records of events, oldest first. */
   #blocks: Block[] = [];
 
@@ -69,27 +69,20 @@ export class Records {
     return this.#values.getRecord(buckets.v2, v2OpenKey) !== undefined;
   }
 
-  addEvent(event: EventFacts): void {
-    this.#events.push(event);
-  }
-
-  /** Writes what has changed. Events before `historyStart` are forgotten. `liveBytes` is the size of all nodes. */
-  write(historyStart: number, liveBytes: number): void {
+  /** Writes what has changed, and drops the events that `history` has forgotten. `liveBytes` is the size of all nodes. */
+  write(history: History, liveBytes: number): void {
     this.journal.write(liveBytes);
-    this.#writeEvents(historyStart);
-    const kept = this.#blocks.findIndex(({ last }) => last >= historyStart);
+    this.#writeEvents(history.after(this.#blocks.at(-1)?.last ?? 0));
+    const kept = this.#blocks.findIndex(({ last }) => last >= history.start);
     const forgotten = this.#blocks.splice(0, kept < 0 ? this.#blocks.length : kept);
     for (const { first } of forgotten) this.#values.deleteRecord(buckets.v2, eventKey(first));
   }
 
-  #writeEvents(historyStart: number): void {
+  #writeEvents(events: readonly EventFacts[]): void {
     let lines: Bytes[] = [];
     let bytes = 0;
     let first = 0;
-    const events = this.#events;
-    this.#events = [];
     for (const { index, isRefresh, line } of events) {
-      if (index < historyStart) continue;
       if (lines.length === 0) first = index;
       lines.push(isRefresh ? untold : told, line);
       bytes += line.length;
@@ -114,7 +107,6 @@ export class Records {
   rewind(): void {
     this.#unloaded = noBytes;
     this.journal.clear();
-    this.#events = [];
     this.#blocks = [];
   }
 

@@ -28,9 +28,12 @@ function loaded(values: MemoryValues, max = Number.POSITIVE_INFINITY): V2Store {
 
 const shown = (answer: Answer | undefined) =>
   answer === undefined ? 'nothing' : isFault(answer) ? answer : `${answer.index} ${text(answer.line)}`;
-const write = (path: string, fields: Partial<Write> = {}): Write => ({
+const write = (
+  path: string,
+  { value = '', ...fields }: Partial<Omit<Write, 'value'>> & { value?: string } = {},
+): Write => ({
   path,
-  value: '',
+  value: utf8(value),
   isDirectory: false,
   isRefresh: false,
   nowMs: 1_800_000_000_000,
@@ -60,7 +63,7 @@ function journalBytes(values: MemoryValues): number {
 
 function listing(store: V2Store): string {
   const root = store.read('', { recursive: true, sorted: true }, 0);
-  return isFault(root) ? root.cause : root.take(Number.POSITIVE_INFINITY);
+  return isFault(root) ? root.cause : text(root.take(Number.POSITIVE_INFINITY));
 }
 
 const paths = ['/a', '/a/b', '/a/b/c', '/a/d', '/e', '/e/f', '/_h', '/_h/i', '/a-b', '/\u{1f600}', '/\uffee'];
@@ -175,6 +178,36 @@ test('the records of earlier versions, one for each node, are read and replaced'
     equal(listing(loaded(values)), listing(store));
   }
   equal(values.getRecord(buckets.v2, utf8('n/d/a')), undefined);
+});
+
+test('pages are JSON, and any path, value and time is read from them', () => {
+  const values = new MemoryValues();
+  const store = opened(values);
+  const texts = ['', '"', '\\', '\\"],["/x",1,1,0]', '<\0\n', 'zürich\u2028', '<'.repeat(100_000), 'x'.repeat(300_000)];
+  const pathOf = (i: number) => `/d/${texts[i]?.slice(0, 50).replaceAll('/', '')}${i}`;
+  for (const [i, value] of texts.entries()) {
+    store.set(write(pathOf(i), { value: 'old' }));
+    store.update(write(pathOf(i), { value, expiresMs: (i - 1) * 1_900_000_000_000 }));
+  }
+  store.delete(pathOf(2), { isDirectory: false, recursive: false }, 0);
+  store.record();
+  values.scanRecords(buckets.v2, (key, page) => key[0] !== 0x6e || Array.isArray(JSON.parse(text(page))));
+  const again = loaded(values);
+  equal(listing(again), listing(store));
+  for (const [i, value] of texts.entries()) equal(again.valueOf(pathOf(i)), i === 2 ? undefined : value);
+});
+
+test('values keep nothing of the memory of their requests, and one that changes often is written rarely', () => {
+  const values = new MemoryValues();
+  const store = opened(values);
+  for (let i = 0; i < 10_000; i++) {
+    const request = write('/hot', { value: String(i).padStart(1000, 'x') });
+    store.set(request);
+    request.value.fill(0);
+  }
+  store.record();
+  ok(journalBytes(values) < 3000);
+  for (const each of [store, loaded(values)]) equal(each.valueOf('/hot'), '9999'.padStart(1000, 'x'));
 });
 
 test('events are written in blocks, until they are forgotten', () => {

@@ -6,15 +6,17 @@
  * It is replicated state, so it changes only as entries are applied, and its clock is the time in the entry. A refused
  * request changes nothing. All rules are etcd's, odd ones too.
  */
+import type { Bytes } from '../base/bytes.js';
 import type { Budget, Work } from '../base/work.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { Fault } from './errors.js';
 import { type EventFacts, eventOf } from './event.js';
 import { firstIndex, History } from './history.js';
-import type { Change } from './journal.js';
+import { type Escaped, emptyString, escaped, lengthOf } from './json-bytes.js';
 import { Listing, type Scope } from './listing.js';
 import { Listings } from './listings.js';
-import { expiryAtCreation, headText, Node, nodeBytes, nodeText, privateName, tailText } from './node.js';
+import { type Content, expiryAtCreation, Node, nodeBytes, privateName } from './node.js';
+import type { Change } from './page-rows.js';
 import { Records } from './records.js';
 import { StoreStats } from './stats.js';
 import { Tree } from './tree.js';
@@ -34,7 +36,7 @@ export interface Times {
 
 export interface Write extends Times {
   readonly path: string;
-  readonly value: string;
+  readonly value: Bytes;
   readonly isDirectory: boolean;
   /** Renews the TTL, keeps the value, and tells no watcher. */
   readonly isRefresh: boolean;
@@ -117,7 +119,7 @@ export class V2Store {
 
   /** Writes all changes to the records. No request may be partly applied. */
   record(): void {
-    this.#records.write(this.#history.start, this.#tree.bytes);
+    this.#records.write(this.#history, this.#tree.bytes);
   }
 
   /** Begins to read a node with its children. If that takes several turns, `listings` must hold back writes. */
@@ -134,7 +136,7 @@ export class V2Store {
   /** The value of a file; undefined if there is none. */
   valueOf(path: string): string | undefined {
     const node = this.#tree.find(path, this.index);
-    return isFault(node) || node.children !== undefined ? undefined : node.value;
+    return isFault(node) || node.children !== undefined ? undefined : node.valueText;
   }
 
   /** The names that a listing of a directory shows. */
@@ -146,7 +148,7 @@ export class V2Store {
 
   /** Creates a file or a directory that must not exist. */
   create(write: Write): Answer {
-    return this.stats.counted('create', this.#put('create', write));
+    return this.stats.counted('create', this.#put('create', write, escaped(write.value)));
   }
 
   /** Creates a file whose name is the next index, so that names are in the order of their creation. */
@@ -157,33 +159,31 @@ export class V2Store {
 
   /** Creates a file or a directory, or replaces a file. */
   set(write: Write): Answer {
-    if (!write.isRefresh) return this.stats.counted('sets', this.#put('set', write));
+    if (!write.isRefresh) return this.stats.counted('sets', this.#put('set', write, escaped(write.value)));
     const node = this.#tree.find(write.path, this.index);
-    return this.stats.counted('sets', isFault(node) ? node : this.#put('set', { ...write, value: node.value }));
+    return this.stats.counted('sets', isFault(node) ? node : this.#put('set', write, node.value));
   }
 
-  #put(action: 'create' | 'set', write: Write): Answer {
+  #put(action: 'create' | 'set', write: Write, given: Escaped): Answer {
     const { path, nowMs, isRefresh } = write;
     const { index } = this;
     if (path === '') return { error: 'rootReadOnly', cause: '/', index };
     const near = this.#tree.nearest(path);
-    const before = near.path.length === path.length ? near : undefined;
-    if (before === undefined && near.children === undefined) return { error: 'notADirectory', cause: near.path, index };
-    if (before !== undefined && action === 'create') return { error: 'keyExists', cause: path, index };
-    if (before?.children !== undefined) return { error: 'notAFile', cause: path, index };
-    if (this.#isFull(nodeBytes(path, write.isDirectory ? '' : write.value))) return full(index);
-    const beforeText = before && nodeText(before, nowMs);
-    const node = this.#place(write, near);
-    const now = nodeText(node, nowMs);
-    return this.#happened(eventOf({ action, index: index + 1, node, now, before: beforeText, isRefresh }));
+    const replaced = near.path.length === path.length ? near : undefined;
+    if (replaced === undefined && near.children === undefined)
+      return { error: 'notADirectory', cause: near.path, index };
+    if (replaced !== undefined && action === 'create') return { error: 'keyExists', cause: path, index };
+    if (replaced?.children !== undefined) return { error: 'notAFile', cause: path, index };
+    const value = write.isDirectory ? emptyString : given;
+    if (this.#isFull(nodeBytes(path, lengthOf(value)))) return full(index);
+    const before = replaced?.content;
+    const now = { created: index + 1, modified: index + 1, expiresMs: expiryAtCreation(write.expiresMs), value };
+    const node = this.#place(write, now, near);
+    return this.#happened(eventOf({ action, index: index + 1, node, now, before, replaced, nowMs, isRefresh }));
   }
 
   /** Makes the node that `write` asks for. `near` is the file that it replaces, or the nearest directory. */
-  #place(write: Write, near: Node): Node {
-    const { path, isDirectory } = write;
-    const created = this.index + 1;
-    const value = isDirectory ? '' : write.value;
-    const content = { created, modified: created, expiresMs: expiryAtCreation(write.expiresMs), value };
+  #place({ path, isDirectory }: Write, content: Content, near: Node): Node {
     const replaces = near.children === undefined;
     if (replaces && !isDirectory) {
       this.#tree.change(near, content);
@@ -206,7 +206,7 @@ export class V2Store {
     if (path === '') return { error: 'rootReadOnly', cause: '/', index };
     const node = this.#tree.find(path, index);
     if (isFault(node)) return node;
-    if (node.children !== undefined && value !== '') return { error: 'notAFile', cause: path, index };
+    if (node.children !== undefined && value.length > 0) return { error: 'notAFile', cause: path, index };
     return this.#change('update', node, write);
   }
 
@@ -227,7 +227,7 @@ export class V2Store {
     if (isFault(node)) return node;
     if (node.children !== undefined) return { error: 'notAFile', cause: path, index };
     const causes = [
-      ...(prevValue === '' || prevValue === node.value ? [] : [`[${prevValue} != ${node.value}]`]),
+      ...(prevValue === '' || prevValue === node.valueText ? [] : [`[${prevValue} != ${node.valueText}]`]),
       ...(prevIndex === 0n || prevIndex === BigInt(node.modified) ? [] : [`[${prevIndex} != ${node.modified}]`]),
     ];
     return causes.length === 0 ? node : { error: 'compareFailed', cause: causes.join(' '), index };
@@ -237,13 +237,13 @@ export class V2Store {
   #change(action: 'update' | 'compareAndSwap', node: Node, write: Write): Answer {
     const { expiresMs, nowMs, isRefresh } = write;
     const modified = this.index + 1;
-    const before = nodeText(node, nowMs);
+    const before = node.content;
     const isFile = node.children === undefined;
-    const value = isFile && !isRefresh ? write.value : node.value;
-    if (this.#isFull(value.length - node.value.length)) return full(this.index);
-    this.#tree.change(node, { created: node.created, modified: isFile ? modified : node.modified, expiresMs, value });
-    const now = headText(node, nowMs) + tailText(node, modified);
-    return this.#happened(eventOf({ action, index: modified, node, now, before, isRefresh }));
+    const value = isFile && !isRefresh ? escaped(write.value) : before.value;
+    if (this.#isFull(lengthOf(value) - node.valueBytes)) return full(this.index);
+    const now = { created: node.created, modified, expiresMs, value };
+    this.#tree.change(node, isFile ? now : { ...now, modified: node.modified });
+    return this.#happened(eventOf({ action, index: modified, node, now, before, nowMs, isRefresh }));
   }
 
   delete(path: string, how: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): Answer {
@@ -285,17 +285,16 @@ export class V2Store {
 
   #remove(action: 'delete' | 'compareAndDelete' | 'expire', node: Node, nowMs: number): EventFacts {
     const index = this.index + 1;
-    const before = nodeText(node, nowMs);
-    const now = headText(node, nowMs, true) + tailText(node, index);
+    const before = node.content;
+    const now = { ...before, modified: index };
     this.#tree.remove(node);
-    const event = eventOf({ action, index, node, now, before });
+    const event = eventOf({ action, index, node, now, before, nowMs, isRefresh: false });
     this.watchers.removed(event, node);
     return this.#happened(event);
   }
 
   #happened(event: EventFacts): EventFacts {
     this.index = event.index;
-    this.#records.addEvent(event);
     this.#history.add(event);
     if (!event.isRefresh) this.watchers.changed(event);
     return event;

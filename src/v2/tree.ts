@@ -3,8 +3,10 @@ import { check } from '../base/check.js';
 import { Budget, cost, finish, type Work } from '../base/work.js';
 import type { Fault } from './errors.js';
 import { Expiries } from './expiries.js';
-import type { Change, Journal } from './journal.js';
+import type { Journal } from './journal.js';
+import { emptyString, lengthOf } from './json-bytes.js';
 import { type Content, Node, noPage, parentOf, permanent } from './node.js';
+import type { Change } from './page-rows.js';
 
 export class Tree {
   readonly #journal: Journal;
@@ -51,19 +53,19 @@ export class Tree {
   add(node: Node, near: Node): void {
     for (let parent = near; parent !== node; ) {
       parent = this.#insertToward(node, parent);
-      this.#journal.changed(parent);
+      this.#journal.append(parent);
     }
   }
 
   change(node: Node, content: Content): void {
     this.#assign(node, content);
-    this.#journal.changed(node);
+    this.#journal.append(node);
   }
 
   /** Removes a node with everything in it. `sweep` does the rest if it is a directory. */
   remove(node: Node): void {
     this.#detach(node);
-    this.#journal.removed(node);
+    this.#journal.append(node.path);
   }
 
   /** Repeats a change from the journal. The row of a directory may come after those of its nodes. */
@@ -74,7 +76,7 @@ export class Tree {
       finish(this.sweep(new Budget()));
       return change;
     }
-    if (near.path === change.path) this.#assign(near, change);
+    if (near.path === change.path) this.#assign(near, change.content);
     else while (near !== change) near = this.#insertToward(change, near);
     return near;
   }
@@ -92,7 +94,7 @@ export class Tree {
   }
 
   #assign(node: Node, content: Content): void {
-    this.bytes += content.value.length - node.value.length;
+    this.bytes += lengthOf(content.value) - node.valueBytes;
     this.expiries.remove(node);
     node.assign(content);
     if (node.expiresMs !== permanent) this.expiries.add(node);
@@ -127,7 +129,7 @@ export class Tree {
 }
 
 const plainDirectory = (path: string, index: number): Node =>
-  new Node(path, true, { created: index, modified: index, expiresMs: permanent, value: '' });
+  new Node(path, true, { created: index, modified: index, expiresMs: permanent, value: emptyString });
 
 /** The offset after the name that begins at `start`. */
 function nameEnd(path: string, start: number): number {

@@ -19,7 +19,7 @@ function recordsOf({ values, parts }: TestMember): string[] {
   ok(!isFault(root));
   const events = Array.from({ length: store.index }, (_, i) => store.past('', true, i + 1));
   const lines = events.flatMap((event) => (event === undefined || isFault(event) ? [] : [text(event.line)]));
-  return [root.take(Number.POSITIVE_INFINITY), ...lines];
+  return [text(root.take(Number.POSITIVE_INFINITY)), ...lines];
 }
 
 /** The values of these members survive a crash, so the index that belongs to them must, too. */

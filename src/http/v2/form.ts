@@ -1,66 +1,110 @@
 /** The parameters of a request: those of the form in its body, then those of its query. Texts are those of Go. */
-import { type Bytes, text } from '../../base/bytes.js';
+import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { quote } from '../../base/go-text.js';
+import { Slab } from '../../base/slab.js';
+import { isUtf8 } from '../../wire/proto/utf8.js';
 import type { HttpHead } from '../message.js';
 
-export type Form = ReadonlyMap<string, string>;
+/** Of several values of a parameter, the first counts. Bytes that are not UTF-8 become U+FFFD. */
+export class Form {
+  /** The parameter `value`. It may be large, and goes into the log as bytes. */
+  value: Bytes | undefined = undefined;
+  #others: Map<string, string> | undefined = undefined;
+
+  get(name: string): string | undefined {
+    return this.#others?.get(name);
+  }
+
+  add(name: string, value: string): void {
+    if (name === 'value') this.value ??= utf8(value);
+    else if (this.get(name) === undefined) this.#others = (this.#others ?? new Map()).set(name, value);
+  }
+}
 
 const formType = 'application/x-www-form-urlencoded';
 const badEscape = /%(?![0-9a-f]{2}).{0,2}/is;
 const isFormType = /^\s*application\/x-www-form-urlencoded\s*(;|$)/i;
+const valueName = utf8('value=');
+const [space, percent, ampersand, plus, semicolon] = [0x20, 0x25, 0x26, 0x2b, 0x3b];
+/** By byte: the value of a hexadecimal digit, or -1. */
+const digits = Int8Array.from({ length: 0x100 }, (_, byte) =>
+  '0123456789abcdef'.indexOf(String.fromCharCode(byte).toLowerCase()),
+);
+const slab = new Slab();
 
-/** Returns the text of the error if something cannot be decoded. Of several values, the first counts. */
+/** Returns the text of the error if something cannot be decoded. The result keeps nothing of the memory of `body`. */
 export function readForm({ method, query, headers }: HttpHead, body: Bytes): Form | string {
-  const form = new Map<string, string>();
+  const form = new Form();
   const hasForm = (method === 'PUT' || method === 'POST') && isForm(headers['content-type'] ?? '');
-  const fault = (hasForm && body.length > 0 ? addPairs(form, text(body)) : undefined) ?? addPairs(form, query);
-  return fault ?? form;
+  return (hasForm ? addBody(form, body) : undefined) ?? addQuery(form, query) ?? form;
 }
 
 const isForm = (type: string): boolean => type === formType || isFormType.test(type);
 
-function addPairs(form: Map<string, string>, encoded: string): string | undefined {
-  let fault: string | undefined;
-  for (let start = 0; start < encoded.length; ) {
-    const ampersand = encoded.indexOf('&', start);
-    const end = ampersand < 0 ? encoded.length : ampersand;
-    if (end > start) fault ??= addPair(form, encoded.slice(start, end));
-    start = end + 1;
+function addBody(form: Form, body: Bytes): string | undefined {
+  for (let start = 0, end = 0; start < body.length; start = end + 1) {
+    const found = body.indexOf(ampersand, start);
+    end = found < 0 ? body.length : found;
+    const value = isValue(body, start) ? unescaped(body, start + valueName.length, end) : undefined;
+    form.value ??= value;
+    const fault = value === undefined ? addPair(form, text(body.subarray(start, end))) : undefined;
+    if (fault !== undefined) return fault;
   }
-  return fault;
-}
-
-function addPair(form: Map<string, string>, pair: string): string | undefined {
-  if (pair.includes(';')) return 'invalid semicolon separator in query';
-  const equals = pair.indexOf('=');
-  let name = equals < 0 ? pair : pair.slice(0, equals);
-  let value = equals < 0 ? '' : pair.slice(equals + 1);
-  if (pair.includes('%') || pair.includes('+')) {
-    const bad = badEscape.exec(name) ?? badEscape.exec(value);
-    if (bad !== null) return `invalid URL escape ${quote(bad[0])}`;
-    name = decoded(name);
-    value = decoded(value);
-  }
-  if (!form.has(name)) form.set(name, value);
   return undefined;
 }
 
-/** Unlike `decodeURIComponent`, this accepts bytes that are not UTF-8. They become U+FFFD. */
-function decoded(encoded: string): string {
-  const spaced = encoded.replaceAll('+', ' ');
-  if (!spaced.includes('%')) return spaced;
-  try {
-    return decodeURIComponent(spaced);
-  } catch {
-    return text(bytesOf(spaced));
-  }
+function isValue(body: Bytes, start: number): boolean {
+  for (let i = 0; i < valueName.length; i++) if (body[start + i] !== valueName[i]) return false;
+  return true;
 }
 
-function bytesOf(encoded: string): Bytes {
-  const bytes: number[] = [];
-  for (const part of encoded.matchAll(/%([0-9a-f]{2})|[^%]+/gi)) {
-    if (part[1] !== undefined) bytes.push(Number.parseInt(part[1], 16));
-    else bytes.push(...new TextEncoder().encode(part[0]));
+function addQuery(form: Form, query: string): string | undefined {
+  for (let start = 0, end = 0; start < query.length; start = end + 1) {
+    const found = query.indexOf('&', start);
+    end = found < 0 ? query.length : found;
+    const fault = addPair(form, query.slice(start, end));
+    if (fault !== undefined) return fault;
   }
-  return new Uint8Array(bytes);
+  return undefined;
 }
+
+function addPair(form: Form, pair: string): string | undefined {
+  if (pair.includes(';')) return 'invalid semicolon separator in query';
+  const equals = pair.indexOf('=');
+  const name = equals < 0 ? pair : pair.slice(0, equals);
+  const value = equals < 0 ? '' : pair.slice(equals + 1);
+  const bad = pair.includes('%') ? (badEscape.exec(name) ?? badEscape.exec(value)) : null;
+  if (bad !== null) return `invalid URL escape ${quote(bad[0])}`;
+  form.add(unescapedText(name), unescapedText(value));
+  return undefined;
+}
+
+function unescapedText(escaped: string): string {
+  if (!escaped.includes('%') && !escaped.includes('+')) return escaped;
+  const bytes = utf8(escaped);
+  return text(unescaped(bytes, 0, bytes.length) ?? bytes);
+}
+
+/** Undefined if `escaped[start, end)` has a semicolon or an invalid escape. */
+function unescaped(escaped: Bytes, start: number, end: number): Bytes | undefined {
+  const bytes = slab.take(end - start);
+  let length = 0;
+  let all = 0;
+  for (let at = start; at < end; at++) {
+    let byte = escaped[at] as number;
+    if (byte <= semicolon) {
+      if (byte === semicolon) return undefined;
+      if (byte === plus) byte = space;
+      else if (byte === percent) {
+        byte = at + 2 < end ? (digitAt(escaped, ++at) << 4) | digitAt(escaped, ++at) : -1;
+        if (byte < 0) return undefined;
+      }
+    }
+    bytes[length++] = byte;
+    all |= byte;
+  }
+  const used = length === bytes.length ? bytes : bytes.subarray(0, length);
+  return all < 0x80 || isUtf8(used, 0, length) ? used : utf8(text(used));
+}
+
+const digitAt = (bytes: Bytes, at: number): number => digits[bytes[at] as number] as number;

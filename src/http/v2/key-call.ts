@@ -12,7 +12,7 @@ import { type Exchange, WholeBody } from '../exchange.js';
 import type { HttpResponse } from '../message.js';
 import type { KeyRequest } from './key-request.js';
 import type { Keys } from './keys.js';
-import { LargeListing, listingHead, nodesPerSlice } from './large-listing.js';
+import { LargeListing, nodesPerSlice } from './large-listing.js';
 import { faultResponse } from './responses.js';
 import { failure, type Write } from './writes.js';
 
@@ -70,8 +70,8 @@ export class KeyCall extends WholeBody implements Write {
     if (asked.recursive) v2.stats.recursiveReads++;
     const listing = v2.stats.counted('gets', read());
     if (isFault(listing)) return this.#answer(faultResponse(listing));
-    const text = listing.take(nodesPerSlice);
-    if (listing.isWhole) return this.#reply(200, slab.utf8(`${listingHead}${text}}\n`));
+    const body = listing.take(nodesPerSlice);
+    if (listing.isWhole) return this.#reply(200, body);
     const headers = () => this.#keys.headers();
     chores.wake(new LargeListing(this.exchange, v2, { read, headers, ended: (status) => this.#ended(status) }));
   }

@@ -1,7 +1,8 @@
 // Proves: parameters are read as by etcd, from the body before the query, and the first wrong one decides on the error.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8 } from '../../base/bytes.js';
+import { text, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/seeds.js';
 import { isFault } from '../../v2/store.js';
 import { readForm } from './form.js';
 import { readKeyRequest } from './key-request.js';
@@ -15,7 +16,7 @@ function form(method: string, query: string, body = '', contentType = type) {
 
 const value = (method: string, query: string, body = '', contentType = type) => {
   const read = form(method, query, body, contentType);
-  return typeof read === 'string' ? read : read.get('value');
+  return typeof read === 'string' ? read : read.value && text(read.value);
 };
 
 test('a form in the body counts before the query', () => {
@@ -35,6 +36,16 @@ test('values are decoded, and what cannot be is named', () => {
   equal(value('PUT', 'value=%zz'), 'invalid URL escape "%zz"');
   equal(value('PUT', 'value=1&x=%4'), 'invalid URL escape "%4"');
   equal(value('PUT', 'a;b'), 'invalid semicolon separator in query');
+});
+
+test('a body means the same as a query', () => {
+  const pieces = ['value=', '&value=', '&', '&ttl=5', '=', ';', '+', '%', '%4', '%41', '%c3', '%BC', '%26', 'ü', 'x'];
+  const shown = (read: ReturnType<typeof form>) =>
+    typeof read === 'string' ? read : [read.value && text(read.value), read.get('ttl')];
+  forSeeds(3000, (random) => {
+    const given = Array.from({ length: random.below(7) }, () => random.pick(pieces)).join('');
+    deepEqual(shown(form('PUT', '', `value=${given}`)), shown(form('PUT', `value=${given}`)), given);
+  });
 });
 
 test('the first wrong parameter in the order of etcd decides', () => {

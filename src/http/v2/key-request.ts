@@ -1,4 +1,5 @@
 /** Reads the parameters of a request to `/v2/keys`. They are checked in etcd's order, which decides on the error. */
+import { type Bytes, noBytes } from '../../base/bytes.js';
 import { parseBoolean } from '../../base/go-text.js';
 import type { Fault, V2ErrorName } from '../../v2/errors.js';
 import type { Form } from './form.js';
@@ -19,7 +20,7 @@ export interface KeyRequest {
   readonly ttlSeconds: bigint | undefined;
   readonly prevExist: boolean | undefined;
   readonly refresh: boolean;
-  readonly value: string;
+  readonly value: Bytes;
 }
 
 /** Thrown within this file alone, because most parameters can be wrong. */
@@ -53,13 +54,13 @@ function read(method: string, path: string, form: Form): KeyRequest {
   const stream = flag('stream');
   if (wait && method !== 'GET') throw new Refused('invalidField', '"wait" can only be used with GET requests');
   const prevValue = form.get('prevValue') ?? '';
-  if (form.has('prevValue') && prevValue === '') throw new Refused('prevValueRequired', '"prevValue" cannot be empty');
+  if (form.get('prevValue') === '') throw new Refused('prevValueRequired', '"prevValue" cannot be empty');
   const noValueOnSuccess = flag('noValueOnSuccess');
   const ttlSeconds = form.get('ttl') ? number(form, 'ttl', 'ttlNotANumber') : undefined;
   const prevExist = boolean(form, 'prevExist');
   const refresh = boolean(form, 'refresh') ?? false;
-  const value = form.get('value') ?? '';
-  if (refresh && value !== '') throw new Refused('valueOnRefresh', 'A value was provided on a refresh');
+  const value = form.value ?? noBytes;
+  if (refresh && value.length > 0) throw new Refused('valueOnRefresh', 'A value was provided on a refresh');
   if (refresh && ttlSeconds === undefined) throw new Refused('ttlRequiredOnRefresh', 'No TTL value set');
   return {
     path,

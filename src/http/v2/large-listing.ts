@@ -1,5 +1,4 @@
 /** A listing that takes several turns. Its parts are sent as they are written. */
-import { utf8 } from '../../base/bytes.js';
 import type { Chore } from '../../base/chores.js';
 import type { Fault } from '../../v2/errors.js';
 import type { Listing } from '../../v2/listing.js';
@@ -36,10 +35,10 @@ export class LargeListing implements Chore {
     if (listing === 'later') return 0;
     if (listing === undefined) return Number.POSITIVE_INFINITY;
     const exchange = this.#exchange;
-    if (!exchange.ended) exchange.write(utf8(listing.take(nodesPerSlice)));
+    if (!exchange.ended) exchange.write(listing.take(nodesPerSlice).slice());
     if (!exchange.ended && !listing.isWhole) return 0;
     this.#store.listings.end();
-    exchange.end(utf8('}\n'));
+    exchange.end();
     this.#ended(200);
     return Number.POSITIVE_INFINITY;
   }
@@ -56,10 +55,7 @@ export class LargeListing implements Chore {
       return undefined;
     }
     this.#exchange.begin(200, this.#headers());
-    this.#exchange.write(utf8(listingHead));
     this.#listing = listing;
     return listing;
   }
 }
-
-export const listingHead = '{"action":"get","node":';

@@ -2,6 +2,7 @@
  * Users and roles as files of the v2 store, in a directory that clients cannot name. Reads are local; writes go through
  * the log.
  */
+import { utf8 } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
 import { privateRoot } from '../../v2/node.js';
 import { type Answer, isFault } from '../../v2/store.js';
@@ -71,7 +72,7 @@ export class UserBook {
   }
 
   #put(path: string, value: string, isNew: boolean, done: Done): void {
-    this.#prepared(() => this.#write({ path, value, prevExist: !isNew }, done));
+    this.#prepared(() => this.#write({ path, value: utf8(value), prevExist: !isNew }, done));
   }
 
   /** Creates the directories before the first write. */
@@ -79,7 +80,7 @@ export class UserBook {
     if (this.#parts.v2.valueOf(enabledPath) !== undefined) return then();
     const steps = [
       ...[privateRoot, usersPath, rolesPath].map((path) => ({ path, isDirectory: true, prevExist: false })),
-      { path: enabledPath, value: 'false', prevExist: false },
+      { path: enabledPath, value: utf8('false'), prevExist: false },
     ];
     const next = (): void => {
       const step = steps.shift();

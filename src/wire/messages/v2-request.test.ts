@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { concatBytes } from '../../base/bytes.js';
+import { concatBytes, text, utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import { forSeeds } from '../../base/seeds.js';
 import { RequestSchema } from '../../gen/etcdserverpb/etcdserver_pb.js';
@@ -19,7 +19,7 @@ const idField = new Uint8Array([0x08, 0x01]);
 const draw = (random: Random): V2Request => ({
   method: random.pick([...texts, 'PUT', 'QGET']),
   path: random.pick(texts),
-  value: random.pick(texts),
+  value: utf8(random.pick(texts)),
   isDirectory: random.oneIn(2),
   recursive: random.oneIn(2),
   prevValue: random.pick(texts),
@@ -48,7 +48,7 @@ test('both codecs agree', () => {
       [
         request.method,
         request.path,
-        request.value,
+        text(request.value),
         request.isDirectory,
         request.recursive,
         request.prevValue,

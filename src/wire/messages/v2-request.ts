@@ -2,7 +2,7 @@
  * A request of the v2 API, as the log has it: etcd's message `etcdserverpb.Request`. Fields of requests that never enter
  * the log are left out.
  */
-import type { Bytes } from '../../base/bytes.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
 import { decodeFailure } from '../proto/failure.js';
 import { Reader } from '../proto/reader.js';
 import type { Writer } from '../proto/writer.js';
@@ -11,7 +11,8 @@ export interface V2Request {
   /** `SYNC` ends nodes that have expired at `time`. */
   readonly method: string;
   readonly path: string;
-  readonly value: string;
+  /** UTF-8. After decoding, it is a view of the entry, and was not checked. */
+  readonly value: Bytes;
   readonly isDirectory: boolean;
   readonly recursive: boolean;
   /** Empty: any value. */
@@ -32,7 +33,7 @@ export interface V2Request {
 export const plainV2Request: V2Request = {
   method: 'PUT',
   path: '',
-  value: '',
+  value: noBytes,
   isDirectory: false,
   recursive: false,
   prevValue: '',
@@ -66,7 +67,7 @@ export function writeV2Request(writer: Writer, request: V2Request): void {
   writer.reset();
   writer.stringField(tag.method, request.method);
   writer.stringField(tag.path, request.path);
-  writer.stringField(tag.value, request.value);
+  if (request.value.length > 0) writer.bytesField(tag.value, request.value, 0, request.value.length);
   writer.boolField(tag.isDirectory, request.isDirectory);
   writer.stringField(tag.prevValue, request.prevValue);
   writer.int64Field(tag.prevIndex, BigInt.asIntN(64, request.prevIndex));
@@ -96,7 +97,7 @@ export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Req
         request.path = reader.string();
         break;
       case tag.value:
-        request.value = reader.string();
+        request.value = reader.view();
         break;
       case tag.isDirectory:
         request.isDirectory = reader.bool();

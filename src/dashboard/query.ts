@@ -19,15 +19,21 @@ export class Query {
     return this.#values.get(name);
   }
 
+  /** `NaN` if it is not a number. */
   get limit(): number {
-    const limit = text(this.get('limit') ?? noBytes);
-    return /^[1-9]\d{0,5}$/.test(limit) ? Math.min(Number(limit), entriesMax) : entriesUsual;
+    const limit = this.#number('limit');
+    return limit === 0 ? entriesUsual : Math.min(limit, entriesMax);
   }
 
   /** 0 for the newest; `NaN` if it is not a number. */
   get revision(): number {
-    const revision = text(this.get('revision') ?? noBytes);
-    return /^\d*$/.test(revision) ? Number(revision) : Number.NaN;
+    return this.#number('revision');
+  }
+
+  /** 0 if it is missing. */
+  #number(name: string): number {
+    const given = text(this.get(name) ?? noBytes);
+    return /^\d*$/.test(given) ? Number(given) : Number.NaN;
   }
 }
 

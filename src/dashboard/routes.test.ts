@@ -274,6 +274,7 @@ test('keys are found by a part of their names, or by a pattern, as they are or a
   for (const future of ['99999', '99999999999999999999'])
     deepEqual(refused(`revision=${future}`), [400, 'etcdserver: mvcc: required revision is a future revision\n']);
   for (const odd of ['-1', 'now', '1.5']) deepEqual(refused(`revision=${odd}`), [400, 'revision is not a number\n']);
+  for (const odd of ['-1', 'all', '1.5']) deepEqual(refused(`limit=${odd}`), [400, 'limit is not a number\n']);
   servers.request(1, KV.method.compact, { revision: BigInt(revision + 1) });
   deepEqual(refused(`revision=${revision}`), [400, 'etcdserver: mvcc: required revision has been compacted\n']);
 });

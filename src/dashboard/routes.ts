@@ -73,7 +73,9 @@ export function viewRoutes(assembled: Assembled, instruments: Instruments, rules
         `/quorate/${name}`,
         forReaders(({ query }, respond, readable) => {
           if (restoring.active) return respond(busyRestoring);
-          view({ store, leases, readable, chores, nowMs: () => member.nowMs() }, new Query(query), (found) =>
+          const asked = new Query(query);
+          if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));
+          view({ store, leases, readable, chores, nowMs: () => member.nowMs() }, asked, (found) =>
             respond(
               'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
             ),

@@ -10,7 +10,7 @@ import { type Answer, isFault } from '../../v2/store.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { type Exchange, WholeBody } from '../exchange.js';
 import type { HttpResponse } from '../message.js';
-import type { KeyRequest } from './key-request.js';
+import { type KeyRequest, requestFault } from './key-request.js';
 import type { Keys } from './keys.js';
 import { LargeListing, nodesPerSlice } from './large-listing.js';
 import { faultResponse } from './responses.js';
@@ -41,6 +41,10 @@ export class KeyCall extends WholeBody implements Write {
     if (isFault(asked)) return exchange.answer(faultResponse(asked));
     this.#asked = asked;
     this.#keys.whenAllowed(exchange, asked, (caller) => this.#begin(asked, caller));
+  }
+
+  brokenOff(reason: string): void {
+    this.exchange.answer(faultResponse(requestFault('invalidForm', reason)));
   }
 
   #begin(asked: KeyRequest, caller: Caller): void {

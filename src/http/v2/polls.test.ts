@@ -123,3 +123,24 @@ test('a key with very many levels is refused', async () => {
   await client.send(`PUT /v2/keys${'/a'.repeat(10_000)}?value=1`);
   match(client.received, /^HTTP\/1\.1 400 .*"errorCode":210.*at most 100 levels/s);
 });
+
+test('a body that breaks off is refused as by etcd, and changes nothing', async () => {
+  const stage = new Stage();
+  await stage.put('/a', 'old');
+  for (const [rest, cause] of [
+    ['Content-Length: 20\r\n\r\nvalue=ab', 'unexpected EOF'],
+    ['Transfer-Encoding: chunked\r\n\r\n8\r\nvalue=ab\r\nzz\r\n', 'invalid byte in chunk length'],
+  ]) {
+    const client = stage.connect();
+    client.socket.push(
+      `PUT /v2/keys/a HTTP/1.1\r\nHost: h\r\nContent-Type: application/x-www-form-urlencoded\r\n${rest}`,
+    );
+    client.socket.push(null);
+    for (let i = 0; i < 5; i++) await nextTurn();
+    match(client.received, new RegExp(`^HTTP/1\\.1 400 .*"errorCode":210.*"cause":"${cause}"`, 's'));
+  }
+  stage.few.settle();
+  const reader = stage.connect();
+  await reader.send('GET /v2/keys/a');
+  match(reader.received, /"value":"old"/);
+});

@@ -34,7 +34,7 @@ for (const [sent, fault] of [
   ['5\nhello', 'chunked line ends with bare LF'],
   ['5\rhello', 'invalid CR in chunked line'],
   ['5x\r\nhello', 'invalid byte in chunk length'],
-  ['-5\r\nhello', 'empty hex number for chunk length'],
+  ['-5\r\nhello', 'invalid byte in chunk length'],
   ['5\r\nhello!\r\n', 'malformed chunked encoding'],
   ['5\r\nhello\n', 'malformed chunked encoding'],
   ['1234567890abcdef0\r\n', 'http chunk length too large'],

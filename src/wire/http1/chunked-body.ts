@@ -10,6 +10,8 @@ import type { Bytes } from '../../base/bytes.js';
 
 const carriageReturn = 0x0d;
 const lineFeed = 0x0a;
+/** What may follow the size of a chunk: a line end, or a semicolon or blank that begins an extension. */
+const sizeEnds = [carriageReturn, lineFeed, 0x3b, 0x20, 0x09];
 /** A safe integer has fewer digits. */
 const sizeDigitsMax = 12;
 /** Limit for all trailers, and for the extensions of a chunk. */
@@ -76,11 +78,11 @@ export class ChunkedBody {
     if (digit >= 0) {
       this.#left = this.#left * 16 + digit;
       if (++this.#digits > sizeDigitsMax) this.fault = 'http chunk length too large';
-    } else if (this.#digits === 0) this.fault = 'empty hex number for chunk length';
+    } else if (!sizeEnds.includes(byte)) this.fault = 'invalid byte in chunk length';
+    else if (this.#digits === 0) this.fault = 'empty hex number for chunk length';
     else if (byte === carriageReturn) this.#expects = 'sizeEnd';
     else if (byte === lineFeed) this.fault = 'chunked line ends with bare LF';
-    else if (byte === 0x3b || byte === 0x20 || byte === 0x09) this.#expects = 'extension';
-    else this.fault = 'invalid byte in chunk length';
+    else this.#expects = 'extension';
   }
 
   #trailer(byte: number): void {

@@ -22,7 +22,7 @@ const fixed = {
   'etcdserverpb.DowngradeRequest.action': (random) => random.pick(['0', '"VALIDATE"', '7']),
   'etcdserverpb.MemberAddRequest.peerURLs': (random) => random.pick(['[]', '["x"]', '["ftp://a:1"]', '"http://a:1"']),
   // Leases must not expire on one server while they are still alive on the other.
-  'etcdserverpb.LeaseGrantRequest.TTL': (random) => random.pick(['60000', '"1000"', '9e3', '"9223372036854775807"']),
+  'etcdserverpb.LeaseGrantRequest.TTL': (random) => random.pick(['60000', '"9000"', '9e3', '"9223372036854775807"']),
   'v3lockpb.LockRequest.name': (random) => base64(random, `lock ${random.uint32()}`),
   'v3lockpb.LockRequest.lease': (random) => random.pick(leases),
   'v3electionpb.CampaignRequest.name': (random) => base64(random, `election ${random.uint32()}`),

@@ -46,6 +46,16 @@ async function compare(request, name) {
   judge(one, other, `${name}: ${method} ${path} ${JSON.stringify(headers ?? {})} ${body}`);
 }
 
+/**
+ * A proclamation without a lease gets one of 60 seconds, and may put a key with it. On a busy machine, that would expire
+ * during the comparison, and not in the same moment on both servers.
+ */
+async function revokeDrawnLeases(port) {
+  const post = (path, body) => ask(port, { path, pieces: [Buffer.from(JSON.stringify(body))] });
+  const { leases = [] } = JSON.parse((await post('/v3/lease/leases', {})).body);
+  for (const { ID } of leases) if (/^\d{16,}$/.test(ID)) await post('/v3/lease/revoke', { ID });
+}
+
 function judge(one, other, name) {
   compared++;
   const found = difference(one, other);
@@ -96,7 +106,11 @@ try {
   for (const path of spelledPaths) await compare({ path, pieces: [Buffer.from('{"key":"YQ=="}')] }, 'path');
   const seed = Number(options.seed);
   const random = new Draw(new Random(seed));
-  for (let i = 0; i < Number(options.requests); i++) await compare(drawRequest(random), `seed ${seed}, request ${i}`);
+  for (let i = 0; i < Number(options.requests); i++) {
+    const request = drawRequest(random);
+    await compare(request, `seed ${seed}, request ${i}`);
+    if (request.path.includes('proclaim')) for (const server of [etcd, quorate]) await revokeDrawnLeases(server.port);
+  }
   await check('commands of the tour', () => takeTour(quorate.port));
   await check('Python clients', () => python(quorate.endpoint));
   await check('half-closed clients', () => askHalfClosed(quorate));

@@ -151,6 +151,10 @@ export abstract class WholeBody implements Receiver {
     this.#keepsBody = keepsBody;
   }
 
+  protected get bytesMax(): number {
+    return this.exchange.bodyBytesMax;
+  }
+
   /** The body is complete. It is empty if it is not kept. Its memory may be reused after this call. */
   protected abstract handle(body: Bytes): void;
 
@@ -158,7 +162,7 @@ export abstract class WholeBody implements Receiver {
     const { exchange } = this;
     if (exchange.ended) return;
     this.#length += end - start;
-    if (this.#length <= exchange.bodyBytesMax) {
+    if (this.#length <= this.bytesMax) {
       if (this.#keepsBody) this.#pieces.push(bytes.slice(start, end));
       return;
     }
@@ -168,7 +172,7 @@ export abstract class WholeBody implements Receiver {
 
   whole(bytes: Bytes, start: number, end: number): void {
     if (this.exchange.ended) return;
-    if (end - start > this.exchange.bodyBytesMax) this.exchange.answer(bodyTooLarge);
+    if (end - start > this.bytesMax) this.exchange.answer(bodyTooLarge);
     else this.handle(this.#keepsBody ? bytes.subarray(start, end) : noBytes);
   }
 

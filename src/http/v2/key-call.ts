@@ -35,6 +35,11 @@ export class KeyCall extends WholeBody implements Write {
     this.#asked = asked;
   }
 
+  /** The usual limit allows two bytes for each of a request. In a form, each may take three. */
+  protected override get bytesMax(): number {
+    return 1.5 * this.exchange.bodyBytesMax;
+  }
+
   protected handle(body: Bytes): void {
     const { exchange } = this;
     const asked = this.#asked ?? this.#keys.read(exchange.head, body);

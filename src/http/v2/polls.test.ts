@@ -144,3 +144,16 @@ test('a body that breaks off is refused as by etcd, and changes nothing', async 
   await reader.send('GET /v2/keys/a');
   match(reader.received, /"value":"old"/);
 });
+
+test('a large value may be escaped byte by byte', async () => {
+  const stage = new Stage();
+  const client = stage.connect();
+  const body = `value=${encodeURIComponent('配'.repeat(330_000))}`;
+  const headers = `Host: h\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: ${body.length}`;
+  client.socket.push(`PUT /v2/keys/a HTTP/1.1\r\n${headers}\r\n\r\n${body}`);
+  for (let i = 0; i < 100 && client.received === ''; i++) {
+    stage.few.turn();
+    await nextTurn();
+  }
+  match(client.received.slice(0, 100), /^HTTP\/1\.1 201 /);
+});

@@ -71,10 +71,16 @@ export class Etcd extends Namespace implements AsyncDisposable {
   /**
    * Ends all watches and calls, and closes the connections. Leases, and the locks that depend on them, are not revoked:
    * they end after their time. Release them before, so that others need not wait.
+   *
+   * If a wait for a lock was just given up, this waits up to a second until its key has left the line.
    */
   async close(): Promise<void> {
-    this.parts.watches.close();
-    this.parts.keeper.close();
+    const { watches, keeper } = this.parts;
+    watches.close();
+    // Waits that end only because of the close leave with their leases.
+    const removed = keeper.removals.finished();
+    keeper.close();
+    if (removed !== undefined) await removed.finally(() => keeper.close());
     this.#channel.close();
   }
 

@@ -1,11 +1,13 @@
 // Proves: a group begins together and ends together, round after round, also if one of them dies.
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { Etcd } from '../client/index.js';
+import { OvertakenChannel } from '../client/testing/overtaken-channel.js';
 import { startTestedClient } from '../host/tested-member.js';
 import { BarrierFull, doubleBarrier } from './index.js';
 import { untilThere } from './testing/until-there.js';
 
-const { etcd } = await startTestedClient({ heartbeatMs: 20 });
+const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 
 test('in many rounds, nobody begins before all have come, and nobody leaves before all have ended', async () => {
   const size = 4;
@@ -46,4 +48,24 @@ test('nobody waits for the dead', async () => {
   for (const lease of leases) await lease.revoke();
   await left;
   equal(await etcd.count({ prefix: 'mortal/' }), 0);
+});
+
+test('whoever gives up and comes again at once does not make a group with itself', async () => {
+  const channel = new OvertakenChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  await using client = new Etcd(channel);
+  await using lease = await client.lease(60);
+  const pair = doubleBarrier(client, 'alone', 2);
+  const [first, second] = [new AbortController(), new AbortController()];
+  const givenUp = rejects(pair.enter({ lease, signal: first.signal }), /no patience/);
+  await untilThere(etcd, 'alone/', 1);
+  const deletion = channel.holdNextWrite();
+  first.abort(new Error('no patience'));
+  const [pass] = await Promise.all([deletion, givenUp]);
+  const again = rejects(pair.enter({ lease, signal: second.signal }), /no patience/);
+  for (let i = 0; i < 5; i++) await client.put('overtaking', '');
+  await pass();
+  await untilThere(etcd, 'alone/waiters/', 1);
+  second.abort(new Error('no patience'));
+  await again;
+  equal(await etcd.count('alone/ready'), 0);
 });

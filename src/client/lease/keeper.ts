@@ -9,6 +9,7 @@ import type { Caller, Stream } from '../caller.js';
 import { isClientClosed } from '../errors.js';
 import { Backoff } from '../persistently.js';
 import { expired, type Lease, LeaseEnded, notRenewed } from './lease.js';
+import { Removals } from './removals.js';
 
 const answerMsMax = 5_000;
 /** Long leases are renewed daily, because timers count no further than 24 days. */
@@ -24,6 +25,7 @@ interface Renewal {
 }
 
 export class LeaseKeeper {
+  readonly removals = new Removals();
   readonly #caller: Caller;
   readonly #renewals = new Map<bigint, Renewal>();
   #stream: Stream<LeaseKeepAliveRequest> | undefined;

@@ -18,6 +18,7 @@ export class LeaseEnded extends Error {
 
 export interface LeaseHost {
   revoke(lease: Lease, options?: CallOptions): Promise<void>;
+  finishBeforeClose(removal: Promise<void>): void;
 }
 
 /** How long the end of a block waits for the cluster. What is left there ends by itself. */
@@ -73,6 +74,15 @@ export class Lease implements AsyncDisposable {
   /** If the cluster cannot be reached, this gives up soon and without an error, because the lease ends by itself. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.revoke({ timeoutMs: disposalMsMax }).catch(() => {});
+  }
+
+  /**
+   * Makes the client wait a moment for `removal` when it is closed. Returns it.
+   * @internal
+   */
+  finishBeforeClose(removal: Promise<void>): Promise<void> {
+    this.#host.finishBeforeClose(removal);
+    return removal;
   }
 
   toJSON(): object {

@@ -90,6 +90,11 @@ export class Leases implements LeaseHost {
     if (kept !== undefined) this.#keeper.release(kept, expired());
   }
 
+  /** @internal */
+  finishBeforeClose(removal: Promise<void>): void {
+    this.#keeper.removals.add(removal);
+  }
+
   /** Returns how long a lease still lives, and with `keys` what it is attached to. */
   async status(id: bigint, options: { readonly keys?: boolean } & CallOptions = {}): Promise<LeaseStatus> {
     const request = { ID: id, keys: options.keys };

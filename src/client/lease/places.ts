@@ -1,10 +1,12 @@
 /**
  * The keys with which one lease stands in line for locks and elections.
  *
- * Rule: a key is put again only after its deletion was answered. Otherwise the cluster might apply the deletion last.
+ * Rule: the lease joins a line only after its earlier keys have left it. Otherwise the cluster might apply a deletion
+ * last, or the lease might count its own old key as a rival or a partner.
  */
 export class Places {
   readonly #taken = new Set<string>();
+  /** By line: resolves when all deletions so far were answered. */
   readonly #deletions = new Map<string, Promise<void>>();
 
   has(key: string): boolean {
@@ -12,19 +14,16 @@ export class Places {
   }
 
   /** Resolves when the key may be put. */
-  async take(key: string): Promise<void> {
+  async take(line: string, key: string): Promise<void> {
     this.#taken.add(key);
-    await this.#deletions.get(key)?.catch(() => {});
+    await this.#deletions.get(line);
   }
 
-  /** Settles like `deletion`. */
-  async leave(key: string, deletion: Promise<void>): Promise<void> {
+  leave(line: string, key: string, deletion: Promise<unknown>): void {
     this.#taken.delete(key);
-    this.#deletions.set(key, deletion);
-    try {
-      await deletion;
-    } finally {
-      if (this.#deletions.get(key) === deletion) this.#deletions.delete(key);
-    }
+    const all = Promise.allSettled([this.#deletions.get(line), deletion]).then(() => {
+      if (this.#deletions.get(line) === all) this.#deletions.delete(line);
+    });
+    this.#deletions.set(line, all);
   }
 }

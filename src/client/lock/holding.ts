@@ -78,8 +78,9 @@ export class Holding implements AsyncDisposable {
   }
 
   /**
-   * Gives the place to the next in line. If the cluster cannot be reached, this rejects, and the next one comes at the
-   * latest when the lease has ended. If the place is lost already, there is nothing to do.
+   * Gives the place to the next in line. If the cluster cannot be reached, this rejects: with a lease of yours only
+   * when that has ended, or after `timeoutMs`. The next one comes at the latest when the lease has ended.
+   * If the place is lost already, there is nothing to do.
    */
   release(options?: CallOptions): Promise<void> {
     if (this.#released === undefined) {

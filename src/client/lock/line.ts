@@ -11,10 +11,10 @@ import type { Namespace } from '../namespace.js';
 import { persistently } from '../persistently.js';
 import { type Limits, signalOf } from '../time-limit.js';
 import { type Seen, untilDeleted } from '../watch/until-changed.js';
-import { whileWanted } from '../while-wanted.js';
 import { HoldingEnded } from './holding-ended.js';
 import { leasedKey } from './leased.js';
 import { Place } from './place.js';
+import { type Taken, Ticket } from './ticket.js';
 
 export interface LineOptions extends Limits {
   /**
@@ -54,12 +54,6 @@ interface Attempt {
   /** The lease serves nothing else. */
   readonly ownsLease: boolean;
   readonly signal: AbortSignal | undefined;
-}
-
-/** A place at the end of the line. */
-interface Taken {
-  readonly place: Place;
-  readonly isFirst: boolean;
 }
 
 export class Line {
@@ -117,19 +111,11 @@ export class Line {
 
   async #stand<Result>({ value, lease, ownsLease, signal }: Attempt, joined: Joined<Result>): Promise<Result> {
     const key = this.#key ?? `${this.#name}/${BigInt.asUintN(64, lease.id).toString(16)}`;
-    if (lease.places.has(key))
-      throw new Error(`the lease ${lease.id.toString(16)} already stands in line for '${this.#name}'`);
+    const ticket = new Ticket(this.#keys, { line: this.#name, key, lease, ownsLease });
+    const leave = (options?: CallOptions) => ticket.leave(options);
     const ended = anyOf(lease.signal, signal);
-    const taking = this.#take({ key, value }, lease, ended);
-    let leaving: Promise<void> | undefined;
-    const leave = async (options?: CallOptions) => {
-      if (ownsLease) return lease.revoke(options);
-      // The lease may live long, so the key is deleted even if the caller does not wait for that.
-      leaving ??= lease.places.leave(key, this.#delete(key, lease, taking));
-      await whileWanted(leaving, options && signalOf(options));
-    };
     try {
-      const { place, isFirst } = await whileWanted(taking, ended);
+      const { place, isFirst } = await ticket.take(() => this.#put(key, value, lease), ended);
       return await joined({ place, leave }, isFirst, ended);
     } catch (cause) {
       const hadEnded = !lease.isAlive;
@@ -143,10 +129,8 @@ export class Line {
     return new HoldingEnded('lost', `lost the place in the line for '${this.#name}': ${cause.message}`, { cause });
   }
 
-  /** Joins the line at its end. `signal` prevents further attempts, but does not cancel one that is on its way. */
-  async #take({ key, value }: { key: string; value: string }, lease: Lease, signal: AbortSignal): Promise<Taken> {
-    await lease.places.take(key);
-    signal.throwIfAborted();
+  /** Joins the line at its end. */
+  async #put(key: string, value: string, lease: Lease): Promise<Taken> {
     const keys = this.#keys;
     const spot = keys.at(key);
     const put = spot.put(value, { lease });
@@ -155,18 +139,12 @@ export class Line {
     // which Go programs sort some lines.
     const putOther = keys.txn().if(spot.value.equals(value)).else(put);
     const txn = keys.txn().if(spot.version.equals(0)).then(put, oldest).else(putOther, oldest, spot.get());
-    const done = await persistently(() => txn.commit({ signal: lease.signal }), signal);
+    const done = await txn.commit();
     const revision = done.succeeded ? done.revision : (done.results[2]?.createRevision ?? 0);
     const [first] = done.results[1].pairs;
     // Without a rival, nobody can be earlier.
     const isFirst = first === undefined || first.createRevision >= revision;
     return { place: new Place(keys, key, lease, revision), isFirst };
-  }
-
-  /** Deletes the key after its put was answered. A put that has failed may have been applied nevertheless. */
-  async #delete(key: string, { signal }: Lease, taking: Promise<Taken>): Promise<void> {
-    const taken = await taking.catch(() => undefined);
-    await persistently<unknown>(() => taken?.place.leave({ signal }) ?? this.#keys.delete(key, { signal }), signal);
   }
 
   /** Resolves when all that came earlier have left. Rejects if the place is lost before. */

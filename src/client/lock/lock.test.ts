@@ -84,6 +84,34 @@ test('a lock that is taken again with the same lease is not deleted by the relea
   equal(await etcd.count({ prefix: 'again/' }), 1);
 });
 
+test('a key whose put got no answer is deleted when it appears, however late', async () => {
+  const channel = new OvertakenChannel({ endpoints: member.clientUrl });
+  await using client = new Etcd(channel);
+  await using lease = await client.lease(60);
+  const held = channel.holdNextWrite({ isUnanswered: true });
+  await (await client.lock('unanswered', { lease })).release();
+  await (await held)();
+  await (await etcd.lock('unanswered', { timeoutMs: 60_000 })).release();
+  await using again = await client.lock('unanswered', { lease });
+  await client.put('later', '');
+  equal((await etcd.txn().if(again.held).commit()).succeeded, true);
+});
+
+test('a client that is closed right after a wait was given up leaves the line first', async () => {
+  await using _first = await etcd.lock('shutdown');
+  for (const isShared of [false, true]) {
+    const client = connect(member.clientUrl);
+    const patience = new AbortController();
+    const lease = isShared ? await client.lease(600) : undefined;
+    const waiting = client.lock('shutdown', { lease, ttlSeconds: 600, signal: patience.signal });
+    await inLine('shutdown', 2);
+    patience.abort(new Error('no patience'));
+    await rejects(waiting, /no patience/);
+    await client.close();
+    await inLine('shutdown', 1);
+  }
+});
+
 test('a release that has run out of time is finished when the cluster is back', async () => {
   using relay = await Relay.to(member.clientUrl);
   await using behind = connect(relay.url);

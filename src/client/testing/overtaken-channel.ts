@@ -1,20 +1,22 @@
 /** A channel on which later calls overtake one transaction, as they can inside of a Go etcd. */
 import type { Init, Method } from '../../base/message-table.js';
 import { kvService, type TxnRequest } from '../../gen/api.js';
+import { grpcCode } from '../../wire/grpc/service.js';
 import type { CallOptions } from '../caller.js';
 import { Channel } from '../channel/channel.js';
+import { EtcdError } from '../errors.js';
 import { whileWanted } from '../while-wanted.js';
 
 /** Sends the transaction, also if its caller has cancelled it. Resolves when it was applied. */
 type Pass = () => Promise<unknown>;
 
 export class OvertakenChannel extends Channel {
-  #caught: ((pass: Pass) => void) | undefined;
+  #trap: { readonly isUnanswered: boolean; caught(pass: Pass): void } | undefined;
 
-  /** Resolves when the next transaction that writes is held back. */
-  holdNextWrite(): Promise<Pass> {
-    return new Promise((resolve) => {
-      this.#caught = resolve;
+  /** Resolves when the next transaction that writes is held back. With `isUnanswered`, its caller gets an error. */
+  holdNextWrite({ isUnanswered = false } = {}): Promise<Pass> {
+    return new Promise((caught) => {
+      this.#trap = { isUnanswered, caught };
     });
   }
 
@@ -23,17 +25,19 @@ export class OvertakenChannel extends Channel {
     request: Init<Request>,
     options?: CallOptions,
   ): Promise<Response> {
-    const caught = this.#caught;
-    if (caught === undefined || method.path !== kvService.txn.path || !writes(request as Init<TxnRequest>))
+    const trap = this.#trap;
+    if (trap === undefined || method.path !== kvService.txn.path || !writes(request as Init<TxnRequest>))
       return super.call(method, request, options);
-    this.#caught = undefined;
+    this.#trap = undefined;
     const send = () => super.call(method, request);
     const response: Promise<Response> = new Promise((resolve) =>
-      caught(() => {
+      trap.caught(() => {
         resolve(send());
         return response;
       }),
     );
+    if (trap.isUnanswered)
+      return Promise.reject(new EtcdError(grpcCode.unavailable, 'lost', { isOutcomeUnknown: true }));
     return whileWanted(response, options?.signal);
   }
 }

@@ -1,0 +1,99 @@
+/**
+ * One attempt of a lease to stand in a line: it puts a key, and sees to it that the key goes again.
+ *
+ * Rule: no key is left behind, whenever the attempt is given up. A lease that serves other things too may live as long
+ * as its process, and its key would block the line until then.
+ */
+import { anyOf } from '../../base/any-of.js';
+import type { CallOptions } from '../caller.js';
+import { EtcdError } from '../errors.js';
+import type { Lease } from '../lease/lease.js';
+import type { Namespace } from '../namespace.js';
+import { persistently } from '../persistently.js';
+import { signalOf } from '../time-limit.js';
+import { untilChanged } from '../watch/until-changed.js';
+import { whileWanted } from '../while-wanted.js';
+import { Place } from './place.js';
+
+export interface TicketTerms {
+  /** The name of the line. */
+  readonly line: string;
+  readonly key: string;
+  readonly lease: Lease;
+  /** The lease serves nothing else, so it ends with the ticket. */
+  readonly ownsLease: boolean;
+}
+
+/** A place at the end of the line. */
+export interface Taken {
+  readonly place: Place;
+  readonly isFirst: boolean;
+}
+
+/** How long a put that got no answer is still expected. A member that stood still may apply it when it goes on. */
+const latePutMsMax = 15 * 60_000;
+
+export class Ticket {
+  readonly #keys: Namespace;
+  readonly #terms: TicketTerms;
+  #taking: Promise<Taken> | undefined;
+  #leaving: Promise<void> | undefined;
+  #hasUnansweredPut = false;
+
+  constructor(keys: Namespace, terms: TicketTerms) {
+    const { line, key, lease } = terms;
+    if (lease.places.has(key))
+      throw new Error(`the lease ${lease.id.toString(16)} already stands in line for '${line}'`);
+    this.#keys = keys;
+    this.#terms = terms;
+  }
+
+  /** Repeats `put` until it succeeds. `signal` ends the wait at once, but does not cancel a put that is on its way. */
+  take(put: () => Promise<Taken>, signal: AbortSignal): Promise<Taken> {
+    const { line, key, lease } = this.#terms;
+    const attempt = () => {
+      signal.throwIfAborted();
+      return put().catch((cause: unknown) => {
+        this.#hasUnansweredPut ||= cause instanceof EtcdError && cause.is('outcomeUnknown');
+        throw cause;
+      });
+    };
+    this.#taking = lease.places.take(line, key).then(() => persistently(attempt, signal));
+    return whileWanted(this.#taking, signal);
+  }
+
+  /** `options` limit how long the caller waits. With a lease that lives on, the key is deleted nevertheless. */
+  async leave(options?: CallOptions): Promise<void> {
+    const { line, key, lease, ownsLease } = this.#terms;
+    if (ownsLease) return lease.finishBeforeClose(lease.revoke(options));
+    if (this.#leaving === undefined) {
+      this.#leaving = lease.finishBeforeClose(this.#deleteOwn());
+      lease.places.leave(line, key, this.#leaving);
+    }
+    await whileWanted(this.#leaving, anyOf(lease.signal, options && signalOf(options)));
+  }
+
+  async #deleteOwn(): Promise<void> {
+    const taken = await this.#taking?.catch(() => undefined);
+    if (taken !== undefined) await this.#delete(taken.place);
+    if (this.#hasUnansweredPut) this.#deleteLate().catch(() => {});
+  }
+
+  #delete(place: Place): Promise<void> {
+    return persistently(() => place.leave(), place.lease.signal);
+  }
+
+  /** Deletes the key whenever it is there although the lease does not stand in the line with it. */
+  async #deleteLate(): Promise<never> {
+    const keys = this.#keys;
+    const { line, key, lease } = this.#terms;
+    const signal = signalOf({ signal: lease.signal, timeoutMs: latePutMsMax });
+    for (;;) {
+      const { pairs, revision } = await persistently(() => keys.list(key, { signal }), signal);
+      const [late] = pairs;
+      if (late !== undefined && !lease.places.has(key))
+        lease.places.leave(line, key, this.#delete(new Place(keys, key, lease, late.createRevision)));
+      await untilChanged(keys, key, { revision: revision + 1, only: 'put', signal });
+    }
+  }
+}

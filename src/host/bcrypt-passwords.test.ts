@@ -66,6 +66,14 @@ test('a user who does not exist, or has no valid hash, costs as much work as a w
   for (const task of tasks) deepEqual(task.kind === 'check' && parseOptions(task.hash), { version: '2a', cost });
 });
 
+test('programs that log in together do not have the low priority of a flood', async (t) => {
+  const sent = t.mock.method(Worker.prototype, 'postMessage');
+  const [password = '', hashed] = hashesOfGo[2] ?? [];
+  await Promise.all(Array.from({ length: 6 }, () => check(password, hashed)));
+  equal(new Set(sent.mock.calls.map((call) => call.this)).size, 1);
+  equal(lowThreads(), 0);
+});
+
 test('a single login does not have the low priority of a flood', async (t) => {
   const sent = t.mock.method(Worker.prototype, 'postMessage');
   await check('a', undefined);

@@ -2,8 +2,9 @@
  * Runs bcrypt outside the main thread, one password at a time. Clients take turns, and each may have only a few passwords
  * waiting, so a client that floods the member with wrong passwords delays nobody else for long.
  *
- * While others wait, a password is checked in a thread with the lowest priority, so that a flood of logins slows down
- * only logins. A single login has the usual priority: with the lowest, it takes ten seconds on a busy machine.
+ * A flood is checked in a thread with the lowest priority, so that it slows down only logins. Other passwords have the
+ * usual priority: with the lowest, each takes ten seconds on a busy machine, and programs that start together would not
+ * get in.
  */
 import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
@@ -13,6 +14,8 @@ import type { PasswordTask, Priority } from './password-worker.js';
 export const bcryptCosts = { min: 4, max: 31, default: 10 };
 /** A client that waits for more passwords than this is told to slow down. */
 const waitingMax = 100;
+/** A client with this many is a flood even if its passwords are right. */
+const floodMin = waitingMax / 2;
 const validHash = /^\$2[abxy]\$\d\d\$[./\w]{53}$/;
 
 interface Waiting {
@@ -29,6 +32,7 @@ export class BcryptPasswords implements Passwords {
   readonly #clients = new Map<string, Waiting[]>();
   readonly #threads = new Map<Priority, Worker>();
   #current: Waiting | undefined;
+  #wasLastWrong = false;
   /** The hash of no password, for users who do not exist or have no valid hash. */
   readonly #decoy: string;
 
@@ -77,6 +81,7 @@ export class BcryptPasswords implements Passwords {
 
   #next(): void {
     if (this.#current !== undefined) return;
+    let isFlood = false;
     for (const [client, queue] of this.#clients) {
       this.#clients.delete(client);
       const first = queue.findIndex(({ call }) => !call.ended);
@@ -85,10 +90,11 @@ export class BcryptPasswords implements Passwords {
       const rest = queue.slice(first + 1);
       // The client's next password waits until the others had their turn.
       if (rest.length > 0) this.#clients.set(client, rest);
+      isFlood = rest.length >= floodMin || (this.#wasLastWrong && this.#clients.size > 0);
       break;
     }
     if (this.#current === undefined) return;
-    this.#thread(this.#clients.size > 0 ? 'lowest' : 'usual').postMessage(this.#current.task);
+    this.#thread(isFlood ? 'lowest' : 'usual').postMessage(this.#current.task);
   }
 
   #thread(priority: Priority): Worker {
@@ -104,6 +110,7 @@ export class BcryptPasswords implements Passwords {
     worker.on('message', (result: string | boolean) => {
       const current = this.#current;
       this.#current = undefined;
+      this.#wasLastWrong = result === false;
       this.#next();
       current?.done(result);
       this.#onResult();

@@ -1,13 +1,11 @@
 /** Writes numbers and strings as JSON, by the rules of Go's `protojson`. */
 import type { Bytes } from '../base/bytes.js';
+import { writeAscii, writeInteger } from '../wire/ascii.js';
 import { type Int64, unsignedOf } from '../wire/proto/int64.js';
 import type { Reader } from '../wire/proto/reader.js';
 import type { Writer } from '../wire/proto/writer.js';
 import { backslash, quote } from './json-text.js';
 import type { Field } from './shape.js';
-
-const digitZero = 0x30;
-const int32Max = 0x7fff_ffff;
 
 /** Reads the value of a field that is a number, a truth value or an enum. */
 export function readNumber(reader: Reader, { kind }: Field): Int64 {
@@ -26,38 +24,8 @@ export function writeNumber(out: Writer, field: Field, value: Int64): void {
   if (typeof value === 'bigint') {
     const digits = field.digitsOf(value);
     out.raw(digits, 0, digits.length);
-  } else if (value >= 0) writeDigits(out, value);
-  else writeAscii(out, `${value}`);
+  } else writeInteger(out, value);
   if (isQuoted) out.byte(quote);
-}
-
-/** Writes a safe integer that is not negative. */
-function writeDigits(out: Writer, value: number): void {
-  let count = 1;
-  for (let power = 10; power <= value; power *= 10) count++;
-  out.reserve(count);
-  const { bytes } = out;
-  out.at += count;
-  let { at } = out;
-  let high = value;
-  while (high > int32Max) {
-    const rest = Math.floor(high / 10);
-    // In another order, the largest numbers would lose their last digit.
-    bytes[--at] = digitZero + (high - rest * 10);
-    high = rest;
-  }
-  // Integers of 32 bits are divided faster.
-  let low = high | 0;
-  do {
-    const rest = (low / 10) | 0;
-    bytes[--at] = digitZero + (low - rest * 10);
-    low = rest;
-  } while (low > 0);
-}
-
-export function writeAscii(out: Writer, text: string): void {
-  out.reserve(text.length);
-  for (let i = 0; i < text.length; i++) out.bytes[out.at++] = text.charCodeAt(i);
 }
 
 /** Writes a part of a string. Only ASCII characters are escaped, so it does not matter if a part ends inside another. */

@@ -4,8 +4,8 @@
  */
 import { type Bytes, text } from '../base/bytes.js';
 import { Slab } from '../base/slab.js';
+import { writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
-import { writeAscii } from './json-bytes.js';
 import type { Content, Node } from './node.js';
 import { writeGoneNode, writeNode } from './node-json.js';
 

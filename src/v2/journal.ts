@@ -14,8 +14,8 @@
 import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
 import { buckets } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
+import { writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
-import { writeAscii } from './json-bytes.js';
 import { type Node, nodeBytes, noPage } from './node.js';
 import { type Change, readRows, readSingleRow, rowBytesMax, writeRow } from './page-rows.js';
 

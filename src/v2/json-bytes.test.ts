@@ -4,8 +4,9 @@ import { test } from 'node:test';
 import { concatBytes, text, utf8 } from '../base/bytes.js';
 import { jsonText } from '../base/json.js';
 import { forSeeds } from '../base/seeds.js';
+import { writeInteger } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
-import { escapeBytesMax, escaped, unescaped, writeInteger, writeString } from './json-bytes.js';
+import { escapeBytesMax, escaped, unescaped, writeString } from './json-bytes.js';
 
 const words = [
   '10.0.0.7:8080',

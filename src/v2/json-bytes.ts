@@ -1,6 +1,7 @@
 /** JSON that is written as bytes, with the escapes of `jsonText`. Values never become strings on their way through. */
 import { type Bytes, noBytes, text, utf8 } from '../base/bytes.js';
 import { jsonText } from '../base/json.js';
+import { writeAscii } from '../wire/ascii.js';
 import { isUtf8 } from '../wire/proto/utf8.js';
 import { Writer } from '../wire/proto/writer.js';
 
@@ -51,13 +52,6 @@ export function unescaped({ bytes, start, end }: Escaped): string {
   return content.includes('\\') ? (JSON.parse(`"${content}"`) as string) : content;
 }
 
-export function writeAscii(out: Writer, ascii: string): void {
-  out.reserve(ascii.length);
-  const { bytes, at } = out;
-  for (let i = 0; i < ascii.length; i++) bytes[at + i] = ascii.charCodeAt(i);
-  out.at = at + ascii.length;
-}
-
 /** `writeString` writes at most this many bytes for each character. */
 export const escapeBytesMax = 6;
 
@@ -71,14 +65,4 @@ export function writeString(out: Writer, string: string): void {
     bytes[at + i] = code;
   }
   out.at = at + string.length;
-}
-
-export function writeInteger(out: Writer, integer: number): void {
-  if (integer < 0 || integer > 0x7fff_ffff) return writeAscii(out, String(integer));
-  let digits = 1;
-  for (let limit = 10; limit <= integer; limit *= 10) digits++;
-  out.reserve(digits);
-  const { bytes, at } = out;
-  for (let i = digits - 1, rest = integer | 0; i >= 0; i--, rest = (rest / 10) | 0) bytes[at + i] = 0x30 + (rest % 10);
-  out.at = at + digits;
 }

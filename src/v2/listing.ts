@@ -1,7 +1,7 @@
 /** The response to a read, written in slices. Between them, nothing may change in the store. */
 import type { Bytes } from '../base/bytes.js';
+import { writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
-import { writeAscii } from './json-bytes.js';
 import { byPath, type Node } from './node.js';
 import { writeHead, writeNode, writeTail } from './node-json.js';
 

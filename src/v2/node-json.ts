@@ -1,6 +1,8 @@
 /** How clients see a node. What is empty is left out, except the value of a file. */
+
+import { writeAscii, writeInteger } from '../wire/ascii.js';
 import type { Writer } from '../wire/proto/writer.js';
-import { writeAscii, writeInteger, writeString } from './json-bytes.js';
+import { writeString } from './json-bytes.js';
 import { type Content, type Node, permanent } from './node.js';
 import { timeText } from './time-text.js';
 

@@ -9,17 +9,9 @@
  */
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
+import { writeAscii, writeInteger } from '../wire/ascii.js';
 import type { Writer } from '../wire/proto/writer.js';
-import {
-  type Escaped,
-  emptyString,
-  escapeBytesMax,
-  escaped,
-  unescaped,
-  writeAscii,
-  writeInteger,
-  writeString,
-} from './json-bytes.js';
+import { type Escaped, emptyString, escapeBytesMax, escaped, unescaped, writeString } from './json-bytes.js';
 import { Node, permanent } from './node.js';
 
 /** A node, or the path of one that was removed with everything in it. */

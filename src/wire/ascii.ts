@@ -1,0 +1,35 @@
+/** Writes words and numbers as text, without making a string of the whole. */
+import type { Writer } from './proto/writer.js';
+
+const digitZero = 0x30;
+const int32Max = 0x7fff_ffff;
+
+/** Writes a safe integer. */
+export function writeInteger(out: Writer, value: number): void {
+  if (value < 0) return writeAscii(out, `${value}`);
+  let count = 1;
+  for (let power = 10; power <= value; power *= 10) count++;
+  out.reserve(count);
+  const { bytes } = out;
+  out.at += count;
+  let { at } = out;
+  let high = value;
+  while (high > int32Max) {
+    const rest = Math.floor(high / 10);
+    // In another order, the largest numbers would lose their last digit.
+    bytes[--at] = digitZero + (high - rest * 10);
+    high = rest;
+  }
+  // Integers of 32 bits are divided faster.
+  let low = high | 0;
+  do {
+    const rest = (low / 10) | 0;
+    bytes[--at] = digitZero + (low - rest * 10);
+    low = rest;
+  } while (low > 0);
+}
+
+export function writeAscii(out: Writer, text: string): void {
+  out.reserve(text.length);
+  for (let i = 0; i < text.length; i++) out.bytes[out.at++] = text.charCodeAt(i);
+}

@@ -77,9 +77,10 @@ export class Etcd extends Namespace implements AsyncDisposable {
   async close(): Promise<void> {
     const { watches, keeper } = this.parts;
     watches.close();
-    // Waits that end only because of the close leave with their leases.
+    // Only removals that have begun by now are waited for. Ending the leases begins others.
     const removed = keeper.removals.finished();
     keeper.close();
+    // A lease may be granted meanwhile, and its timer would keep the process alive.
     if (removed !== undefined) await removed.finally(() => keeper.close());
     this.#channel.close();
   }

@@ -76,7 +76,7 @@ export async function takeFirst(etcd: Namespace, name: string, options: LineOpti
       await untilChanged(etcd, { prefix: `${name}/` }, { revision: found + 1, only: 'put', signal });
     }
   } finally {
-    persistently(leave, lease.signal).catch(() => {});
+    leave().catch(() => {});
   }
 }
 

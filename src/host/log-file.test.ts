@@ -17,14 +17,21 @@ const settings = (path: string, more: Partial<LogSettings> = {}): LogSettings =>
   return { level: 'info', format: 'json', outputs: [path], ...more };
 };
 const messages = (path: string): unknown[] =>
-  existsSync(path)
-    ? readFileSync(path, 'utf8')
-        .trimEnd()
-        .split('\n')
-        .filter((line) => line !== '')
-        .map((line) => JSON.parse(line).msg)
-    : [];
+  textOf(path)
+    .split('\n')
+    .filter((line) => line !== '')
+    .map((line) => JSON.parse(line).msg);
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => `line ${from + i}`);
+
+/** Empty if there is no such file. Another thread may rename it at any time, so asking first would prove nothing. */
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return '';
+    throw cause;
+  }
+}
 
 test('lines follow a file that was moved away', async () => {
   const path = join(dir, 'followed.log');

@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
 import { connect, Etcd, HoldingEnded } from '../index.js';
+import { disposalMsMax } from '../lease/lease.js';
 import { OvertakenChannel } from '../testing/overtaken-channel.js';
 import { Relay } from '../testing/relay.js';
 
@@ -98,17 +99,20 @@ test('a key whose put got no answer is deleted when it appears, however late', a
 });
 
 test('a client that is closed right after a wait was given up leaves the line first', async () => {
-  await using _first = await etcd.lock('shutdown');
   for (const isShared of [false, true]) {
+    const name = `shutdown-${isShared}`;
+    await using _first = await etcd.lock(name);
     const client = connect(member.clientUrl);
     const patience = new AbortController();
     const lease = isShared ? await client.lease(600) : undefined;
-    const waiting = client.lock('shutdown', { lease, ttlSeconds: 600, signal: patience.signal });
-    await inLine('shutdown', 2);
+    const waiting = client.lock(name, { lease, ttlSeconds: 600, signal: patience.signal });
+    await inLine(name, 2);
     patience.abort(new Error('no patience'));
     await rejects(waiting, /no patience/);
+    const beganMs = performance.now();
     await client.close();
-    await inLine('shutdown', 1);
+    // If the machine stands still, `close` may give up, and the key stays for as long as its lease.
+    if (performance.now() - beganMs < disposalMsMax / 2) await inLine(name, 1);
   }
 });
 

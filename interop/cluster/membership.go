@@ -53,13 +53,7 @@ func (c *Cluster) Add(kind fleet.Kind, asLearner bool) (*Node, error) {
 		return nil, err
 	}
 	if asLearner {
-		if err := c.retry("MemberPromote", "etcdserver: can only promote a learner member", func(ctx context.Context, client *clientv3.Client) error {
-			_, err := client.MemberPromote(ctx, node.ID)
-			return err
-		}); err != nil {
-			return nil, err
-		}
-		if err := c.awaitVoter(node); err != nil {
+		if err := c.promote(node); err != nil {
 			return nil, err
 		}
 	}
@@ -86,6 +80,24 @@ func (c *Cluster) awaitKnown(node *Node) error {
 		}
 	}
 	return fmt.Errorf("not all members know %s", node)
+}
+
+// promote makes a voter of a learner that has caught up.
+func (c *Cluster) promote(node *Node) error {
+	const made = "etcdserver: can only promote a learner member"
+	if status, err := node.Status(statusPatience); err == nil && !status.IsLearner {
+		return fmt.Errorf("%s votes before it is promoted", node)
+	}
+	err := c.retry("MemberPromote", made, func(ctx context.Context, client *clientv3.Client) error {
+		_, err := client.MemberPromote(ctx, node.ID)
+		return err
+	})
+	// A follower of either kind asks the leader again if it gets no answer. So even a single call can find that it has
+	// already promoted the member.
+	if err != nil && !strings.HasSuffix(err.Error(), made) {
+		return err
+	}
+	return c.awaitVoter(node)
 }
 
 func (c *Cluster) awaitVoter(node *Node) error {

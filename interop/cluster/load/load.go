@@ -27,8 +27,11 @@ import (
 // their followers.
 const ElectionTimeout = 3 * time.Second
 
-// callPatience is longer than the server's own timeouts, so that the server reports them first.
-const callPatience = 12 * time.Second
+// serverTimeout is how long a member waits for a proposal or a read index.
+const serverTimeout = 5*time.Second + 2*ElectionTimeout
+
+// callPatience lets the server report its own timeout first, even if a busy machine makes it seconds late.
+const callPatience = 2 * serverTimeout
 
 // Target is one member as the load sees it.
 type Target struct {

@@ -186,6 +186,9 @@ var leaderless = []string{
 	"raft proposal dropped",
 }
 
+// Before a call for a lease, a member waits a second until it has applied what is committed. A busy machine may need more.
+const behind = "etcdserver: request timed out, waiting for the applied index took too long"
+
 // IsLeaderless reports whether a call failed because the leader changed. The request may have succeeded all the same.
 func IsLeaderless(err error) bool {
 	return err != nil && slices.Contains(leaderless, statusOf(err).Message())
@@ -196,6 +199,9 @@ func (s *Story) explain(f Failure) string {
 	answer := statusOf(f.Err)
 	text, code := answer.Message(), answer.Code()
 	if leader && IsLeaderless(f.Err) {
+		return text
+	}
+	if text == behind {
 		return text
 	}
 	if !away {

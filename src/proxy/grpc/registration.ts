@@ -5,6 +5,7 @@
  */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
+import { anyOf } from '../../base/any-of.js';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import type { Pair } from '../../client/kv/pair.js';
@@ -72,7 +73,7 @@ export class Registration {
     await this.#cluster.put(`${prefix}/${address}`, JSON.stringify(value), { lease, signal });
     registered();
     log.info('registered session with lease', { addr: address, 'lease-ttl': ttlSeconds });
-    await once(AbortSignal.any([signal, lease.signal]), 'abort');
+    await once(anyOf(signal, lease.signal), 'abort');
     if (!signal.aborted) log.warn('session expired; possible network partition or server restart');
   }
 

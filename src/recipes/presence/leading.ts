@@ -1,4 +1,5 @@
 /** Work that one of many processes does, for as long as any of them is there. */
+import { anyOf } from '../../base/any-of.js';
 import {
   HoldingEnded,
   isClientClosed,
@@ -46,7 +47,7 @@ export async function whileLeading(
 }
 
 async function leadOnce(leadership: Leadership, signal: AbortSignal, lead: Lead): Promise<void> {
-  const over = AbortSignal.any([signal, leadership.signal]);
+  const over = anyOf(signal, leadership.signal);
   try {
     await lead(leadership, over);
   } catch (cause) {

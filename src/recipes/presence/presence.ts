@@ -6,6 +6,7 @@
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { anyOf } from '../../base/any-of.js';
 import {
   isClientClosed,
   type Lease,
@@ -164,7 +165,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   /** Resolves to the reason when the key is gone, or should go. */
   async #loss({ lease, createRevision, revision }: Stay): Promise<unknown> {
     const { key } = this.#terms;
-    const signal = AbortSignal.any([lease.signal, this.#left.signal]);
+    const signal = anyOf(lease.signal, this.#left.signal);
     try {
       await untilDeleted(this.#keys, { key, createRevision, revision }, signal);
       return new Error(`somebody has deleted '${key}'`);

@@ -1,6 +1,7 @@
 /** A single HTTP request to a member. */
 import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as secureRequest } from 'node:https';
+import { anyOf } from '../../../base/any-of.js';
 import type { SecureDialing } from '../../../net/secure-dialing.js';
 import { dialErrorText } from '../../../net/tls-errors.js';
 import { Unanswered } from './errors.js';
@@ -58,7 +59,7 @@ async function requestOnce(url: string, asked: Asked, access: Access, { signal, 
   const late = new AbortController();
   const timer = headMs === 0 ? undefined : setTimeout(() => late.abort(), headMs);
   try {
-    const response = await responseTo(url, asked, access, AbortSignal.any([signal, late.signal]));
+    const response = await responseTo(url, asked, access, anyOf(signal, late.signal));
     clearTimeout(timer);
     const pieces: Buffer[] = [];
     for await (const piece of response) pieces.push(piece as Buffer);

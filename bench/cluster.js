@@ -1,5 +1,6 @@
 /** Starts and stops several members of one kind as a cluster on loopback. */
 import { join } from 'node:path';
+import { pageOf } from './page.js';
 import { freePort, startServer } from './servers.js';
 
 const pollMs = 20;
@@ -58,12 +59,7 @@ export class Cluster {
 }
 
 async function leads({ port }) {
-  try {
-    const answer = await fetch(`http://127.0.0.1:${port}/metrics`, { signal: AbortSignal.timeout(1000) });
-    return /^etcd_server_is_leader 1$/m.test(await answer.text());
-  } catch {
-    return false;
-  }
+  return /^etcd_server_is_leader 1$/m.test((await pageOf(port, '/metrics', 1000)) ?? '');
 }
 
 function sleep(ms) {

@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { pageOf } from './page.js';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const startPatienceMs = 180_000;
@@ -114,12 +115,7 @@ function commandOf(kind, { dir, port, peerPort, binaries, name = 'default', node
 }
 
 async function healthy(port) {
-  try {
-    const answer = await fetch(`http://127.0.0.1:${port}/health`, { signal: AbortSignal.timeout(1000) });
-    return answer.ok;
-  } catch {
-    return false;
-  }
+  return (await pageOf(port, '/health', 1000)) !== undefined;
 }
 
 function sleep(ms) {

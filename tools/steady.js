@@ -35,6 +35,8 @@ const { values, positionals } = parseArgs({
   },
 });
 
+/** A run that hangs counts as failed after this time. The unit tests take an hour beside eight other parts. */
+const runMsMax = 90 * 60_000;
 const parts = [
   { name: 'unit', script: 'tools/test.js', flags: [] },
   { name: 'simulator', script: 'tools/sim.js', flags: ['cluster', '--planted', '--seeds', '120'] },
@@ -100,6 +102,7 @@ async function run({ name, script, flags }, number) {
   const child = spawn(process.execPath, [join(root, script), ...flags], {
     cwd: root,
     stdio: ['ignore', 'pipe', 'pipe'],
+    timeout: runMsMax,
   });
   const ended = new AbortController();
   const pauses = longestPauseMs > 0 ? pauseBelow(child.pid, longestPauseMs, ended.signal) : undefined;

@@ -7,6 +7,7 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, openSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { pageOf } from '../../bench/page.js';
 import { freePort } from '../../bench/servers.js';
 import { utf8 } from '../../dist/base/bytes.js';
 import { UnaryClient } from '../../dist/client/unary.js';
@@ -77,11 +78,10 @@ export class Machines {
 
   /** Waits until `http://HOST:PORT/PATH` answers with 200, and returns the text. */
   async answer(host, port, path) {
-    const url = `http://127.0.0.1:${await this.portOf(host, port)}${path}`;
+    const local = await this.portOf(host, port);
     for (const deadline = Date.now() + patienceMs; Date.now() < deadline; await sleep(pollMs)) {
-      const response = await fetch(url, { signal: AbortSignal.timeout(5000) }).catch(() => undefined);
-      const text = await response?.text();
-      if (response?.ok) return text;
+      const text = await pageOf(local, path, 5000);
+      if (text !== undefined) return text;
     }
     throw new Error(`${host}:${port}${path} does not answer: ${endOf(join(this.dirOf(host), 'log'))}`);
   }

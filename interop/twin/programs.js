@@ -1,6 +1,7 @@
 /** The programs of the twin tests with users: a Go etcd and a Quorate server with the same flags, and the twin itself. */
 import { spawn, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { pageOf } from '../../bench/page.js';
 import { freePort, startServer } from '../../bench/servers.js';
 import { root } from '../../tools/run.js';
 
@@ -36,16 +37,10 @@ function build(folder, program) {
  * if another member is slow to tell its own.
  */
 export async function isSettled(port) {
-  const get = async (path) => {
-    const response = await fetch(`http://127.0.0.1:${port}/${path}`, { signal: AbortSignal.timeout(10_000) });
-    return response.json();
-  };
-  try {
-    const [{ health }, { etcdcluster, storage }] = await Promise.all([get('health'), get('version')]);
-    return health === 'true' && etcdcluster === storage;
-  } catch {
-    return false;
-  }
+  const pages = await Promise.all(['/health', '/version'].map((path) => pageOf(port, path, 10_000)));
+  if (pages.includes(undefined)) return false;
+  const [{ health }, { etcdcluster, storage }] = pages.map((page) => JSON.parse(page));
+  return health === 'true' && etcdcluster === storage;
 }
 
 export const newPorts = async () => ({ port: await freePort(), peerPort: await freePort() });

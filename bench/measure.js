@@ -16,7 +16,7 @@ const always = ['rate', 'p99Ms', 'serverCpuMicrosPerOperation'];
 /**
  * Measures all targets in every round, so that a machine that becomes busier affects both kinds and all targets alike.
  *
- * `server` holds additional `startServer` options for single members. The first round always runs in full. No
+ * `server` holds additional `startServer` options. The first round always runs in full. No
  * measurement of a later round starts after `deadlineMs`, a time of `Date.now`.
  */
 export async function measureAll(targets, { rounds, deadlineMs, told, server = {}, ...timing }) {
@@ -37,12 +37,11 @@ async function measure(target, round, { server, ...timing }) {
   const figures = {};
   for (const kind of turned(['etcd', 'quorate'], round)) {
     try {
-      const withServers = target.members === undefined ? withServer : withCluster;
-      figures[kind] = await withServers(
-        kind,
-        (servers) => loadInTurn(servers, target, round, timing),
-        target.members ?? server,
-      );
+      const work = (servers) => loadInTurn(servers, target, round, timing);
+      const { members } = target;
+      figures[kind] = await (members === undefined
+        ? withServer(kind, work, server)
+        : withCluster(kind, work, members, server));
     } catch (error) {
       figures[kind] = { failure: error.message };
     }
@@ -84,8 +83,8 @@ export function withServer(kind, work, options = {}) {
   });
 }
 
-export function withCluster(kind, work, count) {
-  return whileUp(work, (dir) => startCluster(kind, { dir, count, binaries }));
+export function withCluster(kind, work, count, options = {}) {
+  return whileUp(work, (dir) => startCluster(kind, { dir, count, binaries, ...options }));
 }
 
 async function whileUp(work, start) {

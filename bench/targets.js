@@ -83,6 +83,13 @@ export const v2Targets = [
     wishes: { json: { rate: { atLeast: 2 } } },
   },
   {
+    name: '3 members, v2 set to leader, 100 clients',
+    members: 3,
+    to: 'leader',
+    load: { work: 'v2-put', clients: 100 },
+    wishes: { json: { rate: { atLeast: 2 } } },
+  },
+  {
     name: 'get through the v2 API, 100 clients',
     load: { work: 'v2-get', clients: 100, keys: 1000 },
     wishes: { json: { rate: { atLeast: 2 } } },

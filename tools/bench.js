@@ -72,7 +72,7 @@ function measureTargets() {
       rounds: options.quick ? 1 : Number(options.rounds),
       seconds: options.quick ? 1 : Number(options.seconds),
       // Three processes at once take longer to compile their hot code.
-      warmup: options.quick ? 0.5 : options.cluster ? 3 : 1,
+      warmup: options.quick ? 0.5 : options.cluster || options.v2 ? 3 : 1,
       /** Divides all totals in a quick run. */
       shrink: options.quick ? 10 : 1,
       deadlineMs: Date.now() + Number(options.minutes) * 60_000,

@@ -57,6 +57,8 @@ const waitedBytesMax = 2048;
  */
 const quickMs = 1;
 const pooledMax = 256;
+/** A short write soon after a long one does not block, because many other clients are being served. */
+const pooledAfterLong = 3;
 
 export class NodeDisk implements Disk {
   readonly #options: DiskOptions;
@@ -202,6 +204,7 @@ class NodeFile implements DiskFile {
     this.#offset = offset;
     this.#done = done;
     this.#startedMs = performance.now();
+    if (length > waitedBytesMax) this.#pooled = Math.max(this.#pooled, pooledAfterLong);
     if (length <= waitedBytesMax && this.#pooled-- <= 0) this.#writeWaiting();
     else write(this.#descriptor, bytes, 0, length, offset, this.#wrote);
   }

@@ -12,6 +12,7 @@ import { head, Record, setUp, unary } from '../testing/echo-service.js';
 import { takeOver, writeChunks } from './accepted-socket.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 import { Listener } from './listener.js';
+import { TurnMemory } from './turn-memory.js';
 
 const letters = ['a', 'b', 'c', 'd', 'e'];
 
@@ -80,7 +81,7 @@ test('what the kernel does not take at once follows in order', async () => {
   const send = () => {
     const chunk = Buffer.alloc(7001, sent.length);
     sent.push(chunk);
-    writeChunks(socket, [chunk]);
+    writeChunks(socket, [chunk], new TurnMemory());
   };
   while (socket.writableLength === 0) send();
   const received: Buffer[] = [];

@@ -11,6 +11,7 @@
 import { writeSync } from 'node:fs';
 import { type ConnectOpts, Socket, type SocketConstructorOpts } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { TurnMemory } from './turn-memory.js';
 
 /** Receives each chunk of a connection. The memory may be reused after the call. */
 export type Received = (chunk: Buffer) => void;
@@ -51,16 +52,19 @@ export function readChunks(socket: Duplex, received: Received): void {
   if (reader !== undefined) reader.received = received;
 }
 
-/** Sends the chunks in one write. A single one goes straight to the kernel if nothing waits before it. */
-export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[]): void {
+/**
+ * Sends the chunks in one write. A single one goes straight to the kernel if nothing waits before it. Chunks may be in
+ * `memory`.
+ */
+export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memory: TurnMemory): void {
   const first = chunks[0];
   if (first !== undefined && chunks.length === 1) {
     const taken = writeNow(socket, first);
-    if (taken < first.length) socket.write(first.subarray(taken));
+    if (taken < first.length) socket.write(memory.lasting(first.subarray(taken)));
     return;
   }
   socket.cork();
-  for (const chunk of chunks) socket.write(chunk);
+  for (const chunk of chunks) socket.write(memory.lasting(chunk));
   socket.uncork();
 }
 

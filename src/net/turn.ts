@@ -4,11 +4,15 @@
  * All events of sockets and disk in a turn are gathered. Then the callbacks for the end of the turn run, in which the
  * member hands over its batch. Then each connection with output writes once.
  */
+import { TurnMemory } from './turn-memory.js';
+
 export interface Flushable {
   flush(): void;
 }
 
 export class Turn {
+  /** For the output of connections that are marked as dirty. */
+  readonly memory = new TurnMemory();
   #dirty: Flushable[] = [];
   #scheduled: NodeJS.Immediate | undefined;
   readonly #endCallbacks: (() => void)[] = [];
@@ -42,5 +46,7 @@ export class Turn {
     const dirty = this.#dirty;
     this.#dirty = [];
     for (const connection of dirty) connection.flush();
+    // A connection may have got new output while it was flushed.
+    if (this.#dirty.length === 0) this.memory.rewind();
   };
 }

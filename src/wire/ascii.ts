@@ -31,5 +31,7 @@ export function writeInteger(out: Writer, value: number): void {
 
 export function writeAscii(out: Writer, text: string): void {
   out.reserve(text.length);
-  for (let i = 0; i < text.length; i++) out.bytes[out.at++] = text.charCodeAt(i);
+  const { bytes, at } = out;
+  for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
+  out.at = at + text.length;
 }

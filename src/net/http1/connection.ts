@@ -6,7 +6,6 @@
  */
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
-import { Slab } from '../../base/slab.js';
 import { errorResponse, type HttpHead, readTarget } from '../../http/message.js';
 import type { ConnectionFacts } from '../../wire/connection-facts.js';
 import { headTooLarge, parseRequestHead, type RequestHead, withOtherLine } from '../../wire/http1/request-head.js';
@@ -39,7 +38,6 @@ const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 
 const tooSlow = errorResponse(408, 'Request Timeout', { Connection: 'close' });
-const slab = new Slab();
 const nothing: Buffer = Buffer.alloc(0);
 
 /** What the connection waits for. Each but the response has a timeout. */
@@ -289,7 +287,7 @@ export class Http1Connection implements Flushable, Carrier {
   }
 
   sendWhole(head: Uint8Array, rest: string, body: Bytes): void {
-    const all = slab.take(head.length + rest.length + body.length);
+    const all = this.#parts.turn.memory.take(head.length + rest.length + body.length);
     all.set(head);
     for (let i = 0; i < rest.length; i++) all[head.length + i] = rest.charCodeAt(i);
     all.set(body, head.length + rest.length);
@@ -304,7 +302,7 @@ export class Http1Connection implements Flushable, Carrier {
     this.#unsent = [];
     this.#unsentBytes = 0;
     if (this.socket.destroyed) return;
-    writeChunks(this.socket, unsent);
+    writeChunks(this.socket, unsent, this.#parts.turn.memory);
     if (this.#awaited === 'end') this.socket.end();
     // If the kernel takes everything at once, there is no `drain` event.
     else if (wasFull && this.hasRoom) this.#drained();

@@ -1,0 +1,32 @@
+/**
+ * The memory for the responses of a turn. The kernel usually takes them at the end of the turn, so the next turn uses the
+ * same bytes again. They are then still in the processor's cache, and the garbage collector has nothing to free.
+ */
+const sizeBytes = 256 * 1024;
+
+export class TurnMemory {
+  /** Empty until it is needed, because many members serve only gRPC. */
+  #bytes = new Uint8Array(0);
+  #at = 0;
+
+  /** The bytes are not zeroed, and are valid until the next `rewind`. */
+  take(length: number): Uint8Array {
+    if (length > sizeBytes / 8) return new Uint8Array(length);
+    if (this.#at + length > this.#bytes.length) {
+      this.#bytes = new Uint8Array(sizeBytes);
+      this.#at = 0;
+    }
+    const start = this.#at;
+    this.#at += length;
+    return this.#bytes.subarray(start, this.#at);
+  }
+
+  /** Returns a copy if the next turn would overwrite these bytes, and the bytes themselves otherwise. */
+  lasting(bytes: Uint8Array): Uint8Array {
+    return bytes.buffer === this.#bytes.buffer ? Buffer.from(bytes) : bytes;
+  }
+
+  rewind(): void {
+    this.#at = 0;
+  }
+}

@@ -42,6 +42,7 @@ export type Handler = (request: HttpRequest, respond: Respond) => void;
 const unescaped = /[\x80-\xff]/;
 const unescapedBytes = /[\x80-\xff]/g;
 const escapeByte = (char: string): string => `%${char.charCodeAt(0).toString(16)}`;
+const onlyPath = /^\/[^%?\x80-\xff]*$/;
 const escapedSlashOrDot = /%2[ef]/i;
 
 /**
@@ -49,6 +50,7 @@ const escapedSlashOrDot = /%2[ef]/i;
  * cannot be decoded.
  */
 export function readTarget(target: string): Pick<HttpHead, 'path' | 'escapedPath' | 'query'> | undefined {
+  if (onlyPath.test(target)) return { path: target, query: '' };
   // Some clients escape nothing. Each character stands for a byte.
   const escaped = unescaped.test(target) ? target.replace(unescapedBytes, escapeByte) : target;
   // Clients of a proxy send the whole URL. Only its path matters here.

@@ -7,7 +7,10 @@ import { type Handler, type HttpHead, type HttpResponse, methodNotAllowed, notFo
 /** Exact paths. A path that ends with a slash also matches everything below it, unless a longer one does. */
 export type Routes = ReadonlyMap<string, Serve>;
 
-const oldApi = '/v2/';
+const oldApi = /^\/v2\//;
+/** May also match a clean path. */
+const unclean = /^(?!\/)|\/[/.]/;
+const slashCode = 0x2f;
 const moved = { status: 301, text: 'Moved Permanently' };
 const temporarily = { status: 307, text: 'Temporary Redirect' };
 const unmatched = bodiless((_, respond) => respond(notFound));
@@ -15,10 +18,10 @@ const unmatched = bodiless((_, respond) => respond(notFound));
 export function router(routes: Routes): Serve {
   const folders = [...routes].filter(([path]) => path.endsWith('/')).sort(([a], [b]) => b.length - a.length);
   const lackingSlash = new Set(folders.map(([path]) => path.slice(0, -1)).filter((path) => !routes.has(path)));
-  const serveOf = (path: string) => routes.get(path) ?? folders.find((folder) => path.startsWith(folder[0]))?.[1];
+  const serveOf = (path: string) => routes.get(path) ?? folders.find((folder) => isBelow(path, folder[0]))?.[1];
   return (exchange) => {
     const { method } = exchange.head;
-    const isOld = exchange.head.path.startsWith(oldApi);
+    const isOld = oldApi.test(exchange.head.path);
     // In the Go of etcd 3.4, escaped slashes and dots meant the same as others.
     const path = isOld ? exchange.head.path : (exchange.head.escapedPath ?? exchange.head.path);
     const asked = method === 'CONNECT' ? path : cleanPath(path);
@@ -28,6 +31,10 @@ export function router(routes: Routes): Serve {
     return bodiless((request, respond) => respond(redirect(request, meant, status, text)))(exchange);
   };
 }
+
+/** Few folders end where the path has a slash, so that is checked first. */
+const isBelow = (path: string, folder: string): boolean =>
+  path.length >= folder.length && path.charCodeAt(folder.length - 1) === slashCode && path.startsWith(folder);
 
 /** The routes of one port of the server. Each must have a demand on its caller. */
 export function portRouter(port: Port, routes: Routes): Serve {
@@ -55,7 +62,7 @@ export function onlyGet(handler: Handler): Handler {
 
 /** Removes `.`, `..` and repeated slashes, but keeps a slash at the end. */
 function cleanPath(path: string): string {
-  if (path.startsWith('/') && !path.includes('//') && !path.includes('/.')) return path;
+  if (!unclean.test(path)) return path;
   const names: string[] = [];
   for (const name of path.split('/')) {
     if (name === '..') names.pop();

@@ -101,10 +101,12 @@ export class Node {
  */
 export const levelsMax = 100;
 
+const malformed = /^[^/]|\/\/|\/$/;
+
 /** Whether `path` is like `/a/b`, or empty for the root. All others are refused before they get into the log. */
 export function isValidPath(path: string): boolean {
   if (path === '') return true;
-  if (!path.startsWith('/') || path.endsWith('/') || path.includes('//')) return false;
+  if (malformed.test(path)) return false;
   if (path.length <= 2 * levelsMax) return true;
   let levels = 0;
   for (let at = 0; at >= 0; at = path.indexOf('/', at + 1)) levels++;

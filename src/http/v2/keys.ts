@@ -61,7 +61,7 @@ export class Keys {
     const form = readForm(head, body);
     if (typeof form === 'string') return requestFault('invalidForm', form);
     // As in etcd, a slash at the end means nothing.
-    const path = head.path.slice(prefix.length, head.path.endsWith('/') ? -1 : undefined);
+    const path = head.path.slice(prefix.length, head.path.at(-1) === '/' ? -1 : undefined);
     const asked = readKeyRequest(head.method, path, form);
     if (isFault(asked) || isValidPath(path)) return asked;
     return requestFault('invalidForm', `a key has at most ${levelsMax} levels`);

@@ -9,6 +9,8 @@ import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
 import { errorResponse, type HttpHead, readTarget } from '../../http/message.js';
 import type { ConnectionFacts } from '../../wire/connection-facts.js';
 import { headTooLarge, parseRequestHead, type RequestHead, withOtherLine } from '../../wire/http1/request-head.js';
+import { usualLineEnd, usualMethod, usualTargetEnd } from '../../wire/http1/usual-line.js';
+import type { Writer } from '../../wire/proto/writer.js';
 import { readChunks, writeChunks } from '../accepted-socket.js';
 import type { Flushable } from '../turn.js';
 import { type Carrier, Http1Exchange } from './exchange.js';
@@ -120,7 +122,7 @@ export class Http1Connection implements Flushable, Carrier {
     if (this.#awaited === 'body' && this.#parts.limits.renewsTimeout) this.#await('body');
     this.#read();
     // The memory of the chunk is reused.
-    if (this.#held.buffer === chunk.buffer) this.#held = Buffer.from(this.#held);
+    if (this.#held.length > 0 && this.#held.buffer === chunk.buffer) this.#held = Buffer.from(this.#held);
     this.#parts.turn.begin();
   }
 
@@ -172,13 +174,15 @@ export class Http1Connection implements Flushable, Carrier {
 
   /** Begins a request that differs from the last one in its first line. Returns undefined if more than that differs. */
   #beginSimilar({ request, headers }: KnownHead, input: Buffer, at: number): number | undefined {
-    const lineEnd = input.indexOf(lineFeed, at) + 1;
-    const after = lineEnd === 0 || lineEnd - at > repeatedBytesMax ? -1 : headers.match(input, lineEnd);
+    const method = usualMethod(input, at);
+    if (method === undefined) return undefined;
+    const targetAt = at + method.length + 1;
+    const targetEnd = usualTargetEnd(input, targetAt, at + repeatedBytesMax);
+    const after = targetEnd < 0 ? -1 : headers.match(input, targetEnd + usualLineEnd.length);
     if (after < 0) return undefined;
-    const line = input.toString('latin1', at, lineEnd);
-    const similar = withOtherLine(request, line, headers.body);
+    const similar = withOtherLine(request, method, input.toString('latin1', targetAt, targetEnd), headers.body);
     if (similar === undefined) return undefined;
-    this.#last = new KnownHead(line, headers, similar, this.#headOf(similar));
+    this.#last = new KnownHead(usualLineEnd, headers, similar, this.#headOf(similar));
     this.#serve(this.#last);
     return after;
   }
@@ -286,11 +290,11 @@ export class Http1Connection implements Flushable, Carrier {
     this.#unsent.push(all);
   }
 
-  sendWhole(head: Uint8Array, rest: string, body: Bytes): void {
-    const all = this.#parts.turn.memory.take(head.length + rest.length + body.length);
+  sendWhole(head: Uint8Array, { bytes: rest, at: restBytes }: Writer, body: Bytes): void {
+    const all = this.#parts.turn.memory.take(head.length + restBytes + body.length);
     all.set(head);
-    for (let i = 0; i < rest.length; i++) all[head.length + i] = rest.charCodeAt(i);
-    all.set(body, head.length + rest.length);
+    for (let i = 0; i < restBytes; i++) all[head.length + i] = rest[i] as number;
+    all.set(body, head.length + restBytes);
     if (this.#unsentBytes === 0) this.#parts.turn.markDirty(this);
     this.#unsentBytes += all.length;
     this.#unsent.push(all);

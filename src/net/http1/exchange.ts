@@ -10,8 +10,10 @@ import {
   unanswered,
 } from '../../http/exchange.js';
 import type { HttpHead } from '../../http/message.js';
+import { writeAscii, writeInteger } from '../../wire/ascii.js';
 import { ChunkedBody } from '../../wire/http1/chunked-body.js';
 import type { RequestHead } from '../../wire/http1/request-head.js';
+import { Writer } from '../../wire/proto/writer.js';
 import type { KnownHead } from './known-head.js';
 import type { ResponseHeads } from './response-head.js';
 
@@ -27,7 +29,7 @@ export interface Carrier {
   /** Takes over the bytes: the caller must not change them afterwards. */
   send(before: string, bytes: Bytes, after: string): void;
   /** Sends a response in one piece, and copies its body. `rest` completes the head. */
-  sendWhole(head: Uint8Array, rest: string, body: Bytes): void;
+  sendWhole(head: Uint8Array, rest: Writer, body: Bytes): void;
   /** The response is complete. */
   answered(): void;
   /** Reads no more of the request. */
@@ -225,8 +227,7 @@ export class Http1Exchange extends Exchange {
     if (this.ended) return;
     this.#framing = 'length';
     this.ended = true;
-    const counted = kind.counter === undefined ? '' : `\r\n${kind.counter}: ${count}`;
-    carrier.sendWhole(head.untilLength(carrier.date()), `${body.length}${counted}\r\n\r\n`, body);
+    carrier.sendWhole(head.untilLength(carrier.date()), restOfHead(body.length, kind.counter, count), body);
     carrier.answered();
   }
 
@@ -266,4 +267,20 @@ export class Http1Exchange extends Exchange {
     this.isPaused = false;
     this.#carrier.resume();
   }
+}
+
+const rest = new Writer();
+
+/** What follows `Content-Length: `. The result is valid until the next call. */
+function restOfHead(length: number, counter: string | undefined, count: number): Writer {
+  rest.reset();
+  writeInteger(rest, length);
+  if (counter !== undefined) {
+    writeAscii(rest, '\r\n');
+    writeAscii(rest, counter);
+    writeAscii(rest, ': ');
+    writeInteger(rest, count);
+  }
+  writeAscii(rest, '\r\n\r\n');
+  return rest;
 }

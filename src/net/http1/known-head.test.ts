@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { forSeeds } from '../../base/seeds.js';
 import { type Serve, whole } from '../../http/exchange.js';
 import { parseRequestHead, type RequestHead, withOtherLine } from '../../wire/http1/request-head.js';
+import { usualMethod, usualTargetEnd } from '../../wire/http1/usual-line.js';
 import { KnownHead } from './known-head.js';
 import { Http1Server, http1Limits } from './server.js';
 
@@ -36,6 +37,15 @@ test('the length of the body may differ', () => {
     equal(repeated(head, withLength(length)), undefined);
   equal(repeated(head, withLength('30').replace('X: 1', 'X: 2')), undefined);
   equal(head.match(Buffer.from(withLength('30').slice(0, -1)), 0), -1);
+});
+
+test('a first line that differs in any byte is not recognized', () => {
+  for (const line of ['POST /a?b HTTP/1.1\r\n', 'HEAD /a HTTP/1.0\n']) {
+    const text = `${line}Host: h${end}`;
+    equal(repeated(known(text), text), 0);
+    for (let at = 0; at < line.length; at++)
+      equal(repeated(known(text), `${text.slice(0, at)}x${text.slice(at + 1)}`), undefined);
+  }
 });
 
 test('a second length, or a chunked body, leaves no room for another length', () => {
@@ -89,8 +99,18 @@ test('headers are recognized after any first line', () => {
       'CONNECT h HTTP/1.1',
       'GET /b',
       'GET /c HTTP/2.0',
+      'GET  HTTP/1.1',
+      'GET /c d HTTP/1.1',
+      'GET\t/c HTTP/1.1',
+      'GETS /c HTTP/1.1',
+      'GET /c\nX:1 HTTP/1.1',
+      'DELETE /\xe9?c HTTP/1.1',
     ]);
-    const similar = withOtherLine(request, `${line}\r\n`, request.body);
+    const input = Buffer.from(`${line}\r\n`, 'latin1');
+    const method = usualMethod(input, 0) ?? '';
+    const targetEnd = method === '' ? -1 : usualTargetEnd(input, method.length + 1, input.length);
+    const target = line.slice(method.length + 1, targetEnd);
+    const similar = targetEnd < 0 ? undefined : withOtherLine(request, method, target, request.body);
     const meant = parseRequestHead(`${line}\r\n${headers}`.trimEnd());
     if (similar !== undefined) deepEqual(similar, meant);
     else ok(!line.endsWith('/b HTTP/1.1'), line);

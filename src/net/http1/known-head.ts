@@ -7,6 +7,7 @@
 import type { ResponseHeaders, Serve } from '../../http/exchange.js';
 import type { HttpHead } from '../../http/message.js';
 import type { RequestHead } from '../../wire/http1/request-head.js';
+import { hasText } from '../../wire/http1/usual-line.js';
 
 /** Finds the length. A line feed cannot be part of a header's value. */
 const lengthHeader = /\ncontent-length:[ \t]*(\d+)/gi;
@@ -29,32 +30,33 @@ export class KnownHead {
   /** The body of the latest request with this head. */
   body: RequestHead['body'];
   readonly headers: KnownHeaders;
-  readonly #line: string;
+  readonly #lineEnd: string;
 
-  /** `line` is the first line with its end, one character for each byte. */
-  constructor(line: string, headers: KnownHeaders, request: RequestHead, head: HttpHead | undefined) {
+  /** `lineEnd` is what follows the target in the first line. */
+  constructor(lineEnd: string, headers: KnownHeaders, request: RequestHead, head: HttpHead | undefined) {
     this.request = request;
     this.head = head;
     this.body = request.body;
-    this.#line = line;
+    this.#lineEnd = lineEnd;
     this.headers = headers;
   }
 
   /** `bytes` is a whole head. */
   static of(bytes: Buffer, request: RequestHead, head: HttpHead | undefined): KnownHead {
-    const lineEnd = bytes.indexOf('\n') + 1;
-    const headers = new KnownHeaders(bytes.subarray(lineEnd), request.body);
-    return new KnownHead(bytes.toString('latin1', 0, lineEnd), headers, request, head);
+    const headersAt = bytes.indexOf('\n') + 1;
+    const headers = new KnownHeaders(bytes.subarray(headersAt), request.body);
+    const targetEnd = request.method.length + 1 + request.target.length;
+    return new KnownHead(bytes.toString('latin1', targetEnd, headersAt), headers, request, head);
   }
 
   /** If the input at `at` repeats this head, returns the offset after it and sets `body`. Returns -1 otherwise. */
   match(input: Buffer, at: number): number {
-    const line = this.#line;
-    const headersAt = at + line.length;
-    if (headersAt > input.length) return -1;
-    // Paths differ near their ends.
-    for (let i = line.length - 1; i >= 0; i--) if (input[at + i] !== line.charCodeAt(i)) return -1;
-    const after = this.headers.match(input, headersAt);
+    const { method, target } = this.request;
+    const targetAt = at + method.length + 1;
+    const targetEnd = targetAt + target.length;
+    if (!hasText(input, targetAt, target) || !hasText(input, targetEnd, this.#lineEnd)) return -1;
+    if (!hasText(input, at, method) || !hasText(input, targetAt - 1, ' ')) return -1;
+    const after = this.headers.match(input, targetEnd + this.#lineEnd.length);
     this.body = this.headers.body;
     return after;
   }

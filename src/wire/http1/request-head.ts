@@ -37,20 +37,20 @@ export const headTooLarge: HeadFault = { refusal: '431 Request Header Fields Too
 
 const token = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 const requestLine = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) ([^ ]+) HTTP\/(\d)\.(\d)$/;
-const usualMethods = ['PUT', 'GET', 'POST', 'DELETE'];
-const usualLineEnd = ' HTTP/1.1\r\n';
-const usualLine = new RegExp(`^(?:${usualMethods.join('|')}) [^ ]+ HTTP/1\\.1\r\n$`);
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what a value must not contain
 const forbiddenInValue = /[\0-\x08\x0a-\x1f\x7f]/;
 const validHost = /^[A-Za-z0-9!$%&()*+,\-.:;='[\]_~]*$/;
 const digits = /^\d{1,15}$/;
 
-/** The request whose headers are the same as in `known`. `line` includes its end. Returns undefined if it is unusual. */
-export function withOtherLine(known: RequestHead, line: string, body: RequestHead['body']): RequestHead | undefined {
+/** The HTTP/1.1 request with the headers of `known`. Returns undefined if these meant something else for that one. */
+export function withOtherLine(
+  known: RequestHead,
+  method: string,
+  target: string,
+  body: RequestHead['body'],
+): RequestHead | undefined {
   const { headers, isHttp10, keepsOpen, expectsContinue } = known;
-  if (isHttp10 || known.method === 'CONNECT' || !usualLine.test(line)) return undefined;
-  const method = usualMethods.find((name) => line.startsWith(name)) as string;
-  const target = line.slice(method.length + 1, -usualLineEnd.length);
+  if (isHttp10 || known.method === 'CONNECT') return undefined;
   return { method, target, headers, body, isHttp10, keepsOpen, expectsContinue };
 }
 

@@ -1,0 +1,31 @@
+/**
+ * Recognizes the first line of nearly all requests in its bytes: `GET /a?b HTTP/1.1`. Any other line is for
+ * `parseRequestHead` to judge.
+ */
+const methods = ['PUT', 'GET', 'POST', 'DELETE'];
+/** What follows the target. */
+export const usualLineEnd = ' HTTP/1.1\r\n';
+const space = 0x20;
+
+/** Whether `input` has this text at `at`, with one byte for each character. */
+export function hasText(input: Uint8Array, at: number, text: string): boolean {
+  if (at + text.length > input.length) return false;
+  // Paths differ near their ends.
+  for (let i = text.length - 1; i >= 0; i--) if (input[at + i] !== text.charCodeAt(i)) return false;
+  return true;
+}
+
+/** The method at `at`, if it is a usual one and a space follows. */
+export function usualMethod(input: Uint8Array, at: number): string | undefined {
+  for (const method of methods)
+    if (hasText(input, at, method)) return hasText(input, at + method.length, ' ') ? method : undefined;
+  return undefined;
+}
+
+/** The offset after the target that begins at `start`. Returns -1 unless `usualLineEnd` follows it before `limit`. */
+export function usualTargetEnd(input: Uint8Array, start: number, limit: number): number {
+  const last = Math.min(input.length, limit);
+  let end = start;
+  while (end < last && (input[end] as number) > space) end++;
+  return end > start && hasText(input, end, usualLineEnd) ? end : -1;
+}

@@ -4,7 +4,7 @@
  */
 import { type Bytes, text } from '../base/bytes.js';
 import { Slab } from '../base/slab.js';
-import { writeAscii } from '../wire/ascii.js';
+import { Phrase, writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Content, Node } from './node.js';
 import { writeGoneNode, writeNode } from './node-json.js';
@@ -42,6 +42,9 @@ interface Change {
 /** Events are forgotten in the order in which they have happened. */
 const slab = new Slab();
 const out = new Writer();
+const beforeAction = new Phrase('{"action":"');
+const beforeNode = new Phrase('","node":');
+const beforePrevious = new Phrase(',"prevNode":');
 
 export function eventOf(change: Change): EventFacts {
   const { action, index, node, before, isRefresh } = change;
@@ -58,13 +61,13 @@ export function eventOf(change: Change): EventFacts {
 
 function lineOf({ action, node, now, before, nowMs, replaced = node }: Change): Bytes {
   out.reset();
-  writeAscii(out, '{"action":"');
+  beforeAction.writeTo(out);
   writeAscii(out, action);
-  writeAscii(out, '","node":');
+  beforeNode.writeTo(out);
   if (action === 'delete' || action === 'compareAndDelete' || action === 'expire') writeGoneNode(out, node, now);
   else writeNode(out, node, now, nowMs);
   if (before !== undefined) {
-    writeAscii(out, ',"prevNode":');
+    beforePrevious.writeTo(out);
     writeNode(out, replaced, before, nowMs);
   }
   writeAscii(out, '}\n');

@@ -1,6 +1,6 @@
 /** The response to a read, written in slices. Between them, nothing may change in the store. */
 import type { Bytes } from '../base/bytes.js';
-import { writeAscii } from '../wire/ascii.js';
+import { Phrase, writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import { byPath, type Node } from './node.js';
 import { writeHead, writeNode, writeTail } from './node-json.js';
@@ -21,6 +21,7 @@ interface Open {
 
 const usualNodeBytes = 500;
 const out = new Writer();
+const beforeNode = new Phrase('{"action":"get","node":');
 
 export class Listing {
   readonly #scope: Scope;
@@ -43,7 +44,7 @@ export class Listing {
   take(max: number): Bytes {
     out.reset();
     if (this.#top !== undefined) {
-      writeAscii(out, '{"action":"get","node":');
+      beforeNode.writeTo(out);
       this.#begin(this.#top, true);
       this.#top = undefined;
     }

@@ -1,10 +1,16 @@
 /** How clients see a node. What is empty is left out, except the value of a file. */
 
-import { writeAscii, writeInteger } from '../wire/ascii.js';
+import { Phrase, writeAscii, writeInteger } from '../wire/ascii.js';
 import type { Writer } from '../wire/proto/writer.js';
 import { writeString } from './json-bytes.js';
 import { type Content, type Node, permanent } from './node.js';
 import { timeText } from './time-text.js';
+
+const beforeKey = new Phrase('{"key":"');
+const beforeValue = new Phrase(',"value":"');
+const beforeTtl = new Phrase(',"ttl":');
+const beforeModified = new Phrase(',"modifiedIndex":');
+const beforeCreated = new Phrase(',"createdIndex":');
 
 /** The node without its children, as it is or was with `content`. */
 export function writeNode(out: Writer, node: Node, content: Content, nowMs: number): void {
@@ -23,30 +29,30 @@ export function writeHead(out: Writer, node: Node, { value, expiresMs }: Content
   if (node.path === '') return writeAscii(out, '{"dir":true');
   writeKey(out, node);
   if (node.children === undefined) {
-    writeAscii(out, ',"value":"');
+    beforeValue.writeTo(out);
     out.raw(value.bytes, value.start, value.end);
     writeAscii(out, '"');
   }
   if (expiresMs === permanent) return;
   writeAscii(out, `,"expiration":"${timeText(expiresMs)}"`);
-  writeUnlessZero(out, ',"ttl":', Math.ceil((expiresMs - nowMs) / 1000));
+  writeUnlessZero(out, beforeTtl, Math.ceil((expiresMs - nowMs) / 1000));
 }
 
 /** The rest of a node. */
 export function writeTail(out: Writer, { created, modified }: Content): void {
-  writeUnlessZero(out, ',"modifiedIndex":', modified);
-  writeUnlessZero(out, ',"createdIndex":', created);
+  writeUnlessZero(out, beforeModified, modified);
+  writeUnlessZero(out, beforeCreated, created);
   writeAscii(out, '}');
 }
 
 function writeKey(out: Writer, { path, children }: Node): void {
-  writeAscii(out, '{"key":"');
+  beforeKey.writeTo(out);
   writeString(out, path);
   writeAscii(out, children === undefined ? '"' : '","dir":true');
 }
 
-function writeUnlessZero(out: Writer, name: string, number: number): void {
+function writeUnlessZero(out: Writer, name: Phrase, number: number): void {
   if (number === 0) return;
-  writeAscii(out, name);
+  name.writeTo(out);
   writeInteger(out, number);
 }

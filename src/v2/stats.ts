@@ -4,9 +4,10 @@ import type { JsonOut } from '../base/json.js';
 const kinds = ['gets', 'sets', 'delete', 'update', 'create', 'compareAndSwap', 'compareAndDelete'] as const;
 export type Counted = (typeof kinds)[number];
 
+type Counts = Readonly<Record<Counted, { successes: number; failures: number }>>;
+
 export class StoreStats {
-  readonly #successes = new Map<Counted, number>();
-  readonly #failures = new Map<Counted, number>();
+  readonly #counts = Object.fromEntries(kinds.map((kind) => [kind, { successes: 0, failures: 0 }])) as Counts;
   expired = 0;
   /** How many of the reads asked for everything below a directory. */
   recursiveReads = 0;
@@ -15,20 +16,20 @@ export class StoreStats {
 
   /** Counts the answer, and returns it. */
   counted<Answer extends object>(kind: Counted, answer: Answer): Answer {
-    const counts = 'error' in answer ? this.#failures : this.#successes;
-    counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    if ('error' in answer) this.#counts[kind].failures++;
+    else this.#counts[kind].successes++;
     return answer;
   }
 
   total(kind: Counted): number {
-    return (this.#successes.get(kind) ?? 0) + (this.#failures.get(kind) ?? 0);
+    return this.#counts[kind].successes + this.#counts[kind].failures;
   }
 
   /** In the form of `/v2/stats/store`. */
   json(watchers: number): JsonOut {
     const counts = kinds.flatMap((kind) => [
-      [`${kind}Success`, this.#successes.get(kind) ?? 0] as const,
-      [`${kind}Fail`, this.#failures.get(kind) ?? 0] as const,
+      [`${kind}Success`, this.#counts[kind].successes] as const,
+      [`${kind}Fail`, this.#counts[kind].failures] as const,
     ]);
     return { ...Object.fromEntries(counts), expireCount: this.expired, watchers };
   }

@@ -1,4 +1,5 @@
 /** Writes words and numbers as text, without making a string of the whole. */
+import { type Bytes, utf8 } from '../base/bytes.js';
 import type { Writer } from './proto/writer.js';
 
 const digitZero = 0x30;
@@ -34,4 +35,21 @@ export function writeAscii(out: Writer, text: string): void {
   const { bytes, at } = out;
   for (let i = 0; i < text.length; i++) bytes[at + i] = text.charCodeAt(i);
   out.at = at + text.length;
+}
+
+/** Text that hot code writes again and again. Its bytes are copied twice as fast as the characters of a string. */
+export class Phrase {
+  readonly #bytes: Bytes;
+
+  constructor(text: string) {
+    this.#bytes = utf8(text);
+  }
+
+  writeTo(out: Writer): void {
+    const own = this.#bytes;
+    out.reserve(own.length);
+    const { bytes, at } = out;
+    for (let i = 0; i < own.length; i++) bytes[at + i] = own[i] as number;
+    out.at = at + own.length;
+  }
 }

@@ -21,7 +21,6 @@ export class Form {
   }
 }
 
-const formType = 'application/x-www-form-urlencoded';
 const badEscape = /%(?![0-9a-f]{2}).{0,2}/is;
 const isFormType = /^\s*application\/x-www-form-urlencoded\s*(;|$)/i;
 const valueName = utf8('value=');
@@ -35,11 +34,9 @@ const slab = new Slab();
 /** Returns the text of the error if something cannot be decoded. The result keeps nothing of the memory of `body`. */
 export function readForm({ method, query, headers }: HttpHead, body: Bytes): Form | string {
   const form = new Form();
-  const hasForm = (method === 'PUT' || method === 'POST') && isForm(headers['content-type'] ?? '');
+  const hasForm = (method === 'PUT' || method === 'POST') && isFormType.test(headers['content-type'] ?? '');
   return (hasForm ? addBody(form, body) : undefined) ?? addQuery(form, query) ?? form;
 }
-
-const isForm = (type: string): boolean => type === formType || isFormType.test(type);
 
 function addBody(form: Form, body: Bytes): string | undefined {
   for (let start = 0, end = 0; start < body.length; start = end + 1) {

@@ -56,6 +56,8 @@ export class Http1Connection implements Flushable, Carrier {
   /** What has arrived and cannot be served yet. */
   #held = nothing;
   #isReading = false;
+  /** A request waits for the end of this turn. */
+  #hasNext = false;
   #last: KnownHead | undefined;
   #unsent: Uint8Array[] = [];
   #unsentBytes = 0;
@@ -130,6 +132,7 @@ export class Http1Connection implements Flushable, Carrier {
   #read(): void {
     if (this.#isReading) return;
     this.#isReading = true;
+    this.#hasNext = false;
     const input = this.#held;
     const bytes = plainBytes(input);
     let at = 0;
@@ -216,8 +219,8 @@ export class Http1Connection implements Flushable, Carrier {
 
   #inputEnded(): void {
     const exchange = this.#exchange;
-    // Requests that wait for room are still served.
-    if (exchange === undefined) return this.hasRoom ? this.#finish() : undefined;
+    // Requests that wait for room, or for the end of the turn, are still served.
+    if (exchange === undefined) return this.hasRoom && !this.#hasNext ? this.#finish() : undefined;
     exchange.inputEnded();
     this.#parts.turn.begin();
   }
@@ -244,7 +247,10 @@ export class Http1Connection implements Flushable, Carrier {
     if (!exchange.isReceived) return;
     this.#exchange = undefined;
     this.#await('request');
-    if (this.#held.length > 0) this.#read();
+    if (this.#held.length === 0 || this.#isReading) return;
+    // The endpoint is still in the call that answers, and may share its memory with the next request's.
+    this.#hasNext = true;
+    if (this.#unsentBytes === 0) this.#parts.turn.markDirty(this);
   }
 
   pause(): void {
@@ -309,7 +315,7 @@ export class Http1Connection implements Flushable, Carrier {
     writeChunks(this.socket, unsent, this.#parts.turn.memory);
     if (this.#awaited === 'end') this.socket.end();
     // If the kernel takes everything at once, there is no `drain` event.
-    else if (wasFull && this.hasRoom) this.#drained();
+    else if (this.#hasNext || (wasFull && this.hasRoom)) this.#drained();
   }
 }
 

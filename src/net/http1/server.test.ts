@@ -85,6 +85,30 @@ test('requests that arrive together are answered in order', async () => {
   deepEqual(bodies(await exchange(later, ...all)), ['/a 1;', '/b 0;', '/c 3;', '/d 0;']);
 });
 
+test('the next request does not begin within the call that answers the last, even if the client has ended its side', async () => {
+  const steps: string[] = [];
+  const serve = whole(({ path }, respond) => {
+    steps.push(`begin ${path}`);
+    const answer = () => {
+      respond({ status: 200, headers: {}, body: path });
+      steps.push(`end ${path}`);
+    };
+    if (path === '/a') queueMicrotask(answer);
+    else answer();
+  });
+  const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`;
+  match(await exchange(serve, '', get('/a') + get('/b') + get('/c'), undefined), /\/a.*\/b.*\/c$/s);
+  deepEqual(steps, ['begin /a', 'end /a', 'begin /b', 'end /b', 'begin /c', 'end /c']);
+});
+
+test('a control character in the target is refused, in the first request and in later ones', async () => {
+  const serve = whole((_, respond) => respond({ status: 200, headers: {}, body: '' }));
+  const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`;
+  for (const char of '\0\t\r\x1f\x7f')
+    for (const before of ['', get('/a')])
+      match(await exchange(serve, before + get(`/a${char}b`), undefined), /\r\n\r\n400 Bad Request$/);
+});
+
 test('requests wait while their client reads no responses, also if it has ended its side', async () => {
   let served = 0;
   const serve = whole((_, respond) => respond({ status: 200, headers: {}, body: String(++served).padEnd(200_000) }));

@@ -36,7 +36,7 @@ const unknownExpectation: HeadFault = { refusal: '417 Expectation Failed' };
 export const headTooLarge: HeadFault = { refusal: '431 Request Header Fields Too Large' };
 
 const token = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
-const requestLine = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) ([^ ]+) HTTP\/(\d)\.(\d)$/;
+const requestLine = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) ([!-~\x80-\xff]+) HTTP\/(\d)\.(\d)$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what a value must not contain
 const forbiddenInValue = /[\0-\x08\x0a-\x1f\x7f]/;
 const validHost = /^[A-Za-z0-9!$%&()*+,\-.:;='[\]_~]*$/;

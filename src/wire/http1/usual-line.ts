@@ -6,6 +6,7 @@ const methods = ['PUT', 'GET', 'POST', 'DELETE'];
 /** What follows the target. */
 export const usualLineEnd = ' HTTP/1.1\r\n';
 const space = 0x20;
+const lastControl = 0x7f;
 
 /** Whether `input` has this text at `at`, with one byte for each character. */
 export function hasText(input: Uint8Array, at: number, text: string): boolean {
@@ -26,6 +27,6 @@ export function usualMethod(input: Uint8Array, at: number): string | undefined {
 export function usualTargetEnd(input: Uint8Array, start: number, limit: number): number {
   const last = Math.min(input.length, limit);
   let end = start;
-  while (end < last && (input[end] as number) > space) end++;
+  while (end < last && (input[end] as number) > space && input[end] !== lastControl) end++;
   return end > start && hasText(input, end, usualLineEnd) ? end : -1;
 }

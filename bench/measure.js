@@ -16,8 +16,8 @@ const always = ['rate', 'p99Ms', 'serverCpuMicrosPerOperation'];
 /**
  * Measures all targets in every round, so that a machine that becomes busier affects both kinds and all targets alike.
  *
- * `server` holds additional `startServer` options. The first round always runs in full. No
- * measurement of a later round starts after `deadlineMs`, a time of `Date.now`.
+ * `server` holds additional `startServer` options. The first round always runs in full. No measurement of a later
+ * round starts after `deadlineMs`, a time of `Date.now`.
  */
 export async function measureAll(targets, { rounds, deadlineMs, told, server = {}, ...timing }) {
   const results = new Map(targets.map((target) => [target, []]));

@@ -1,8 +1,8 @@
 /**
  * Asks a server for a page, to learn whether it is up, or leads.
  *
- * This uses a connection and a timer of its own. With `fetch` and `AbortSignal.timeout` a suite once waited for ever,
- * with neither a socket nor a timer left.
+ * This uses a connection and a timer of its own. A suite once waited for ever with neither a socket nor a timer left,
+ * probably in a `fetch` with `AbortSignal.timeout`.
  */
 import { get } from 'node:http';
 

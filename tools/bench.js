@@ -71,7 +71,7 @@ function measureTargets() {
       ...(old && { server: old }),
       rounds: options.quick ? 1 : Number(options.rounds),
       seconds: options.quick ? 1 : Number(options.seconds),
-      // Three processes at once take longer to compile their hot code.
+      // Three processes at once take longer to compile their hot code. The v2 targets include a cluster.
       warmup: options.quick ? 0.5 : options.cluster || options.v2 ? 3 : 1,
       /** Divides all totals in a quick run. */
       shrink: options.quick ? 10 : 1,

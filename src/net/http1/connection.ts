@@ -3,6 +3,8 @@
  *
  * Requests are served one after the other. What a client sends before it has its response waits here, and the socket is
  * not read if that is much. No request is begun while the client leaves much of its responses unread.
+ *
+ * Rule: a request never begins within the call that answers the one before it, because endpoints reuse their memory.
  */
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';

@@ -85,7 +85,7 @@ test('requests that arrive together are answered in order', async () => {
   deepEqual(bodies(await exchange(later, ...all)), ['/a 1;', '/b 0;', '/c 3;', '/d 0;']);
 });
 
-test('the next request does not begin within the call that answers the last, even if the client has ended its side', async () => {
+test('the next request does not begin within the call that answers the last', async () => {
   const steps: string[] = [];
   const serve = whole(({ path }, respond) => {
     steps.push(`begin ${path}`);
@@ -99,6 +99,24 @@ test('the next request does not begin within the call that answers the last, eve
   const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`;
   match(await exchange(serve, '', get('/a') + get('/b') + get('/c'), undefined), /\/a.*\/b.*\/c$/s);
   deepEqual(steps, ['begin /a', 'end /a', 'begin /b', 'end /b', 'begin /c', 'end /c']);
+});
+
+test('a request that waits for the end of the turn is served, although its client ends its side meanwhile', async () => {
+  const paths: string[] = [];
+  let answerFirst = () => {};
+  const serve = whole(({ path }, respond) => {
+    const answer = () => respond({ status: 200, headers: {}, body: '' });
+    if (paths.push(path) === 1) answerFirst = answer;
+    else answer();
+  });
+  const socket = new Duplex({ read() {}, write: (_chunk, _, done) => done() });
+  new Http1Server(serve, limits).connect(socket);
+  socket.push('GET /a HTTP/1.1\r\nHost: h\r\n\r\nGET /b HTTP/1.1\r\nHost: h\r\n\r\n');
+  while (paths.length === 0) await new Promise(setImmediate);
+  answerFirst();
+  socket.push(null);
+  await once(socket, 'finish');
+  deepEqual(paths, ['/a', '/b']);
 });
 
 test('a control character in the target is refused, in the first request and in later ones', async () => {

@@ -1,6 +1,6 @@
 /** Starts and stops several members of one kind as a cluster on loopback. */
 import { join } from 'node:path';
-import { pageOf } from './page.js';
+import { pageOf } from '../tests/harness/page.js';
 import { freePort, startServer } from './servers.js';
 
 const pollMs = 20;

@@ -2,16 +2,14 @@
  * Runs the load generators: one on Go's clientv3, one on Quorate's own client, and one for the JSON gateway. All take the
  * same flags and print one line of JSON.
  */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { goProgram } from '../tests/harness/programs.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
-/** Build output of the programs in `bench/go`. */
-export const binaries = join(here, 'out', 'bin');
 
-const generators = {
-  go: [join(binaries, 'load')],
+const nodeGenerators = {
   own: [process.execPath, '--max-semi-space-size=32', join(here, 'load', 'main.js')],
   json: [process.execPath, '--max-semi-space-size=32', join(here, 'load', 'json.js')],
 };
@@ -21,14 +19,9 @@ const generators = {
  */
 const patienceMs = 300_000;
 
+/** Builds the Go programs ahead of time, so that no measurement includes a build. */
 export function buildGo() {
-  for (const part of ['server', 'load']) {
-    const done = spawnSync('go', ['build', '-o', join(binaries, part), `./${part}`], {
-      cwd: join(here, 'go'),
-      stdio: 'inherit',
-    });
-    if (done.status !== 0) throw new Error(`the benchmark needs Go: building bench/go/${part} failed`);
-  }
+  for (const name of ['etcd', 'load']) goProgram(name);
 }
 
 /**
@@ -46,7 +39,7 @@ export function generate(generator, server, load) {
 export function startGenerator(generator, server, load) {
   const flags = { endpoint: server.endpoint, pid: server.pid, ...load };
   const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  const [command, ...args] = generators[generator];
+  const [command, ...args] = generator === 'go' ? [goProgram('load')] : nodeGenerators[generator];
   const child = spawn(command, [...args, ...words], {
     stdio: ['ignore', 'pipe', 'pipe'],
     timeout: patienceMs,

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startCluster } from './cluster.js';
-import { binaries, generate } from './generators.js';
+import { generate } from './generators.js';
 import { freePort, startServer } from './servers.js';
 
 /** Figures that every target shows. Others are shown only where a target has a goal for them. */
@@ -79,12 +79,12 @@ async function leaderOf(cluster) {
 export function withServer(kind, work, options = {}) {
   return whileUp(work, async (dir) => {
     const ports = { port: await freePort(), peerPort: await freePort() };
-    return startServer(kind, { dir: join(dir, 'data'), binaries, ...ports, ...options });
+    return startServer(kind, { dir: join(dir, 'data'), ...ports, ...options });
   });
 }
 
 export function withCluster(kind, work, count, options = {}) {
-  return whileUp(work, (dir) => startCluster(kind, { dir, count, binaries, ...options }));
+  return whileUp(work, (dir) => startCluster(kind, { dir, count, ...options }));
 }
 
 async function whileUp(work, start) {

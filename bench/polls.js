@@ -11,7 +11,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { fetchOldEtcd } from '../interop/v2/old-etcd.js';
 import { Latencies } from './load/latencies.js';
 import { cpuSeconds, residentMiB } from './load/server-process.js';
 import { withServer } from './measure.js';
@@ -131,7 +130,7 @@ async function measure({ port, pid }) {
 }
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-polls-'));
-const old = { binaries: fetchOldEtcd(work), flags: ['--enable-v2'] };
+const old = { program: 'etcd-3.4', flags: ['--enable-v2'] };
 console.log(`${polls} clients wait, ${rate} writes a second:`);
 for (const kind of ['etcd', 'quorate']) {
   const { written, heard, wrong, perSecond, latencies, micros, mib } = await withServer(kind, measure, old);

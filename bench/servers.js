@@ -3,7 +3,8 @@ import { spawn } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { pageOf } from './page.js';
+import { pageOf } from '../tests/harness/page.js';
+import { goProgram } from '../tests/harness/programs.js';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const startPatienceMs = 180_000;
@@ -23,7 +24,7 @@ export const freePort = async () => (await import('../dist/net/free-ports.js')).
 
 /**
  * `kind` is `etcd` or `quorate`. With `tls`, the paths of a certificate and its key, clients connect over TLS. `flags` are
- * additional server flags, `nodeFlags` are flags for Node.
+ * additional server flags, `nodeFlags` are flags for Node. `program` names another version of etcd, such as `etcd-3.4`.
  *
  * A member of a cluster has a `name` and an `initialCluster`. `advertisedPeer` is the peer URL that it advertises. The
  * server's output is appended to `logFile`. `ready(port)` tells whether the server answers, and by default requests
@@ -93,7 +94,7 @@ class Server {
   }
 }
 
-function commandOf(kind, { dir, port, peerPort, binaries, name = 'default', nodeFlags = [], flags = [], ...options }) {
+function commandOf(kind, { dir, port, peerPort, name = 'default', nodeFlags = [], flags = [], ...options }) {
   const { tls } = options;
   const url = `${tls === undefined ? 'http' : 'https'}://127.0.0.1:${port}`;
   const peer = `http://127.0.0.1:${peerPort}`;
@@ -104,14 +105,14 @@ function commandOf(kind, { dir, port, peerPort, binaries, name = 'default', node
     `--listen-client-urls=${url}`,
     `--advertise-client-urls=${url}`,
     '--log-level=error',
+    '--quota-backend-bytes=8589934592',
     `--listen-peer-urls=${peer}`,
     `--initial-advertise-peer-urls=${advertised}`,
     `--initial-cluster=${options.initialCluster ?? `${name}=${advertised}`}`,
     ...(tls === undefined ? [] : [`--cert-file=${tls.cert}`, `--key-file=${tls.key}`]),
   ];
-  if (kind === 'etcd') return [join(binaries, 'server'), [...shared, ...flags]];
-  const quota = '--quota-backend-bytes=8589934592';
-  return [process.execPath, [...nodeFlags, join(root, 'bin', 'quorate.js'), ...shared, quota, ...flags]];
+  if (kind === 'etcd') return [goProgram(options.program ?? 'etcd'), [...shared, ...flags]];
+  return [process.execPath, [...nodeFlags, join(root, 'bin', 'quorate.js'), ...shared, ...flags]];
 }
 
 async function healthy(port) {

@@ -23,7 +23,6 @@ function run(command, args, cwd) {
 const modules = folder('../interop/clients/node/');
 if (!existsSync(join(modules, 'node_modules')))
   run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], modules);
-run('go', ['build', '-o', join(work, 'server'), './etcd'], folder('../interop/cluster/'));
 const { Etcd3 } = createRequire(join(modules, 'main.js'))('etcd3');
 
 const clients = {
@@ -53,7 +52,7 @@ for (const kind of ['etcd', 'quorate']) {
   const url = `http://127.0.0.1:${port}`;
   const flags = kind === 'etcd' ? [`--advertise-client-urls=${url}`, '--log-level=error'] : [];
   const dir = join(work, kind);
-  const server = await startServer(kind, { dir, port, peerPort: await freePort(), binaries: work, flags });
+  const server = await startServer(kind, { dir, port, peerPort: await freePort(), flags });
   const writer = connect(url, { requestTimeoutMs: 600_000 });
   const changeAll = () => Promise.all(keys.map((key) => writer.put(key, 'x')));
   for (const [name, open] of Object.entries(clients)) {

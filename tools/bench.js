@@ -1,7 +1,7 @@
 /**
  * `npm run bench [-- --rounds N --seconds S --minutes M --only WORK,WORK --quick --cluster --million --out FILE]`
  *
- * Runs Go etcd 3.7.1 (its `embed` package) and Quorate in turn on this machine, with the same loads from two
+ * Runs Go etcd and Quorate in turn on this machine, with the same loads from two
  * generators: Go's clientv3 and our own client. Prints a table with the figures of both and their ratio, and writes it
  * as JSON. Needs Go.
  *
@@ -12,8 +12,8 @@
  * `--v2` measures the v2 API, beside an etcd 3.4 from Debian.
  * `--million` measures a million keys of 1 KB instead. See bench/million.js.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { cpus, loadavg, tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpus, loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildGo } from '../bench/generators.js';
@@ -22,7 +22,7 @@ import { measureMillion } from '../bench/million.js';
 import { measureSecured } from '../bench/secured.js';
 import { printTable } from '../bench/table.js';
 import { clusterTargets, gatewayTargets, targets, v2Targets } from '../bench/targets.js';
-import { fetchOldEtcd } from '../interop/v2/old-etcd.js';
+import { goProgram } from '../tests/harness/programs.js';
 import { build, install, root } from './run.js';
 
 const { values: options } = parseArgs({
@@ -44,6 +44,7 @@ const { values: options } = parseArgs({
 install();
 build();
 buildGo();
+if (options.v2) goProgram('etcd-3.4');
 const rows = await measure();
 printTable(rows);
 const table = ['million', 'secured', 'cluster', 'gateway', 'v2'].find((name) => options[name]) ?? 'bench';
@@ -62,7 +63,7 @@ function measureTargets() {
   const parts = options.only.split(',');
   const single = options.v2 ? v2Targets : options.gateway ? gatewayTargets : targets;
   const old = options.v2 && {
-    binaries: fetchOldEtcd(temporaryFolder()),
+    program: 'etcd-3.4',
     flags: ['--enable-v2'],
   };
   return measureAll(
@@ -79,13 +80,6 @@ function measureTargets() {
       told: ({ name }, round, seconds) => console.log(`round ${round + 1}: ${name} (${seconds.toFixed(0)} s)`),
     },
   );
-}
-
-/** A folder that is removed when this process ends. */
-function temporaryFolder() {
-  const dir = mkdtempSync(join(tmpdir(), 'quorate-bench-'));
-  process.once('exit', () => rmSync(dir, { recursive: true, force: true }));
-  return dir;
 }
 
 function machine() {

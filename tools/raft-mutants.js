@@ -216,7 +216,7 @@ function proven(prove) {
     cpSync(join(root, 'dist', folder), join(copy, 'dist', folder), { recursive: true });
   cpSync(join(root, 'interop/raft'), join(copy, 'interop/raft'), { recursive: true });
   cpSync(join(root, 'package.json'), join(copy, 'package.json'));
-  for (const link of ['src', 'node_modules']) symlinkSync(join(root, link), join(copy, link));
+  for (const link of ['src', 'tests', 'node_modules']) symlinkSync(join(root, link), join(copy, link));
   cpSync(join(root, 'tools'), join(copy, 'tools'), { recursive: true });
   const begin = Date.now();
   try {

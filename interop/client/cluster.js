@@ -1,22 +1,13 @@
-/**
- * `node interop/client/cluster.js`: our client with clusters whose members fail.
- *
- * Clusters of both kinds, with and without TLS and users. While clients write and read, members are paused, killed and
- * stopped. Reads must not fail, and see what was written before. Each write has a key of its own, so its version shows
- * whether it was applied twice.
- */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { startCluster } from '../../bench/cluster.js';
 import { text, utf8 } from '../../dist/base/bytes.js';
 import { Channel } from '../../dist/client/channel/channel.js';
 import { connect } from '../../dist/client/index.js';
 import { kvService, maintenanceService } from '../../dist/gen/api.js';
 import { grpcCode } from '../../dist/wire/grpc/service.js';
-import { Certificates } from '../tls/certificates.js';
+import { Certificates } from '../../tests/harness/certificates.js';
 import { Verdict } from '../verdict.js';
 import { enableAuth } from './sure-changes.js';
 
@@ -32,9 +23,6 @@ const patient = { requestTimeoutMs: patienceMs, dialTimeoutMs: patienceMs, keepa
 const root = { user: 'root', password: 'secret' };
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-client-cluster-'));
-const modules = fileURLToPath(new URL('../cluster/', import.meta.url));
-const built = spawnSync('go', ['build', '-o', join(work, 'server'), './etcd'], { cwd: modules, stdio: 'inherit' });
-if (built.status !== 0) process.exit(1);
 mkdirSync(join(work, 'certificates'));
 const certificates = new Certificates(join(work, 'certificates'));
 certificates.issue('server', { hosts: ['127.0.0.1'] });
@@ -139,7 +127,6 @@ for (const [kind, isSecure] of [
 ]) {
   const cluster = await startCluster(kind, {
     dir: join(work, `${kind}-${isSecure}`),
-    binaries: work,
     ready: async () => true,
     ...(isSecure && { tls: serverTls, flags: ['--client-cert-auth', `--trusted-ca-file=${clientTls.ca}`] }),
   });

@@ -10,10 +10,9 @@ const putsInRound = 100;
 const patient = { dialTimeoutMs: 180_000, requestTimeoutMs: 180_000 };
 
 /** Resolves to a list of what went wrong. */
-export async function failover(kind, dir, binaries) {
+export async function failover(kind, dir) {
   const cluster = await startCluster(kind, {
     dir: join(dir, `${kind}-cluster`),
-    binaries,
     flags: ['--log-level=fatal'],
   });
   const { members, endpoint: urls } = cluster;

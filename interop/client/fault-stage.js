@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../../bench/cluster.js';
 import { connect } from '../../dist/client/index.js';
 import { Relay } from '../../dist/client/testing/relay.js';
-import { Certificates } from '../tls/certificates.js';
+import { Certificates } from '../../tests/harness/certificates.js';
 import { enableAuth, surely } from './sure-changes.js';
 
 const root = { user: 'root', password: 'secret' };
@@ -23,7 +23,7 @@ export class FaultStage {
   #lastNumber = 0;
   #admin;
 
-  static async open(kind, { dir, binaries }) {
+  static async open(kind, { dir }) {
     const stage = new FaultStage();
     stage.#dir = dir;
     mkdirSync(join(dir, 'certificates'), { recursive: true });
@@ -37,7 +37,6 @@ export class FaultStage {
       kind === 'etcd' ? [...times, `--advertise-client-urls=https://127.0.0.1:${port}`, '--log-level=fatal'] : times;
     stage.#cluster = await startCluster(kind, {
       dir,
-      binaries,
       tls,
       ready: async () => true,
       memberOptions: (_i, ports) => ({ flags: flagsOf(ports) }),

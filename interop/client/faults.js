@@ -1,17 +1,6 @@
-/**
- * `node interop/client/faults.js [ROUNDS] [KIND] [SEED]`: our client while members are killed, hang, are cut off in one or
- * both directions, are replaced, get other certificates and forget their users' tokens. By default each fault happens
- * once, to a cluster of each kind. 200 rounds take about half an hour for each kind.
- *
- * A watch must lose and repeat nothing, nobody may believe in a lock or a lease that has ended, and an error of a write
- * must tell truly whether it may have been applied. In the end, all clients are closed, and this process must end by
- * itself.
- */
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Random } from '../../dist/base/random.js';
 import { FaultStage } from './fault-stage.js';
 import { FaultUsers } from './fault-users.js';
@@ -20,14 +9,11 @@ const [, , roundsGiven, kindGiven, seedGiven = `${Date.now() % 1_000_000}`] = pr
 const exitMsMax = 30_000;
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-faults-'));
-const modules = fileURLToPath(new URL('../cluster/', import.meta.url));
-const built = spawnSync('go', ['build', '-o', join(work, 'server'), './etcd'], { cwd: modules, stdio: 'inherit' });
-if (built.status !== 0) process.exit(1);
 
 /** Resolves to a list of what went wrong. */
 async function run(kind) {
   const random = new Random(Number(seedGiven));
-  const stage = await FaultStage.open(kind, { dir: join(work, kind), binaries: work });
+  const stage = await FaultStage.open(kind, { dir: join(work, kind) });
   const users = new FaultUsers(() => stage.client(), { mayRevokeEarly: kind === 'etcd' });
   const names = Object.keys(stage.faults);
   const rounds = Number(roundsGiven ?? names.length);

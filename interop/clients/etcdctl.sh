@@ -62,7 +62,7 @@ kill $elect; wait $elect || true
 ok elect
 
 ctl endpoint health 2>&1 | has "is healthy"
-ctl endpoint status -w json | has '"version":"3.7.1"'
+ctl endpoint status -w json | has '"version":"3.7.5"'
 ctl endpoint hashkv -w json | has '"hash":'
 ctl member list | has started
 revision=$(ctl get x -w json | sed 's/.*"revision":\([0-9]*\).*/\1/')

@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { goProgram } from '../../tests/harness/programs.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
 
@@ -15,8 +16,7 @@ function run(command, args, options = {}) {
 /** `endpoint` is `host:port`. Programs are built in the folder `work`. Throws if a client finds a fault. */
 export function tour(endpoint, work) {
   const python = join(work, 'venv', 'bin', 'python');
-  run('go', ['build', '-o', join(work, 'go-client'), '.'], { cwd: join(here, 'go') });
-  run(join(work, 'go-client'), [endpoint]);
+  run(goProgram('clients'), [endpoint]);
 
   // In a copy, because several suites take the tour at the same time.
   const node = join(work, 'node');

@@ -1,9 +1,10 @@
 /** Builds the Go programs for the suites with real clusters, and runs one of them in a directory of its own. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { goProgram } from '../../tests/harness/programs.js';
 import { follow } from '../problems.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
@@ -21,20 +22,10 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 /** The problems found by each program that failed. */
 const wrongs = [];
 
-/**
- * Builds the programs of a suite, which Go's cache makes quick if nothing has changed. The packages that judge the
- * results are tested first.
- */
+/** Builds the programs of a suite, and returns a directory for its files. */
 export function buildSuite(name) {
-  const work = mkdtempSync(join(tmpdir(), `quorate-${name}-`));
-  go('test', './history', './story');
-  for (const part of ['etcd', name]) go('build', '-o', join(work, part), `./${part}`);
-  return work;
-}
-
-function go(...args) {
-  const { status } = spawnSync('go', args, { cwd: here, stdio: 'inherit' });
-  if (status !== 0) throw new Error(`go ${args.join(' ')} exited with ${status}`);
+  for (const program of ['etcd', `cluster/${name}`]) goProgram(program);
+  return mkdtempSync(join(tmpdir(), `quorate-${name}-`));
 }
 
 /**
@@ -43,8 +34,8 @@ function go(...args) {
  */
 export async function play(work, name, dir, flags, say = console.log) {
   const child = spawn(
-    join(work, name),
-    [`-etcd=${join(work, 'etcd')}`, `-quorate=${script}`, `-dir=${join(work, dir)}`, ...flags],
+    goProgram(`cluster/${name}`),
+    [`-etcd=${goProgram('etcd')}`, `-quorate=${script}`, `-dir=${join(work, dir)}`, ...flags],
     { stdio: ['ignore', 'pipe', 'pipe'] },
   );
   running.add(child);

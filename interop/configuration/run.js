@@ -9,15 +9,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
+import { goProgram } from '../../tests/harness/programs.js';
 import { root } from '../../tools/run.js';
-import { buildEtcd } from '../twin/programs.js';
 import * as tables from './cases.js';
 import { outcomeOf, refusalOf } from './outcome.js';
 import { fileSweep, flagSweep, variableSweep } from './sweeps.js';
 
 const { values: options } = parseArgs({ options: { etcd: { type: 'string' }, only: { type: 'string', default: '' } } });
 const work = mkdtempSync(join(tmpdir(), 'quorate-configuration-'));
-const etcd = [options.etcd ?? buildEtcd(work)];
+const etcd = [options.etcd ?? goProgram('etcd')];
 const quorate = [process.execPath, join(root, 'bin', 'quorate.js')];
 
 /**

@@ -17,12 +17,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { binaries, buildGo } from '../../bench/generators.js';
 import { getOnce } from '../../bench/load/get-once.js';
 import { freePort, startServer } from '../../bench/servers.js';
 import { Random } from '../../dist/base/random.js';
+import { Client } from '../../tests/harness/client.js';
 import { check } from './check.js';
-import { Client } from './client.js';
 import { Ledger } from './ledger.js';
 import { tearTail } from './tear.js';
 import { Writer } from './writer.js';
@@ -42,7 +41,6 @@ const loadMsMax = 1200;
 const random = new Random(Number(options.seed));
 const writers = Array.from({ length: Number(options.writers) }, (_, i) => new Writer(i, random.fork()));
 const ledger = new Ledger();
-if (options.kind === 'etcd') buildGo();
 const dataDir = mkdtempSync(join(tmpdir(), 'quorate-crash-'));
 const port = await freePort();
 const peerPort = await freePort();
@@ -77,7 +75,6 @@ function start() {
     dir: dataDir,
     port,
     peerPort,
-    binaries,
     flags: [`--snapshot-count=${random.pick([500, 500, 10_000])}`],
     ready: (at) => getOnce('127.0.0.1', at),
   });

@@ -11,10 +11,10 @@ import { masked } from '../v2/compare.js';
 const everything = { path: '/v2/keys/?recursive=true&sorted=true' };
 
 /** `programs`: the folders with the programs, by name. Resolves to what is wrong. */
-export async function tryBackups({ work, binaries, programs }) {
+export async function tryBackups({ work, programs }) {
   const start = async (name, flags) =>
     startServer('etcd', {
-      binaries,
+      program: 'etcd-3.4',
       dir: join(work, name),
       port: await freePort(),
       peerPort: await freePort(),

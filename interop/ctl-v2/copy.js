@@ -10,10 +10,10 @@ const printed = /```\n(export ETCDCTL_API=2 OLD=[\s\S]*?)```/;
 const values = { '/a': '1', '/d/x y': '-5 & "q"', '/d/e/grün': 'two\nlines', '/empty': '', '/z': 'last' };
 
 /** `folder` has quoratectl under the name `etcdctl`. Resolves to what is wrong. */
-export async function tryCopy({ work, binaries, folder }) {
+export async function tryCopy({ work, folder }) {
   const start = async (kind) =>
     startServer(kind, {
-      binaries,
+      program: 'etcd-3.4',
       dir: join(work, `copied-${kind}`),
       port: await freePort(),
       peerPort: await freePort(),

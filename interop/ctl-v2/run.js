@@ -10,12 +10,12 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { freePort, startServer } from '../../bench/servers.js';
+import { Certificates } from '../../tests/harness/certificates.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { root } from '../../tools/run.js';
 import { differencesOf } from '../ctl/compare.js';
 import { readScript } from '../ctl/script.js';
 import { Shell } from '../ctl/shell.js';
-import { Certificates } from '../tls/certificates.js';
-import { fetchOldEtcd, fetchOldEtcdctl } from '../v2/old-etcd.js';
 import { tryBackups } from './backups.js';
 import { tryCopy } from './copy.js';
 import { masked } from './mask.js';
@@ -26,9 +26,8 @@ const { values: options } = parseArgs({
 });
 const scripts = join(root, 'interop', 'ctl-v2', 'scripts');
 const work = mkdtempSync(join(tmpdir(), 'quorate-ctl-v2-'));
-const binaries = fetchOldEtcd(join(work, 'package'));
 const programs = {
-  etcdctl: join(fetchOldEtcdctl(join(work, 'package')), 'etcdctl'),
+  etcdctl: goProgram('etcdctl-3.4'),
   quoratectl: `${process.execPath} ${join(root, 'bin', 'quoratectl.js')}`,
 };
 for (const [name, command] of Object.entries(programs)) writePatient(join(work, name), command);
@@ -48,8 +47,8 @@ for (const name of readdirSync(scripts).filter((each) => each.includes(options.o
   await play(basename(name, '.sh'));
 if ('backups'.includes(options.only)) {
   const folders = Object.fromEntries(Object.keys(programs).map((name) => [name, join(work, name)]));
-  const faults = await tryBackups({ work, binaries, programs: folders });
-  faults.push(...(await tryCopy({ work, binaries, folder: folders.quoratectl })));
+  const faults = await tryBackups({ work, programs: folders });
+  faults.push(...(await tryCopy({ work, folder: folders.quoratectl })));
   for (const fault of faults) {
     counts.wrong++;
     console.log(fault);
@@ -82,7 +81,7 @@ async function startFor({ program, server: kind }, name) {
   const isSecure = name === 'secure';
   const path = (file) => certificates.path(file);
   const server = await startServer(kind, {
-    binaries,
+    program: 'etcd-3.4',
     dir: join(dir, 'data'),
     port: await freePort(),
     peerPort: await freePort(),

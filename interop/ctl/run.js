@@ -9,8 +9,9 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { availableParallelism, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root, run } from '../../tools/run.js';
-import { buildEtcd, newPorts, serve } from '../twin/programs.js';
+import { goProgram } from '../../tests/harness/programs.js';
+import { root } from '../../tools/run.js';
+import { newPorts, serve } from '../twin/programs.js';
 import { differencesOf } from './compare.js';
 import { readScript } from './script.js';
 import { Shell } from './shell.js';
@@ -32,9 +33,7 @@ process.exit(counts.wrong === 0 ? 0 : 1);
 
 /** Both programs are called `etcdctl` in the scripts, so each gets a folder with that name in it. */
 function buildPrograms() {
-  buildEtcd(work);
-  const etcdctl = join(work, 'built-etcdctl');
-  run('go', ['build', '-o', etcdctl, 'go.etcd.io/etcd/etcdctl/v3'], { cwd: here });
+  const etcdctl = goProgram('etcdctl');
   for (const [kind, program] of Object.entries({ etcdctl, quoratectl: join(root, 'bin', 'quoratectl.js') })) {
     mkdirSync(join(work, kind));
     writeFileSync(join(work, kind, 'etcdctl'), patient(program), { mode: 0o755 });
@@ -71,7 +70,7 @@ async function play(name) {
 async function startFor(kind, name) {
   const dir = join(work, `${name}-${kind}`);
   mkdirSync(dir);
-  return serve('etcd', work, {
+  return serve('etcd', {
     dir: join(dir, 'data'),
     ...(await newPorts()),
     advertisedPeer: 'http://a.test:2380',

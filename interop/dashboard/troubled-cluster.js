@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { startCluster } from '../../bench/cluster.js';
 import { freePort, startServer } from '../../bench/servers.js';
-import { Links } from '../failures/links.js';
+import { Links } from '../../tests/harness/network/links.js';
 
 const slowDisk = fileURLToPath(new URL('../slow-disk.cjs', import.meta.url));
 

@@ -7,11 +7,11 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, openSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { pageOf } from '../../bench/page.js';
 import { freePort } from '../../bench/servers.js';
 import { utf8 } from '../../dist/base/bytes.js';
 import { UnaryClient } from '../../dist/client/unary.js';
 import { Cluster, KV } from '../../dist/gen/etcdserverpb/rpc_pb.js';
+import { pageOf } from '../../tests/harness/page.js';
 
 const patienceMs = 300_000;
 const pollMs = 50;

@@ -2,11 +2,11 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { freePort } from '../../bench/servers.js';
 import { srvEndpoints } from '../../dist/client/srv-endpoints.js';
 import { NameServer } from '../../dist/net/name-server.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { checkCluster, Member, refusals } from './member.js';
 
 const run = promisify(execFile);
@@ -108,7 +108,7 @@ export async function wrongRecords(work) {
 }
 
 /** Clients of both kinds find the same endpoints, with and without certificates. */
-export async function clientRecords(work) {
+export async function clientRecords() {
   const { server, env } = await serve({
     '_etcd-client._tcp.shop.test': [at(3, 2), at(2, 1)],
     '_etcd-client-ssl._tcp.shop.test': [at(1)],
@@ -118,7 +118,7 @@ export async function clientRecords(work) {
   dns.setServers([server.address]);
   for (const suffix of ['', 'blue', 'green']) {
     const options = { env: { ...process.env, ...env } };
-    const { stdout } = await run(join(work, 'etcd'), ['endpoints', 'shop.test', suffix], options);
+    const { stdout } = await run(goProgram('cluster/discovery'), ['endpoints', 'shop.test', suffix], options);
     const found = await srvEndpoints('shop.test', suffix, dns).then(
       (endpoints) => endpoints.map(({ url }) => url).join('\n'),
       ({ message }) => message,

@@ -11,6 +11,7 @@ import { createInterface } from 'node:readline';
 import { freePort } from '../../bench/servers.js';
 import { Channel } from '../../dist/client/channel/channel.js';
 import { clusterService, kvService } from '../../dist/gen/api.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { root } from '../../tools/run.js';
 
 export const kinds = ['etcd', 'quorate'];
@@ -115,7 +116,7 @@ export class Member extends Program {
       '--election-timeout=3000',
       ...flags,
     ];
-    const command = kind === 'etcd' ? [join(work, 'etcd'), args] : [process.execPath, [quorate, ...args]];
+    const command = kind === 'etcd' ? [goProgram('cluster/discovery'), args] : [process.execPath, [quorate, ...args]];
     const member = new Member(command, { log: join(work, `${dir}.log`), env });
     return Object.assign(member, { ports: { port, peerPort }, url, peerUrl });
   }

@@ -1,6 +1,5 @@
 /** `node interop/discovery/run.js [NAME...]`: members of both kinds find each other, and fail for the same reasons. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -8,17 +7,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePort } from '../../bench/servers.js';
 import { registrantOf } from '../../dist/cluster/discovery.js';
-import { root } from '../../tools/run.js';
-import { Certificates } from '../tls/certificates.js';
+import { Certificates } from '../../tests/harness/certificates.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { clientRecords, plainRecords, secureRecords, wrongRecords } from './dns.js';
 import { checkCluster, kinds, Member, refusals } from './member.js';
 import { Service } from './service.js';
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-discovery-'));
-execFileSync('go', ['build', '-o', join(work, 'etcd'), './discovery'], {
-  cwd: join(root, 'interop', 'cluster'),
-  stdio: 'inherit',
-});
+goProgram('cluster/discovery');
 const certificates = new Certificates(work);
 const attemptsMax = 20;
 const failed = 'discovery failed to join cluster';

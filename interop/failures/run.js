@@ -16,11 +16,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildGo } from '../../bench/generators.js';
 import { Random } from '../../dist/base/random.js';
-import { checkJudge } from './planted.js';
 import { printReport } from './report.js';
-import { playRound } from './round.js';
 import { scenarios } from './scenarios.js';
 import { Stage } from './stage.js';
 
@@ -44,12 +41,10 @@ const problemsShown = 10;
 const gapMsMax = 5_000;
 const catchUpMsMax = 10_000;
 
-checkJudge();
 const names = options.scenario.split(',');
 const unknown = names.filter((name) => scenarios[name] === undefined);
 if (unknown.length > 0) throw new Error(`unknown scenario ${unknown.join()}; known: ${Object.keys(scenarios).join()}`);
 const kinds = options.kind === 'both' ? ['etcd', 'quorate'] : [options.kind];
-if (kinds.includes('etcd')) buildGo();
 
 const random = new Random(Number(options.seed));
 const work = mkdtempSync(join(tmpdir(), 'quorate-failures-'));
@@ -71,7 +66,6 @@ async function play(name, kind) {
   const scenario = scenarios[name];
   const played = [];
   let stage;
-  let base;
   for (let round = 1; round <= Number(options.rounds); round++) {
     const result = { name, kind, round, problems: [], figures: {} };
     try {
@@ -79,15 +73,12 @@ async function play(name, kind) {
         const dir = join(work, `${kind}-${name}-${round}`);
         const rates = { puts: Number(options.puts), gets: getsPerSecond };
         stage = await Stage.open({ kind, dir, random: random.fork(), rates, flags: scenario.flags ?? [] });
-        base = { revision: 1, keys: new Map() };
-        stage.watch(base.revision);
       }
-      const { problems, figures, base: next } = await playRound(stage, scenario, base);
+      const { problems, figures } = await stage.play(scenario);
       if (options['judge-times']) problems.push(...lateness(figures));
       Object.assign(result, { problems, figures });
-      base = next;
     } catch (error) {
-      result.problems.push(error.stack, ...(stage?.problems ?? []));
+      result.problems.push(error.stack);
     }
     played.push(result);
     tell(result);

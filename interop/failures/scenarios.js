@@ -23,7 +23,7 @@ export const scenarios = {
       const leader = await stage.leader();
       const sinceMs = performance.now();
       await stage.kill(leader);
-      const gapMs = await stage.writeGap(sinceMs);
+      const gapMs = await stage.workload.writeGap(sinceMs);
       await sleep(stage.random.below(downMsMax));
       await stage.start(leader);
       return { gapMs };
@@ -36,7 +36,7 @@ export const scenarios = {
       const [follower] = stage.followers(await stage.leader());
       const sinceMs = performance.now();
       await stage.kill(follower);
-      const gapMs = await stage.writeGap(sinceMs);
+      const gapMs = await stage.workload.writeGap(sinceMs);
       await sleep(stage.random.below(downMsMax));
       await stage.start(follower);
       return { gapMs };
@@ -52,7 +52,7 @@ export const scenarios = {
       await sleep(stage.random.below(500));
       const sinceMs = performance.now();
       await Promise.all(all.map((i) => stage.start(i)));
-      return { gapMs: await stage.writeGap(sinceMs) };
+      return { gapMs: await stage.workload.writeGap(sinceMs) };
     },
   },
 
@@ -64,7 +64,7 @@ export const scenarios = {
       const pauseMs = 100 * 100 ** (stage.random.below(1000) / 1000);
       const sinceMs = performance.now();
       stage.pause(leader);
-      const gap = stage.writeGap(sinceMs);
+      const gap = stage.workload.writeGap(sinceMs);
       await sleep(pauseMs);
       stage.resume(leader);
       return { gapMs: await gap, pauseMs };
@@ -83,12 +83,11 @@ export const scenarios = {
       const before = await stage.snapshotsReceived(follower);
       const sinceMs = performance.now();
       await away.leave(stage, follower);
-      const gapMs = await stage.writeGap(sinceMs);
-      const revision = stage.history.acknowledgedRevision + away.writes;
-      await stage.until('writes go on', async () => stage.history.acknowledgedRevision >= revision || undefined);
+      const gapMs = await stage.workload.writeGap(sinceMs);
+      await stage.workload.writes(away.writes);
       await away.back(stage, follower);
       const healedMs = performance.now();
-      await stage.caughtUp();
+      await stage.workload.caughtUp();
       const received = await stage.snapshotsReceived(follower);
       return { gapMs, healedMs, snapshots: received - (away === absences.killed ? 0 : before) };
     },
@@ -138,7 +137,7 @@ export const scenarios = {
         links.cut(from, to);
         await sleep(random.below(electionMs / 2));
       }
-      const gapMs = await stage.writeGap(sinceMs);
+      const gapMs = await stage.workload.writeGap(sinceMs);
       links.heal();
       return { gapMs };
     },
@@ -162,8 +161,8 @@ const absences = {
   },
   cutOff: {
     writes: writesUnderWayMax,
-    leave({ links, endpoints }, i) {
-      for (const { index } of endpoints) {
+    leave({ links, cluster }, i) {
+      for (const index of cluster.members.keys()) {
         if (index === i) continue;
         links.blackhole(i, index);
         links.blackhole(index, i);
@@ -179,7 +178,7 @@ async function blackhole(stage, waysOf) {
   const ways = waysOf(leader, ...stage.followers(leader));
   const sinceMs = performance.now();
   for (const [from, to] of ways) stage.links.blackhole(from, to);
-  const gapMs = await stage.writeGap(sinceMs);
+  const gapMs = await stage.workload.writeGap(sinceMs);
   await sleep(200 * 40 ** (stage.random.below(1000) / 1000));
   stage.links.heal();
   return { gapMs };

@@ -10,7 +10,6 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { binaries, buildGo } from '../../bench/generators.js';
 import { startServer } from '../../bench/servers.js';
 import { Random } from '../../dist/base/random.js';
 import { isSettled, newPorts } from '../twin/programs.js';
@@ -29,10 +28,9 @@ const { values: options } = parseArgs({
 
 const patienceMs = 600_000;
 
-buildGo();
 const work = mkdtempSync(join(tmpdir(), 'quorate-gateway-'));
 // The ids are derived from this URL, so it must be the same for both servers.
-const alike = { binaries, advertisedPeer: 'http://127.0.0.1:2380', ready: isSettled };
+const alike = { advertisedPeer: 'http://127.0.0.1:2380', ready: isSettled };
 const start = async (kind) => startServer(kind, { ...alike, dir: join(work, kind), ...(await newPorts()) });
 const [etcd, quorate] = [await start('etcd'), await start('quorate')];
 

@@ -3,12 +3,10 @@
  * must refuse it as soon as there are users, and must not treat it as root.
  */
 import { deepEqual, equal } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import { freePort, startServer } from '../../bench/servers.js';
-import { root } from '../../tools/run.js';
-import { Certificates } from '../tls/certificates.js';
+import { Certificates } from '../../tests/harness/certificates.js';
 import { masked } from './compare.js';
 
 const key = Buffer.from('secured').toString('base64');
@@ -29,11 +27,6 @@ const steps = [
 ];
 
 export async function secured(work) {
-  // The server of the benchmark has no flags for certificates of clients.
-  execFileSync('go', ['build', '-o', join(work, 'server'), './etcd'], {
-    cwd: join(root, 'interop', 'cluster'),
-    stdio: 'inherit',
-  });
   const certificates = new Certificates(work);
   certificates.issue('root');
   const name = certificates.issue('gateway', { hosts: ['127.0.0.1'] });
@@ -41,7 +34,7 @@ export async function secured(work) {
   for (const kind of ['etcd', 'quorate']) {
     const port = await freePort();
     const server = await startServer(kind, {
-      ...{ binaries: work, dir: join(work, `secured-${kind}`), port, peerPort: await freePort() },
+      ...{ dir: join(work, `secured-${kind}`), port, peerPort: await freePort() },
       advertisedPeer: 'http://127.0.0.1:2380',
       tls: { cert: `${name}.crt`, key: `${name}.key` },
       flags: ['--client-cert-auth', `--trusted-ca-file=${certificates.path('authority.crt')}`],

@@ -14,7 +14,7 @@ def check(found, expected):
         raise AssertionError(f"found {found!r}, expected {expected!r}")
 
 
-check(client.status()["version"], "3.7.1")
+check(client.status()["version"], "3.7.5")
 check(len(client.members()), 1)
 
 check(client.put("python/a", "1"), True)

@@ -6,18 +6,18 @@ import { equal } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { goProgram } from '../../tests/harness/programs.js';
 import { kinds } from '../discovery/member.js';
-import { buildEtcd, buildTwin, newPorts, serve } from '../twin/programs.js';
+import { newPorts, serve } from '../twin/programs.js';
 import { startProxy } from './proxies.js';
 
 export async function beside(work, { seed = 1, sequences = 20 }) {
-  const program = buildTwin(work);
-  buildEtcd(work);
+  const program = goProgram('twin');
   const [members, proxies] = [{}, {}];
   for (const kind of kinds) {
     // The ids are derived from this URL.
     const advertisedPeer = 'http://127.0.0.1:2380';
-    members[kind] = await serve(kind, work, {
+    members[kind] = await serve(kind, {
       ...(await newPorts()),
       dir: join(work, `beside-${kind}`),
       advertisedPeer,

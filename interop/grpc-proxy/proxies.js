@@ -10,7 +10,7 @@ export async function startProxy(kind, work, { endpoint, flags = [] }) {
   const port = await freePort();
   const address = `127.0.0.1:${port}`;
   const args = ['grpc-proxy', 'start', `--endpoints=${endpoint}`, `--listen-addr=${address}`];
-  const program = new Program(commandOf(kind, work, [...args, `--advertise-client-url=${address}`, ...flags]), {
+  const program = new Program(commandOf(kind, [...args, `--advertise-client-url=${address}`, ...flags]), {
     log: join(work, `${kind}-proxy.log`),
   });
   await program.says('started gRPC proxy');

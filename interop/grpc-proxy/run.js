@@ -1,13 +1,7 @@
-/**
- * `node interop/grpc-proxy/run.js [--clients=10000] [--seed=7] [--sequences=500] [NAME...]`: `quorate grpc-proxy` beside
- * that of Go etcd, for real clients and for crowds.
- */
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../../tools/run.js';
 import { beside } from './beside.js';
 import { commandLines } from './command-lines.js';
 import { crowd } from './crowd.js';
@@ -25,10 +19,6 @@ const { values, positionals: wanted } = parseArgs({
 });
 const options = Object.fromEntries(Object.entries(values).map(([name, value]) => [name, Number(value)]));
 const work = mkdtempSync(join(tmpdir(), 'quorate-grpc-proxy-'));
-execFileSync('go', ['build', '-o', join(work, 'etcd'), './etcd'], {
-  cwd: join(root, 'interop', 'cluster'),
-  stdio: 'inherit',
-});
 let passed = 0;
 for (const [name, play] of Object.entries(scenarios)) {
   if (wanted.length > 0 && !wanted.includes(name)) continue;

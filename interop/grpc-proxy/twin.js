@@ -7,13 +7,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { freePort, startServer } from '../../bench/servers.js';
-import { buildTwin } from '../twin/programs.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { startProxy } from './proxies.js';
 
 const sequences = 20;
 
 export async function twin(work) {
-  const program = buildTwin(work);
+  const program = goProgram('twin');
   // The ids are derived from this URL.
   const alike = { advertisedPeer: 'http://127.0.0.1:2380' };
   const [direct, behind] = [

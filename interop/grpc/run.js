@@ -4,9 +4,9 @@
  *
  * The output ends with `grpc: N same, M different` and `frames: N same, M different`.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { goProgram } from '../../tests/harness/programs.js';
 import { build, install, root } from '../../tools/run.js';
 import { compareFrames } from './frames.js';
 
@@ -65,9 +65,7 @@ const chat = {
   halfClosed: (call) => call.end(),
 };
 
-const here = dirname(fileURLToPath(import.meta.url));
-const binary = join(here, 'bin', 'grpc');
-if (spawnSync('go', ['build', '-o', binary, '.'], { cwd: here, stdio: 'inherit' }).status !== 0) process.exit(1);
+const binary = goProgram('grpc');
 const services = new Map([
   ['/test.Echo/Unary', unary],
   ['/test.Echo/Lines', lines],

@@ -4,10 +4,9 @@
  * The newest h2spec on module proxies is 2.2.1. `H2SPEC=/path/to/h2spec` runs another build instead. The output ends
  * with `h2spec: N passed, M failed`, and the exit code is 1 if anything failed.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { spawn } from 'node:child_process';
+import { join } from 'node:path';
+import { goProgram } from '../../tests/harness/programs.js';
 import { build, install, root } from '../../tools/run.js';
 
 install();
@@ -31,8 +30,7 @@ const plain = {
 /** For each response. No test waits this long for a response that should not come. */
 const timeoutSeconds = '120';
 
-const here = dirname(fileURLToPath(import.meta.url));
-const binary = process.env.H2SPEC ?? buildSuite();
+const binary = process.env.H2SPEC ?? goProgram('h2spec');
 // The suite can only test the limit on concurrent streams if there is one.
 const listener = new Listener();
 listener.serve({ grpc: createGrpcServer(new Map(), { plain, concurrentStreamsMax: 100 }) });
@@ -46,20 +44,6 @@ for (const mode of [[], ['-S']]) {
 await listener.close(0);
 console.log(`h2spec: ${total.passed} passed, ${total.failed} failed`);
 process.exit(total.failed === 0 && total.passed > 0 ? 0 : 1);
-
-function buildSuite() {
-  const bin = join(here, 'bin', 'h2spec');
-  mkdirSync(dirname(bin), { recursive: true });
-  const go = spawnSync('go', ['build', '-o', bin, 'github.com/summerwind/h2spec/cmd/h2spec'], {
-    cwd: here,
-    stdio: 'inherit',
-  });
-  if (go.status !== 0) {
-    console.error('could not build h2spec: it needs Go and a module proxy');
-    process.exit(1);
-  }
-  return bin;
-}
 
 /** Runs the suite once and reads the counts from its last line, `147 tests, 145 passed, 2 skipped, 0 failed`. */
 function runSuite(args) {

@@ -16,7 +16,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fromBinary } from '@bufbuild/protobuf';
-import { binaries, buildGo } from '../../bench/generators.js';
 import { residentMiB } from '../../bench/load/server-process.js';
 import { freePort, startServer } from '../../bench/servers.js';
 import { utf8 } from '../../dist/base/bytes.js';
@@ -25,8 +24,8 @@ import { KV, Maintenance, Watch, WatchRequestSchema } from '../../dist/gen/etcds
 import { Event_EventType } from '../../dist/gen/mvccpb/kv_pb.js';
 import { CallHead } from '../../dist/wire/grpc/client.js';
 import { grpcCode } from '../../dist/wire/grpc/service.js';
+import { encoded } from '../../tests/harness/history/endpoint.js';
 import { root } from '../../tools/run.js';
-import { encoded } from '../failures/endpoint.js';
 import { answeredMeanwhile } from './defragmentation.js';
 
 const key = utf8('key');
@@ -48,7 +47,6 @@ const { values: options } = parseArgs({
 });
 const revisions = Number(options.revisions);
 const kinds = options.kind.split(',');
-if (kinds.includes('etcd')) buildGo();
 const faults = [];
 for (const kind of kinds) await measure(kind);
 for (const fault of faults) console.log(`WRONG: ${fault}`);
@@ -60,7 +58,7 @@ function expect(holds, fault) {
 
 async function measure(kind) {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-history-'));
-  const at = { dir: join(dir, 'data'), binaries, port: await freePort(), peerPort: await freePort() };
+  const at = { dir: join(dir, 'data'), port: await freePort(), peerPort: await freePort() };
   const server = await startServer(kind, at);
   const client = await UnaryClient.dial(`http://127.0.0.1:${at.port}`);
   const call = async (method, request) => {

@@ -33,11 +33,11 @@ const flags = [
   '--quota-backend-bytes=1000000',
 ];
 
-export async function lines(kind, binaries, dir) {
+export async function lines(kind, dir) {
   mkdirSync(dir);
   const logFile = join(dir, 'log');
   const [port, peerPort] = [await freePort(), await freePort()];
-  const place = { dir: join(dir, 'data'), port, peerPort, binaries, logFile };
+  const place = { dir: join(dir, 'data'), port, peerPort, logFile };
   const server = await startServer(kind, { ...place, flags });
   const always = [`--endpoints=${server.endpoint}`, '--dial-timeout=1m', '--command-timeout=1m'];
   const attempt = (...args) => spawnSync('etcdctl', [...always, ...args], { encoding: 'utf8' });

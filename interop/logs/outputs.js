@@ -7,6 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'n
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort } from '../../bench/servers.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { root } from '../../tools/run.js';
 
 const startMs = 180_000;
@@ -48,14 +49,14 @@ function rotation(config) {
   return `--enable-log-rotation=true --log-rotation-config-json=${JSON.stringify(config)}`;
 }
 
-export async function outcome(kind, binaries, dir, { flags, full = false }) {
+export async function outcome(kind, dir, { flags, full = false }) {
   const logs = join(dir, 'logs');
   mkdirSync(logs, { recursive: true });
   const path = join(logs, 'q.log');
   if (full) writeFileSync(path, `${'x'.repeat(megabyte - 20)}\n`, { mode: 0o640 });
   const [port, peerPort] = [await freePort(), await freePort()];
   const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
-  const own = kind === 'etcd' ? [join(binaries, 'server')] : [process.execPath, join(root, 'bin', 'quorate.js')];
+  const own = kind === 'etcd' ? [goProgram('etcd')] : [process.execPath, join(root, 'bin', 'quorate.js')];
   const [command, ...before] = own;
   const child = spawn(command, [
     ...before,

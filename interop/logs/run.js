@@ -1,21 +1,11 @@
-/**
- * `node interop/logs/run.js`: the flags for logs do the same as on a Go member: the same refusals, the same files with
- * the same modes, and lines of the same form in the same places. The messages that operators look for have the same
- * fields.
- */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { root } from '../../tools/run.js';
 import { awaited, lines } from './lines.js';
 import { cases, outcome } from './outputs.js';
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-logs-'));
-const folder = join(root, 'interop', 'cluster', 'etcd');
-const built = spawnSync('go', ['build', '-o', join(work, 'server'), '.'], { cwd: folder, stdio: 'inherit' });
-if (built.status !== 0) throw new Error(`go build in ${folder} exited with ${built.status}`);
 
 let [passed, failed] = [0, 0];
 
@@ -28,11 +18,11 @@ function compare(name, go, ours) {
 for (const [i, each] of cases.entries()) {
   const dirOf = (kind) => join(work, `${kind}-${i}`);
   for (const kind of ['etcd', 'quorate']) mkdirSync(dirOf(kind));
-  const [go, ours] = await Promise.all(['etcd', 'quorate'].map((kind) => outcome(kind, work, dirOf(kind), each)));
+  const [go, ours] = await Promise.all(['etcd', 'quorate'].map((kind) => outcome(kind, dirOf(kind), each)));
   compare(each.name, go, ours);
 }
 
-const [go, ours] = await Promise.all(['etcd', 'quorate'].map((kind) => lines(kind, work, join(work, kind))));
+const [go, ours] = await Promise.all(['etcd', 'quorate'].map((kind) => lines(kind, join(work, kind))));
 for (const msg of awaited) {
   if (go[msg].length === 0) throw new Error(`the Go member never logged "${msg}"`);
   compare(msg, go[msg], ours[msg]);

@@ -11,9 +11,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../../bench/cluster.js';
 import { Cluster, KV, Maintenance } from '../../dist/gen/etcdserverpb/rpc_pb.js';
+import { Client } from '../../tests/harness/client.js';
 import { dashboard, dashboardFile, dashboardText } from '../../tools/docs/dashboard.js';
 import { root } from '../../tools/run.js';
-import { Client } from '../crash/client.js';
 import { raiseAlarm, useEverything } from './ordinary-use.js';
 import { Prometheus } from './prometheus.js';
 

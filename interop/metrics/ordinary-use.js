@@ -10,7 +10,7 @@ import {
   Maintenance,
   Watch,
 } from '../../dist/gen/etcdserverpb/rpc_pb.js';
-import { Client } from '../crash/client.js';
+import { Client } from '../../tests/harness/client.js';
 
 const key = new TextEncoder().encode('key');
 const range = { key };

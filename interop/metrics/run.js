@@ -9,7 +9,6 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { startCluster } from '../../bench/cluster.js';
-import { root } from '../../tools/run.js';
 import { readFamilies } from './exposition.js';
 import { raiseAlarm, useEverything } from './ordinary-use.js';
 import { differences } from './same-metrics.js';
@@ -20,7 +19,6 @@ const patienceMs = 180_000;
 const ofFailures = ['etcd_network_disconnected_peers_total{', 'etcd_network_peer_sent_failures_total{'];
 const problems = [];
 
-await go(['build', '-o', join(work, 'server'), './etcd'], join(root, 'interop', 'cluster'));
 const etcd = await scrapesOf('etcd');
 const quorate = await scrapesOf('quorate', profilesAreReadable);
 problems.push(...differences(etcd, quorate));
@@ -33,7 +31,6 @@ process.exit(problems.length === 0 ? 0 : 1);
 /** Returns the metrics of each member after ordinary use. */
 async function scrapesOf(kind, more = () => {}) {
   const cluster = await startCluster(kind, {
-    binaries: work,
     dir: join(work, kind),
     // Nothing here has to elect another leader.
     flags: ['--metrics=extensive', '--election-timeout=10000', ...(kind === 'quorate' ? ['--enable-pprof'] : [])],

@@ -7,10 +7,9 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { binaries } from '../../bench/generators.js';
 import { freePort, startServer } from '../../bench/servers.js';
 import { grpcCode } from '../../dist/wire/grpc/service.js';
-import { Client } from '../crash/client.js';
+import { Client } from '../../tests/harness/client.js';
 import { difference, shown } from './answers.js';
 import { History } from './history.js';
 
@@ -97,7 +96,6 @@ class Side {
       logFile: join(dir, `${kind}.log`),
       port: await freePort(),
       peerPort: await freePort(),
-      binaries,
       // The ids are derived from this URL, so it must be the same for both servers. Only then can whole responses be
       // compared.
       advertisedPeer: 'http://127.0.0.1:2380',

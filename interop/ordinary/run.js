@@ -14,7 +14,6 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildGo } from '../../bench/generators.js';
 import { Run } from './one-run.js';
 
 // Seed 222 is one of those that once crashed a member by overflowing its index pages.
@@ -28,7 +27,6 @@ const { values: options } = parseArgs({
 const first = Number(options.seed);
 const actions = Number(options.actions);
 
-buildGo();
 let passed = 0;
 let failed = 0;
 for (let seed = first; seed < first + Number(options.seeds); seed++) {

@@ -4,15 +4,14 @@
  * responses to strangers.
  */
 import { deepStrictEqual, equal, ok } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 import { Random } from '../../dist/base/random.js';
 import { messageType } from '../../dist/wire/raftpb/types.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { root } from '../../tools/run.js';
 import { withPlainSpaces } from '../go-text.js';
 import { attacks, Victim } from './garbage.js';
@@ -21,10 +20,8 @@ import { brief, fromHex, hex, message, snapshotMessage, traffic } from './messag
 import { Place, until } from './place.js';
 import { strangers } from './strangers.js';
 
-const here = dirname(fileURLToPath(import.meta.url));
 const work = mkdtempSync(join(tmpdir(), 'quorate-peers-'));
-const binary = join(work, 'gopeer');
-execFileSync('go', ['build', '-o', binary, '.'], { cwd: here, stdio: 'inherit' });
+const binary = goProgram('peers');
 
 const random = new Random(Number(process.argv[2] ?? Date.now() % 1_000_000));
 console.log(`seed ${random.seed}`);

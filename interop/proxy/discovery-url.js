@@ -38,10 +38,10 @@ async function startWebProxy() {
   return { server, seen, url: `http://127.0.0.1:${server.address().port}` };
 }
 
-export async function tokensByUrl(work, old) {
-  const store = await startStore({ work, old, name: 'tokens' });
+export async function tokensByUrl(work) {
+  const store = await startStore({ work, name: 'tokens' });
   const token = await makeToken(store, 'three', 3);
-  const start = (kind, name, ...flags) => startOld(kind, { work, old, name, flags });
+  const start = (kind, name, ...flags) => startOld(kind, { work, name, flags });
   const web = await startWebProxy();
   const ways = [[], [`--discovery-proxy=${web.url}`], []];
   const members = await Promise.all(ways.map((way, i) => start('quorate', `m${i}`, `--discovery=${token}`, ...way)));
@@ -57,7 +57,6 @@ export async function tokensByUrl(work, old) {
   await fourth.stop();
   const again = await startOld('quorate', {
     work,
-    old,
     name: 'm3',
     ports: fourth.ports,
     flags: [`--discovery=${token}`],

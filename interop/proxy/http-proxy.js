@@ -66,15 +66,15 @@ function ask(url, [method, path, body], dir) {
 /** After the first refresh, a proxy never looks for its members again, and one that has failed is never tried again. */
 const steady = ['--proxy-refresh-interval=3600000', '--proxy-failure-wait=3600000'];
 
-export async function oldProxies(work, old) {
-  const store = await startStore({ work, old, name: 'store' });
+export async function oldProxies(work) {
+  const store = await startStore({ work, name: 'store' });
   const proxies = {};
   for (const kind of kinds) {
     const flags = ['--proxy=on', `--initial-cluster=store=${store.peerUrl}`, ...steady];
-    proxies[kind] = await startOld(kind, { work, old, name: `proxy-${kind}`, flags });
+    proxies[kind] = await startOld(kind, { work, name: `proxy-${kind}`, flags });
   }
   const readonly = ['--proxy=readonly', `--initial-cluster=store=${store.peerUrl}`];
-  const reader = await startOld('quorate', { work, old, name: 'reader', flags: readonly });
+  const reader = await startOld('quorate', { work, name: 'reader', flags: readonly });
   for (const proxy of [...Object.values(proxies), reader]) await proxy.isForwarding();
 
   for (const line of requests) {

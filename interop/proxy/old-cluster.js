@@ -1,6 +1,7 @@
 /** Members and proxies of the last etcd that has the v2 API, and our proxies in front of them. */
 import { join } from 'node:path';
 import { freePort } from '../../bench/servers.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { Program, quorate } from '../discovery/member.js';
 
 const logged = ['--logger=zap', '--log-outputs=stderr'];
@@ -12,7 +13,7 @@ const serving = {
 };
 
 /** `kind` is `etcd` or `quorate`. Returns the process with its URL. */
-export async function startOld(kind, { work, old, name, flags, ports = [] }) {
+export async function startOld(kind, { work, name, flags, ports = [] }) {
   const [port = await freePort(), peerPort = await freePort()] = ports;
   const [url, peerUrl] = [port, peerPort].map((each) => `http://127.0.0.1:${each}`);
   const args = [
@@ -21,7 +22,7 @@ export async function startOld(kind, { work, old, name, flags, ports = [] }) {
     ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
     ...flags,
   ];
-  const command = kind === 'etcd' ? [join(old, 'server'), args] : [process.execPath, [quorate, ...args]];
+  const command = kind === 'etcd' ? [goProgram('etcd-3.4'), args] : [process.execPath, [quorate, ...args]];
   const program = new Program(command, { log: join(work, `${name}.log`) });
   return Object.assign(program, {
     ...{ name, url, peerUrl, ports: [port, peerPort] },
@@ -41,10 +42,10 @@ async function forwards(url) {
 }
 
 /** Starts a single member that serves the v2 API. */
-export async function startStore({ work, old, name }) {
+export async function startStore({ work, name }) {
   const ports = [await freePort(), await freePort()];
   const flags = ['--enable-v2', `--initial-cluster=${name}=http://127.0.0.1:${ports[1]}`];
-  const store = await startOld('etcd', { work, old, name, ports, flags });
+  const store = await startOld('etcd', { work, name, ports, flags });
   await store.isServing();
   return store;
 }

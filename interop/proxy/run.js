@@ -1,21 +1,13 @@
-/** `node interop/proxy/run.js [NAME...]`: what stands in front of a cluster, beside what etcd has for it. */
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root } from '../../tools/run.js';
-import { fetchOldEtcd } from '../v2/old-etcd.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { tokensByUrl } from './discovery-url.js';
 import { oldProxies } from './http-proxy.js';
 import { commandLines, forgedRecords, movingCluster, ownEndpoint } from './tcp-gateway.js';
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-proxy-'));
-execFileSync('go', ['build', '-o', join(work, 'etcd'), './discovery'], {
-  cwd: join(root, 'interop', 'cluster'),
-  stdio: 'inherit',
-});
-
-const old = fetchOldEtcd(join(work, 'old'));
+for (const name of ['cluster/discovery', 'etcd-3.4']) goProgram(name);
 
 const scenarios = {
   'gateway: command lines': commandLines,
@@ -31,7 +23,7 @@ let passed = 0;
 for (const [name, play] of Object.entries(scenarios)) {
   if (wanted.length > 0 && !wanted.includes(name)) continue;
   const began = Date.now();
-  await play(work, old);
+  await play(work);
   console.log(`ok ${name} (${((Date.now() - began) / 1000).toFixed(1)} s)`);
   passed++;
 }

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { promisify } from 'node:util';
 import { freePort } from '../../bench/servers.js';
+import { Certificates } from '../../tests/harness/certificates.js';
 import { at, serve } from '../discovery/dns.js';
 import { kinds, Member, Program } from '../discovery/member.js';
-import { Certificates } from '../tls/certificates.js';
 import { commandOf, endAlike } from './command-lines.js';
 
 const run = promisify(execFile);
@@ -18,7 +18,7 @@ const ready = 'ready to proxy client requests';
 async function start(kind, work, { name, flags, env, host = '127.0.0.1', port }) {
   const listening = port ?? (await freePort());
   const args = ['gateway', 'start', `--listen-addr=${host}:${listening}`, ...flags];
-  const gateway = new Program(commandOf(kind, work, args), { log: join(work, `${name}-${kind}.log`), env });
+  const gateway = new Program(commandOf(kind, args), { log: join(work, `${name}-${kind}.log`), env });
   return Object.assign(gateway, { port: listening });
 }
 
@@ -47,10 +47,10 @@ const ends = [
 /** The help for this flag is others, because it does more here. */
 const withoutNews = (text) => text.replace(/(--trusted-ca-file string).*/, '$1');
 
-export async function commandLines(work) {
+export async function commandLines() {
   const port = await freePort();
   const lines = ends.map((line) => line.map((arg) => arg.replaceAll('PORT', port)));
-  await endAlike(work, lines, withoutNews);
+  await endAlike(lines, withoutNews);
 }
 
 const etcdctl = async (port, ...args) => {

@@ -3,21 +3,19 @@
  * reject the same input as Go's raftpb, and decode the same values. Whether an accepted message is allowed is checked
  * later and elsewhere.
  */
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath } from 'node:url';
+import { goProgram } from '../../tests/harness/programs.js';
 import { build, install } from '../../tools/run.js';
 
 install();
 build();
 const { decodeMessage } = await import('../../dist/wire/raftpb/codec.js');
-const here = dirname(fileURLToPath(import.meta.url));
 const work = mkdtempSync(join(tmpdir(), 'quorate-codec-'));
-const binary = join(work, 'codec');
-execFileSync('go', ['build', '-o', binary, './codec'], { cwd: here, stdio: 'inherit' });
+const binary = goProgram('raft/codec');
 
 const seed = process.argv[2] ?? '1';
 const child = spawn(binary, [seed, process.argv[3] ?? '300000'], { stdio: ['ignore', 'pipe', 'inherit'] });

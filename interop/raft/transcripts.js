@@ -5,24 +5,14 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import { go } from '../../tests/harness/programs.js';
 import { build, install, root } from '../../tools/run.js';
 
 install();
 build();
-const here = dirname(fileURLToPath(import.meta.url));
-const go = (args) => {
-  const { status, stdout } = spawnSync('go', args, {
-    cwd: here,
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  if (status !== 0) process.exit(1);
-  return stdout.trim();
-};
-go(['mod', 'download', 'go.etcd.io/raft/v3']);
-const module = go(['list', '-m', '-f', '{{.Dir}}', 'go.etcd.io/raft/v3']);
+go('mod', 'download', 'go.etcd.io/raft/v3');
+const module = go('list', '-m', '-f', '{{.Dir}}', 'go.etcd.io/raft/v3').trim();
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-transcripts-'));
 for (const [from, to] of [

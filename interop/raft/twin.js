@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { goProgram } from '../../tests/harness/programs.js';
 import { World } from './world.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
@@ -22,8 +23,7 @@ const [streams, steps, first] = single
   : [numbers[0] ?? 5_000, numbers[1] ?? 500, numbers[2] ?? 1];
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-raft-twin-'));
-const binary = join(work, 'twin');
-execFileSync('go', ['build', '-o', binary, '.'], { cwd: here, stdio: 'inherit' });
+const binary = goProgram('raft');
 
 const go = spawn(binary, [String(first), String(first + streams - 1), String(steps)], {
   stdio: ['ignore', 'pipe', 'inherit'],

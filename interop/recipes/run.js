@@ -1,16 +1,9 @@
-/**
- * `node interop/recipes/run.js [--turns N]`: recipes that Go programs and ours share, and all recipes on a Go etcd.
- *
- * On a member of each kind, Go programs and ours take turns, and some are killed. Then the tests of the recipes run against
- * secured members of both kinds.
- */
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { freePort, startServer } from '../../bench/servers.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { ownTests } from '../own-tests.js';
 import { Verdict } from '../verdict.js';
 import { contend } from './contest.js';
@@ -18,29 +11,18 @@ import { startSecured } from './secured.js';
 
 const { values } = parseArgs({ options: { turns: { type: 'string', default: '200' } } });
 const work = mkdtempSync(join(tmpdir(), 'quorate-recipes-'));
-const root = fileURLToPath(new URL('../../', import.meta.url));
-
-/** The server has the name that `startServer` expects. */
-for (const [name, module, folder] of [
-  ['server', 'cluster', './etcd'],
-  ['worker', 'recipes/go', '.'],
-]) {
-  const cwd = join(root, 'interop', module);
-  if (spawnSync('go', ['build', '-o', join(work, name), folder], { cwd, stdio: 'inherit' }).status !== 0)
-    process.exit(1);
-}
 
 const verdict = new Verdict();
 for (const kind of ['etcd', 'quorate']) {
   const ports = { port: await freePort(), peerPort: await freePort() };
-  const server = await startServer(kind, { dir: join(work, kind), binaries: work, ...ports });
+  const server = await startServer(kind, { dir: join(work, kind), ...ports });
   verdict.add(
     `Go programs and ours take turns on ${kind}`,
-    await contend(join(work, 'worker'), server.port, Number(values.turns)),
+    await contend(goProgram('recipes'), server.port, Number(values.turns)),
   );
   await server.stop();
 
-  const secured = await startSecured(kind, { dir: join(work, `${kind}-secured`), binaries: work });
+  const secured = await startSecured(kind, { dir: join(work, `${kind}-secured`) });
   // One file after the other, because each empties the cluster first.
   const tested = ownTests(['recipes'], { TESTED_CLUSTER: JSON.stringify(secured.access) }, ['--test-concurrency=1']);
   verdict.add(`all recipes with TLS and a user, on ${kind}`, await tested);

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePort, startServer } from '../../bench/servers.js';
 import { connect } from '../../dist/client/index.js';
-import { Certificates } from '../tls/certificates.js';
+import { Certificates } from '../../tests/harness/certificates.js';
 
 const admin = { user: 'root', password: 'secret' };
 
@@ -11,13 +11,13 @@ const admin = { user: 'root', password: 'secret' };
  * `access` is what clients need: the URL, what `connect` needs for a user who may read and write all keys but nothing
  * else, and the credentials of root.
  */
-export async function startSecured(kind, { dir, binaries }) {
+export async function startSecured(kind, { dir }) {
   mkdirSync(join(dir, 'certificates'), { recursive: true });
   const certificates = new Certificates(join(dir, 'certificates'));
   certificates.issue('server', { hosts: ['127.0.0.1'] });
   const port = await freePort();
   const server = await startServer(kind, {
-    ...{ dir: join(dir, 'data'), binaries, port, peerPort: await freePort() },
+    ...{ dir: join(dir, 'data'), port, peerPort: await freePort() },
     // Shorter times allow shorter leases.
     flags: ['--heartbeat-interval=20', '--election-timeout=200'],
     tls: { cert: certificates.path('server.crt'), key: certificates.path('server.key') },

@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { freePort, startServer } from '../../bench/servers.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { ownTests } from '../own-tests.js';
 import { Verdict } from '../verdict.js';
 import { crowd } from './crowd.js';
@@ -28,22 +29,19 @@ function run(command, args, cwd) {
 }
 
 if (!existsSync(join(here, 'node_modules'))) run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], here);
-const modules = join(here, '..', 'cluster');
-run('go', ['build', '-o', join(work, 'server'), './etcd'], modules);
-run('go', ['build', '-o', join(work, 'naming'), './naming'], modules);
 const { naming } = await import('./naming.js');
 
 const verdict = new Verdict();
 for (const kind of ['etcd', 'quorate']) {
   const port = await freePort();
-  const options = { dir: join(work, kind), port, peerPort: await freePort(), binaries: work };
+  const options = { dir: join(work, kind), port, peerPort: await freePort() };
   const server = await startServer(kind, options);
-  verdict.add(`one registry for Go and Node, on ${kind}`, await naming(join(work, 'naming'), port));
+  verdict.add(`one registry for Go and Node, on ${kind}`, await naming(goProgram('cluster/naming'), port));
   verdict.add(`a thousand instances and a hundred clients, on ${kind}`, await crowd(server));
   await server.stop();
-  const problems = await storm(kind, { dir: work, binaries: work, rounds: Number(values.rounds) });
+  const problems = await storm(kind, { dir: work, rounds: Number(values.rounds) });
   verdict.add(`nothing is lost while processes and members fail, on ${kind}`, problems);
 }
-verdict.add("the recipes' own tests with a Go etcd", await ownTests(ownFolders, { TESTED_ETCD: join(work, 'server') }));
+verdict.add("the recipes' own tests with a Go etcd", await ownTests(ownFolders, { TESTED_ETCD: goProgram('etcd') }));
 rmSync(work, { recursive: true, force: true });
 verdict.end('services');

@@ -80,8 +80,8 @@ const troubles = [
 ];
 
 /** Resolves to a list of what went wrong. */
-export async function storm(kind, { dir, binaries, rounds }) {
-  const cluster = await startCluster(kind, { dir: join(dir, `${kind}-storm`), binaries });
+export async function storm(kind, { dir, rounds }) {
+  const cluster = await startCluster(kind, { dir: join(dir, `${kind}-storm`) });
   const etcd = connect(cluster.endpoint, patient);
   const crew = new Crew(cluster.endpoint);
   const squares = tasks(etcd, 'storm/tasks');

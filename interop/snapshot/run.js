@@ -14,12 +14,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { freePort, startServer } from '../../bench/servers.js';
 import { Random } from '../../dist/base/random.js';
+import { goProgram } from '../../tests/harness/programs.js';
 import { checkBoltFiles } from './bolt-files.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const root = dirname(dirname(here));
 const work = mkdtempSync(join(tmpdir(), 'quorate-snapshot-'));
-const etcdutl = [join(work, 'etcdutl')];
+const etcdutl = [goProgram('etcdutl')];
 const quorateutl = [process.execPath, join(root, 'bin', 'quorateutl.js')];
 const boltRounds = 25;
 const damages = 30;
@@ -38,18 +39,8 @@ function run(command, ...args) {
 
 const tool = ([command, ...before], ...args) => start(command, [...before, ...args]);
 
-function build() {
-  for (const [name, source] of [
-    ['bolt', './bolt'],
-    ['server', './etcd'],
-    ['etcdutl', 'go.etcd.io/etcd/etcdutl/v3'],
-  ]) {
-    run('go', 'build', '-o', join(work, name), source);
-  }
-}
-
 async function serve(kind, dir, ports) {
-  return startServer(kind, { dir, ...ports, binaries: work, name: 'm' });
+  return startServer(kind, { dir, ...ports, name: 'm' });
 }
 
 const newPorts = async () => ({ port: await freePort(), peerPort: await freePort() });
@@ -215,8 +206,7 @@ function refuseDamage(file) {
 }
 
 try {
-  build();
-  checkBoltFiles(join(work, 'bolt'), work, boltRounds);
+  checkBoltFiles(goProgram('bolt'), work, boltRounds);
   console.log(`bbolt files: ${boltRounds} each way`);
   const ours = await streamed('quorate');
   await streamed('etcd');

@@ -12,16 +12,17 @@ import { execFileSync, spawn } from 'node:child_process';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { goProgram } from '../../tests/harness/programs.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const request = 'GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n';
 
 /** Builds the programs in `work`. Returns a function for each language, which resolves to the printed lines. */
 export function buildClients(work) {
-  execFileSync('go', ['build', '-o', join(work, 'client'), 'client.go'], { cwd: here, stdio: 'inherit' });
+  const goClient = goProgram('tls');
   execFileSync('javac', ['-d', work, join(here, 'Client.java')], { stdio: 'inherit' });
   return {
-    go: (...args) => linesOf(join(work, 'client'), args),
+    go: (...args) => linesOf(goClient, args),
     java: (...args) => linesOf('java', ['-cp', work, 'Client', ...args]),
     python: (...args) => linesOf('python3', ['-W', 'ignore', join(here, 'client.py'), ...args]),
     openssl: askWithOpenSsl,

@@ -5,23 +5,17 @@
  * mutual TLS. Thousands of handshakes that stall or fail must not keep others from being served.
  */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
-import { root } from '../../tools/run.js';
-import { Certificates } from './certificates.js';
+import { Certificates } from '../../tests/harness/certificates.js';
 import { buildClients, renegotiate } from './clients.js';
 import { testCluster } from './cluster.js';
 import { SecureServer } from './server.js';
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
-execFileSync('go', ['build', '-o', join(work, 'server'), './etcd'], {
-  cwd: join(root, 'interop', 'cluster'),
-  stdio: 'inherit',
-});
 const certificates = new Certificates(work);
 const kinds = ['etcd', 'quorate'];
 const rejected = 'rejected connection on client endpoint';

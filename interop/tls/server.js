@@ -30,7 +30,7 @@ export class SecureServer {
     server.tls = certificates.client('good');
     server.#log = join(work, `${name}.log`);
     server.#server = await startServer(kind, {
-      ...{ name, port, peerPort, binaries: work, dir: join(work, name), logFile: server.#log },
+      ...{ name, port, peerPort, dir: join(work, name), logFile: server.#log },
       advertisedPeer: peer,
       initialCluster: cluster.map((each) => `${each.name}=https://127.0.0.1:${each.peerPort}`).join(),
       flags: [

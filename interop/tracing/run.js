@@ -1,8 +1,3 @@
-/**
- * `node interop/tracing/run.js`: makes the same calls to a Go etcd and a Quorate server, both of which send their traces
- * to a collector here. The traces must be equal in names, kinds, attributes, events, status and parents.
- */
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +7,6 @@ import { inflaters } from '../../dist/net/inflate.js';
 import { Listener } from '../../dist/net/listener.js';
 import { TraceCollector } from '../../dist/testing/trace-collector.js';
 import { createGrpcServer } from '../../dist/wire/grpc/server.js';
-import { root } from '../../tools/run.js';
 import { Caller } from './caller.js';
 import { callAll } from './requests.js';
 import { attributesText, textsOf } from './traces.js';
@@ -31,7 +25,6 @@ async function tracesOf(kind) {
     dir: join(work, kind),
     port,
     peerPort: await freePort(),
-    binaries: work,
     flags: [
       '--enable-distributed-tracing',
       `--distributed-tracing-address=127.0.0.1:${place.port}`,
@@ -64,11 +57,6 @@ async function allArrived(kind, collector, traceIds) {
 
 let failed = 0;
 try {
-  const built = spawnSync('go', ['build', '-o', join(work, 'server'), './etcd'], {
-    cwd: join(root, 'interop', 'cluster'),
-    stdio: 'inherit',
-  });
-  if (built.status !== 0) throw new Error(`go build exited with ${built.status}`);
   const [etcd, quorate] = await Promise.all([tracesOf('etcd'), tracesOf('quorate')]);
   for (const name of new Set([...etcd.keys(), ...quorate.keys()])) {
     if (etcd.get(name) === quorate.get(name)) continue;

@@ -5,7 +5,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../dist/base/bytes.js';
 import { KV, Lease, LeaseKeepAliveRequestSchema, Maintenance } from '../../dist/gen/etcdserverpb/rpc_pb.js';
-import { Client } from '../crash/client.js';
+import { Client } from '../../tests/harness/client.js';
 
 const everyMs = 5;
 const client = await Client.connect(Number(process.argv[2]), 2);

@@ -1,13 +1,11 @@
 /**
- * `node interop/turns/run.js [--keys 1000000] [--ops 8] [--kinds quorate,etcd] [--binaries DIR] [--judge]`
+ * `node interop/turns/run.js [--keys 1000000] [--ops 8] [--kinds quorate,etcd] [--judge]`
  *
  * Sends the most expensive requests that are permitted, over many keys, one after the other, and measures how long
  * another client has to wait meanwhile. It also shows our server's longest turn in CPU time, which does not depend on
  * how busy the machine is. `--judge` fails if a turn took too long, a get failed, or the lease or the leader was lost.
- *
- * `--binaries` is the directory of Go etcd (`server`, built from `bench/go/server`). By default it is built.
  */
-import { fork, spawnSync } from 'node:child_process';
+import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,15 +17,14 @@ import { residentMiB } from '../../bench/load/server-process.js';
 import { freePort, startServer } from '../../bench/servers.js';
 import { utf8 } from '../../dist/base/bytes.js';
 import { KV, Compare_CompareTarget as Target } from '../../dist/gen/etcdserverpb/rpc_pb.js';
+import { Client } from '../../tests/harness/client.js';
 import { root } from '../../tools/run.js';
-import { Client } from '../crash/client.js';
 
 const { values: options } = parseArgs({
   options: {
     keys: { type: 'string', default: '1000000' },
     ops: { type: 'string', default: '8' },
     kinds: { type: 'string', default: 'quorate,etcd' },
-    binaries: { type: 'string' },
     judge: { type: 'boolean', default: false },
   },
 });
@@ -109,11 +106,11 @@ class Turns {
   }
 }
 
-async function measure(kind, binaries) {
+async function measure(kind) {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-turns-'));
   const port = await freePort();
   const server = await startServer(kind, {
-    ...{ dir, port, binaries, peerPort: await freePort() },
+    ...{ dir, port, peerPort: await freePort() },
     ready: (at) => getOnce('127.0.0.1', at),
     nodeFlags: [`--import=${join(root, 'interop', 'turns', 'turn-cost.js')}`],
     flags: kind === 'etcd' ? ['--quota-backend-bytes=8589934592'] : [],
@@ -163,20 +160,9 @@ async function measure(kind, binaries) {
   return isGood;
 }
 
-function built() {
-  const binaries = mkdtempSync(join(tmpdir(), 'quorate-turns-go-'));
-  process.on('exit', () => rmSync(binaries, { recursive: true, force: true }));
-  const { status } = spawnSync('go', ['build', '-o', join(binaries, 'server'), '.'], {
-    cwd: join(root, 'bench', 'go', 'server'),
-    stdio: 'inherit',
-  });
-  if (status !== 0) throw new Error('could not build Go etcd');
-  return binaries;
-}
-
 let failed = false;
 for (const kind of options.kinds.split(',')) {
-  const isGood = await measure(kind, kind === 'etcd' ? (options.binaries ?? built()) : undefined);
+  const isGood = await measure(kind);
   if (kind === 'quorate' && !isGood) failed = true;
 }
 process.exit(options.judge && failed ? 1 : 0);

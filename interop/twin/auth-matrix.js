@@ -5,13 +5,12 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildPrograms, compare, newPorts, serve } from './programs.js';
+import { compare, newPorts, serve } from './programs.js';
 
 /** A busy machine must not cause an election, because each request is meant for the leader or for a follower. */
 const flags = ['--heartbeat-interval=500', '--election-timeout=10000', '--strict-reconfig-check=false'];
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-auth-matrix-'));
-buildPrograms(work);
 
 async function serveCluster(kind) {
   const members = [];
@@ -19,14 +18,14 @@ async function serveCluster(kind) {
   const initialCluster = members.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`).join();
   return Promise.all(
     members.map((member) =>
-      serve(kind, work, { ...member, initialCluster, flags, dir: join(work, `${kind}-${member.name}`) }),
+      serve(kind, { ...member, initialCluster, flags, dir: join(work, `${kind}-${member.name}`) }),
     ),
   );
 }
 
 const [etcd, quorate] = await Promise.all([serveCluster('etcd'), serveCluster('quorate')]);
 const listOf = (servers) => servers.map(({ endpoint }) => endpoint).join();
-const areAlike = await compare(work, ['-clusters', `-etcd=${listOf(etcd)}`, `-quorate=${listOf(quorate)}`]);
+const areAlike = await compare(['-clusters', `-etcd=${listOf(etcd)}`, `-quorate=${listOf(quorate)}`]);
 await Promise.all([...etcd, ...quorate].map((server) => server.stop()));
 rmSync(work, { recursive: true, force: true });
 process.exit(areAlike ? 0 : 1);

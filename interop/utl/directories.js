@@ -10,9 +10,9 @@ import { root } from '../../tools/run.js';
 const leases = 200;
 
 /** Runs a server of either kind on a directory while `use` talks to it. */
-async function serving(kind, dir, binaries, use, signal) {
+async function serving(kind, dir, use, signal) {
   const ports = { port: await freePort(), peerPort: await freePort() };
-  const server = await startServer(kind, { dir, ...ports, binaries, flags: ['--snapshot-count=500'] });
+  const server = await startServer(kind, { dir, ...ports, flags: ['--snapshot-count=500'] });
   try {
     return await use(`http://127.0.0.1:${ports.port}`);
   } finally {
@@ -109,7 +109,7 @@ export class DataDirectories {
 
   static async make(work) {
     const made = new DataDirectories(work);
-    await serving('etcd', made.small, work, async (url) => {
+    await serving('etcd', made.small, async (url) => {
       await fill(url, 1000);
       writeFileSync(made.snapshot, await snapshotOf(url));
     });
@@ -125,7 +125,6 @@ export class DataDirectories {
     const before = await serving(
       'etcd',
       at('go.etcd'),
-      this.#work,
       async (url) => {
         await fill(url, keys);
         return stateOf(url);
@@ -140,10 +139,10 @@ export class DataDirectories {
       await putKeys(url, 1000, 3);
       return stateOf(url);
     };
-    const between = await serving('quorate', at('ours.etcd'), this.#work, ours, 'SIGKILL');
+    const between = await serving('quorate', at('ours.etcd'), ours, 'SIGKILL');
     quorateutl('verify', '--data-dir', at('ours.etcd'));
     quorateutl('export', at('ours.etcd'), '--data-dir', at('back.etcd'));
-    await serving('etcd', at('back.etcd'), this.#work, async (url) => {
+    await serving('etcd', at('back.etcd'), async (url) => {
       await compare(url);
       deepEqual((await stateOf(url, between.revision)).state, between.state);
       await putKeys(url, 100, 4);

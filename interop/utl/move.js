@@ -6,12 +6,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { buildEtcd } from '../twin/programs.js';
 import { DataDirectories } from './directories.js';
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-move-'));
 try {
-  buildEtcd(work);
   await new DataDirectories(work).moveThereAndBack(Number(process.argv[2] ?? 1_000_000));
 } finally {
   rmSync(work, { recursive: true, force: true });

@@ -8,15 +8,13 @@ import { fork, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { root, run } from '../../tools/run.js';
+import { goProgram } from '../../tests/harness/programs.js';
+import { root } from '../../tools/run.js';
 import { commandLines } from './command-lines.js';
 import { DataDirectories } from './directories.js';
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-utl-'));
-const etcdutl = join(work, 'etcdutl');
-const modules = { cwd: join(root, 'interop', 'snapshot') };
-run('go', ['build', '-o', etcdutl, 'go.etcd.io/etcd/etcdutl/v3'], modules);
-run('go', ['build', '-o', join(work, 'server'), './etcd'], modules);
+const etcdutl = goProgram('etcdutl');
 
 /** Commands that only quorateutl has. */
 const ownCommands = /^ {2}(adopt|export|save|verify|wal) .*\n/gm;

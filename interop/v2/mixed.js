@@ -5,7 +5,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePort, startServer } from '../../bench/servers.js';
-import { buildEtcd } from '../twin/programs.js';
 import { ask } from './client.js';
 
 const patienceMs = 300_000;
@@ -16,13 +15,11 @@ const put = (value) => ({ method: 'PUT', path: key, form: `value=${value}` });
 
 /** Calls `judge` with the name of each rule, and whether it holds. */
 export async function joinGoMember(work, judge) {
-  buildEtcd(work);
   const places = [];
   for (const name of ['m1', 'm2', 'm3']) places.push({ name, port: await freePort(), peerPort: await freePort() });
   const urls = places.map(({ name, peerPort }) => `${name}=http://127.0.0.1:${peerPort}`);
   const start = (kind, place, initialCluster, ...flags) =>
     startServer(kind, {
-      binaries: work,
       ...place,
       initialCluster,
       dir: join(work, place.name),

@@ -15,7 +15,6 @@ import { ask } from './client.js';
 import { difference } from './compare.js';
 import { growth, scrape } from './metrics.js';
 import { joinGoMember } from './mixed.js';
-import { fetchOldEtcd } from './old-etcd.js';
 import { tryPython } from './python.js';
 import { tryRecipes } from './recipes.js';
 import { drawRequest } from './requests.js';
@@ -27,13 +26,12 @@ const { values: options } = parseArgs({
 });
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-v2-'));
-const binaries = fetchOldEtcd(join(work, 'package'));
 // The ids are derived from this URL, so it must be the same for both servers.
 const advertisedPeer = 'http://127.0.0.1:2380';
 
 async function start(kind) {
   return startServer(kind, {
-    binaries,
+    program: 'etcd-3.4',
     advertisedPeer,
     dir: join(work, kind),
     port: await freePort(),

@@ -17,10 +17,11 @@ import { NodeDisk } from '../../dist/disk/disk.js';
 import { createWal, openWal } from '../../dist/wire/wal/open.js';
 import { metadataBytes } from '../../dist/wire/wal/records.js';
 import { WalWriter } from '../../dist/wire/wal/writer.js';
+import { goProgram } from '../../tests/harness/programs.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const work = mkdtempSync(join(tmpdir(), 'quorate-wal-'));
-const judge = join(work, 'judge');
+const judge = goProgram('wal');
 const disk = new NodeDisk({ unsafeNoFsync: true });
 const metadata = metadataBytes({ memberId: 0x8e9e05c52164694dn, clusterId: 0xcdf818194e3a8c32n });
 
@@ -211,8 +212,6 @@ function writeTestdata() {
 }
 
 try {
-  const built = spawnSync('go', ['build', '-o', judge, '.'], { cwd: here, stdio: 'inherit' });
-  if (built.status !== 0) throw new Error(`go build exited with ${built.status}`);
   if (process.argv.includes('--testdata')) writeTestdata();
   const rounds = Number(process.argv[2]) || 60;
   let entries = 0;

@@ -13,6 +13,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { freePort, startServer } from '../../../bench/servers.js';
+import { goProgram } from '../../../tests/harness/programs.js';
 
 const callsAtOnce = '1000';
 const rounds = '10';
@@ -31,8 +32,8 @@ const message = Buffer.from('\0\0\0\0\x06\x0a\x01a\x12\x01b');
 const libraries = {
   'clientv3 (grpc-go)': {
     needs: ['go'],
-    build: () => run('go', ['build', '-o', join(bin, 'go'), './crowd'], { cwd: join(here, '..', 'go') }),
-    command: () => [join(bin, 'go')],
+    build: () => goProgram('clients/crowd'),
+    command: () => [goProgram('clients/crowd')],
   },
   'etcd-client (tonic, hyper)': {
     needs: ['cargo', 'protoc'],

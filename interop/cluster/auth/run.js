@@ -1,14 +1,7 @@
-/**
- * `node interop/cluster/auth/run.js [--kinds go,go,quorate] [--seed 1]`
- *
- * Tests users, roles and permissions on mixed clusters, with either kind as the leader. Users work on all members while
- * root changes what they may do, and every answer must follow the rules, whichever member gives it. Members are replaced,
- * and backups are restored by the other program.
- */
-import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { goProgram } from '../../../tests/harness/programs.js';
 import { root } from '../../../tools/run.js';
 import { buildSuite, end, play } from '../build.js';
 
@@ -20,12 +13,7 @@ const work = buildSuite('auth');
 const secret = join(work, 'secret');
 writeFileSync(secret, 'all members sign with this');
 const tokenKinds = ['simple', `jwt,sign-method=HS256,priv-key=${secret}`];
-const etcdutl = join(work, 'etcdutl');
-const built = spawnSync('go', ['build', '-o', etcdutl, 'go.etcd.io/etcd/etcdutl/v3'], {
-  cwd: join(root, 'interop', 'snapshot'),
-  stdio: 'inherit',
-});
-if (built.status !== 0) throw new Error(`go build of etcdutl exited with ${built.status}`);
+const etcdutl = goProgram('etcdutl');
 
 const tools = [`-etcdutl=${etcdutl}`, `-quorateutl=${join(root, 'bin', 'quorateutl.js')}`];
 // The clusters wait for leases and members most of the time, so they run at the same time.

@@ -1,3 +1,0 @@
-module quorate.dev/interop/tls
-
-go 1.24

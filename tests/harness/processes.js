@@ -1,0 +1,136 @@
+// @ts-check
+/** Child processes of tests. None outlives the test's process, and a failure shows what the child printed. */
+import { spawn } from 'node:child_process';
+import { appendFileSync } from 'node:fs';
+
+/** @import { Command } from './programs.js' */
+
+/**
+ * @typedef {object} ProcessOptions
+ * @property {string} [cwd]
+ * @property {NodeJS.ProcessEnv} [env] Added to the variables of this process. `undefined` removes one.
+ * @property {string} [input] The standard input. By default it is empty.
+ * @property {string} [logFile] All output is appended to this file.
+ * @property {boolean} [group] Signals also reach the process's descendants, such as the program behind `npm start`.
+ */
+
+/** A process that does not stop within this time is killed. */
+const stopTimeoutMs = 60_000;
+const runTimeoutMs = 600_000;
+const keptChars = 16 * 1024 * 1024;
+const shownChars = 4000;
+
+/** @type {Set<TestProcess>} */
+const running = new Set();
+process.on('exit', () => {
+  for (const child of running) child.signal('SIGKILL');
+});
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(130));
+
+export class TestProcess {
+  stdout = '';
+  stderr = '';
+  /** @type {Promise<number | string>} The exit code or the signal, after the last of the output. */
+  exited;
+  #child;
+  #group;
+
+  /**
+   * @param {Command} command
+   * @param {ProcessOptions} [options]
+   */
+  constructor([program, ...args], { cwd, env, input = '', logFile, group = false } = {}) {
+    this.#group = group;
+    this.#child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: group });
+    running.add(this);
+    for (const name of /** @type {const} */ (['stdout', 'stderr'])) {
+      this.#child[name].setEncoding('utf8').on('data', (/** @type {string} */ text) => {
+        this[name] += text;
+        if (this[name].length > 2 * keptChars) this[name] = this[name].slice(-keptChars);
+        if (logFile !== undefined) appendFileSync(logFile, text);
+      });
+    }
+    // A program may exit without reading its input.
+    this.#child.stdin.on('error', () => {}).end(input);
+    this.#child.on('error', (error) => (this.stderr += `${error.message}\n`));
+    this.exited = new Promise((resolve) => {
+      this.#child.on('close', (code, signal) => {
+        running.delete(this);
+        resolve(signal ?? code ?? 'unknown');
+      });
+    });
+  }
+
+  get pid() {
+    return this.#child.pid;
+  }
+
+  get isRunning() {
+    return running.has(this);
+  }
+
+  /** The end of the output, for error messages. */
+  get tail() {
+    return this.stdout.slice(-shownChars) + this.stderr.slice(-shownChars);
+  }
+
+  /** @param {NodeJS.Signals} signal */
+  signal(signal) {
+    if (!this.isRunning || this.pid === undefined) return;
+    if (!this.#group) return void this.#child.kill(signal);
+    try {
+      process.kill(-this.pid, signal);
+    } catch (error) {
+      // The group may have ended since its last output.
+      if (/** @type {NodeJS.ErrnoException} */ (error).code !== 'ESRCH') throw error;
+    }
+  }
+
+  /**
+   * Sends the signal and resolves like `exited`.
+   *
+   * @param {NodeJS.Signals} [signal]
+   */
+  async stop(signal = 'SIGTERM') {
+    this.signal(signal);
+    // A paused process would not handle the signal.
+    this.signal('SIGCONT');
+    const timer = setTimeout(() => this.signal('SIGKILL'), stopTimeoutMs);
+    return this.exited.finally(() => clearTimeout(timer));
+  }
+}
+
+/**
+ * Runs a program to its end, whatever its exit code. Throws if it hangs.
+ *
+ * @param {Command} command
+ * @param {ProcessOptions & { timeoutMs?: number }} [options]
+ * @returns {Promise<{ code: number | string, stdout: string, stderr: string }>}
+ */
+export async function run(command, { timeoutMs = runTimeoutMs, ...options } = {}) {
+  const child = new TestProcess(command, { group: true, ...options });
+  let timedOut = false;
+  const timer = setTimeout(() => {
+    timedOut = true;
+    child.signal('SIGKILL');
+  }, timeoutMs);
+  const code = await child.exited;
+  clearTimeout(timer);
+  if (timedOut) throw new Error(`${command.join(' ')} did not end within ${timeoutMs / 1000} s:\n${child.tail}`);
+  return { code, stdout: child.stdout, stderr: child.stderr };
+}
+
+/**
+ * Runs a program and returns its standard output. Throws unless it succeeds.
+ *
+ * @param {Command} command
+ * @param {ProcessOptions & { timeoutMs?: number }} [options]
+ * @returns {Promise<string>}
+ */
+export async function outputOf(command, options) {
+  const { code, stdout, stderr } = await run(command, options);
+  if (code === 0) return stdout;
+  throw new Error(
+    `${command.join(' ')} exited with ${code}:\n${stdout.slice(-shownChars)}${stderr.slice(-shownChars)}`,
+  );
+}

@@ -1,0 +1,79 @@
+// @ts-check
+/**
+ * The programs that tests run: ours, and those built from the Go module in `tests/go`.
+ *
+ * A module can hold only one version of etcd. Each older version therefore has its own list of dependencies in
+ * `tests/go/old`.
+ */
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const root = fileURLToPath(new URL('../..', import.meta.url));
+
+/** @typedef {readonly [program: string, ...args: string[]]} Command */
+
+/**
+ * The programs of other projects. Any other name is a folder of `tests/go`.
+ *
+ * @type {Record<string, { source: string, modfile?: string }>}
+ */
+const upstream = {
+  etcd: { source: 'go.etcd.io/etcd/server/v3' },
+  etcdctl: { source: 'go.etcd.io/etcd/etcdctl/v3' },
+  etcdutl: { source: 'go.etcd.io/etcd/etcdutl/v3' },
+  'etcd-3.6': { source: 'go.etcd.io/etcd/server/v3', modfile: 'old/etcd-3.6.mod' },
+  'etcd-3.5': { source: 'go.etcd.io/etcd/server/v3', modfile: 'old/etcd-3.5.mod' },
+  'etcd-3.4': { source: 'go.etcd.io/etcd', modfile: 'old/etcd-3.4.mod' },
+  'etcdctl-3.4': { source: 'go.etcd.io/etcd/etcdctl', modfile: 'old/etcd-3.4.mod' },
+  h2spec: { source: 'github.com/summerwind/h2spec/cmd/h2spec' },
+};
+const ours = ['quorate', 'quoratectl', 'quorateutl'];
+
+/** @type {Set<string>} */
+const built = new Set();
+
+/**
+ * Returns the command that runs a program, such as `quoratectl`, `etcd`, `etcd-3.5` or `twin`.
+ *
+ * @param {string} name
+ * @param {...string} args
+ * @returns {Command}
+ */
+export function commandOf(name, ...args) {
+  if (ours.includes(name)) return [process.execPath, join(root, 'bin', `${name}.js`), ...args];
+  return [goProgram(name), ...args];
+}
+
+/**
+ * Builds a Go program and returns its path. Go leaves the file alone if it is up to date.
+ *
+ * @param {string} name
+ * @returns {string}
+ */
+export function goProgram(name) {
+  const path = join(root, 'tmp', 'go', name.replaceAll('/', '-'));
+  if (built.has(name)) return path;
+  const { source, modfile = 'go.mod' } = upstream[name] ?? { source: `./${name}` };
+  go('build', `-modfile=${modfile}`, '-o', path, source);
+  built.add(name);
+  return path;
+}
+
+/**
+ * Runs `go` in the module and returns what it prints. Throws if it fails.
+ *
+ * @param {...string} args
+ * @returns {string}
+ */
+export function go(...args) {
+  const { error, status, stdout, stderr } = spawnSync('go', args, {
+    cwd: join(root, 'tests', 'go'),
+    // etcd's releases are built without cgo, too.
+    env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off' },
+    encoding: 'utf8',
+  });
+  if (error !== undefined) throw new Error(`this needs Go 1.26 or newer on the PATH: ${error.message}`);
+  if (status !== 0) throw new Error(`go ${args.join(' ')} failed:\n${stdout}${stderr}`);
+  return stdout;
+}

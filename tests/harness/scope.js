@@ -1,0 +1,51 @@
+// @ts-check
+/** What a test starts belongs to a scope, and is released when the scope ends. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/**
+ * The context of a test, `t`, is a scope. For all tests of a file, pass `{ after }` with `after` from `node:test`.
+ *
+ * @typedef {{ after(release: () => unknown): void }} Scope
+ */
+
+/** @type {WeakMap<Scope, (() => unknown)[]>} */
+const pending = new WeakMap();
+
+/**
+ * Calls `release` when the scope ends. Unlike Node's hooks, releases run in reverse order, so a member stops before its
+ * directory is deleted.
+ *
+ * @param {Scope} scope
+ * @param {() => unknown} release
+ */
+export function defer(scope, release) {
+  const known = pending.get(scope);
+  if (known !== undefined) return void known.push(release);
+  const releases = [release];
+  pending.set(scope, releases);
+  scope.after(() => releaseAll(releases));
+}
+
+/** @param {(() => unknown)[]} releases */
+async function releaseAll(releases) {
+  try {
+    await releases.pop()?.();
+  } finally {
+    if (releases.length > 0) await releaseAll(releases);
+  }
+}
+
+/**
+ * Returns an empty directory that is deleted with the scope. `KEEP_TEST_FILES=1` keeps it and prints its path.
+ *
+ * @param {Scope} scope
+ * @returns {string}
+ */
+export function tempDir(scope) {
+  const dir = mkdtempSync(join(tmpdir(), 'quorate-test-'));
+  if (process.env.KEEP_TEST_FILES) console.log(`keeping ${dir}`);
+  else defer(scope, () => rmSync(dir, { recursive: true, force: true }));
+  return dir;
+}

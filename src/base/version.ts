@@ -3,7 +3,7 @@
 /**
  * The etcd version whose API this server implements. Clients and peers use it to decide which features they may use.
  */
-export const apiVersion = '3.7.1';
+export const apiVersion = '3.7.5';
 /** The lowest cluster version that members of this version claim to support, as those of etcd do. */
 export const minClusterVersion = '3.0.0';
 /**

@@ -78,7 +78,7 @@ const recorded: readonly (readonly [string, string, number, Readonly<Record<stri
     '/version',
     200,
     { 'Content-Type': 'application/json' },
-    '{"etcdserver":"3.7.1","etcdcluster":"3.7.0","storage":"3.7.0"}',
+    '{"etcdserver":"3.7.5","etcdcluster":"3.7.0","storage":"3.7.0"}',
   ],
   [
     'POST',
@@ -259,7 +259,7 @@ test('a learner or a corrupt member is not ready', () => {
 test('/version before the cluster has decided on a version', () => {
   const port = { ...portOf(new Probe()), versions: () => ({ cluster: undefined, storage: undefined }) };
   const answer = ask(clientPort(port, anyone), request('GET', '/version'));
-  equal(answer.body, '{"etcdserver":"3.7.1","etcdcluster":"not_decided","storage":"unknown"}');
+  equal(answer.body, '{"etcdserver":"3.7.5","etcdcluster":"not_decided","storage":"unknown"}');
 });
 
 test('/debug/vars', () => {

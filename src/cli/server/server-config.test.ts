@@ -216,5 +216,5 @@ test('--help lists every flag, and --version starts with the line that tools par
   equal(helped.stdout.match(/^ {2}--[a-z]/gm)?.length, 111 + Object.keys({ ...recovery, ...proxy }).length + 4 + 2);
   const version = start(['--version']);
   if (version.kind !== 'print') throw new Error(version.kind);
-  equal(version.stdout.split('\n')[0], 'etcd Version: 3.7.1');
+  equal(version.stdout.split('\n')[0], 'etcd Version: 3.7.5');
 });

@@ -84,7 +84,6 @@ function statusFields(endpoint: string, status: StatusResponse, isHex: boolean):
     field('Leader', status.leader),
     field('IsLearner', status.isLearner),
     field('RaftIndex', status.raftIndex),
-    field('RaftTerm', status.raftTerm),
     field('RaftAppliedIndex', status.raftAppliedIndex),
     field('Errors', `[${status.errors.join(' ')}]`),
     textField('Endpoint', endpoint),

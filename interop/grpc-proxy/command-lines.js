@@ -23,4 +23,4 @@ const ends = [
   start('--listen-addr=a'),
 ];
 
-export const commandLines = (work) => endAlike(ends);
+export const commandLines = () => endAlike(ends);

@@ -1,7 +1,7 @@
 /**
  * The measured workloads and their goals. `atLeast` and `atMost` are multiples of Go etcd's figure.
  *
- * `go` is the generator on Go's clientv3 (bench/go/load). It uses about as much CPU as a server does, so it shows what
+ * `go` is the generator on Go's clientv3 (tests/go/load). It uses about as much CPU as a server does, so it shows what
  * most users would see on a single machine. `own` is the generator on our own client (bench/load). It uses a quarter of
  * that, which leaves more CPU for the server.
  */

@@ -49,9 +49,11 @@ test('paths and scripts in the text exist', () => {
   const { scripts } = JSON.parse(read('package.json'));
   for (const page of pages) {
     const content = read(page);
-    for (const [, path = ''] of content.matchAll(/`(?:node )?((?:src|tools|interop|bench|proto|bin|docs)\/[\w./-]+)/g))
+    for (const [, path = ''] of content.matchAll(
+      /`(?:node )?((?:src|tools|tests|interop|bench|proto|bin|docs)\/[\w./-]+)/g,
+    ))
       if (!existsSync(join(root, path))) missing.push(`${page}: ${path}`);
-    for (const [, name = ''] of content.matchAll(/npm run ([\w-]+)/g))
+    for (const [, name = ''] of content.matchAll(/npm run ([\w:-]*\w)/g))
       if (!(name in scripts)) missing.push(`${page}: npm run ${name}`);
   }
   deepEqual(missing, []);

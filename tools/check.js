@@ -1,8 +1,8 @@
-/** `npm run check`: checks types, lint and format, and runs the unit tests, in about a minute. */
+/** `npm run check`: checks types, lint and format, and runs the unit tests. */
 import { build, install, node, tool } from './run.js';
 
 install();
 build();
-tool('tsc', ['-p', 'dashboard']);
+for (const project of ['dashboard', 'tests', 'tools']) tool('tsc', ['-p', project]);
 tool('biome', ['check', '--error-on-warnings', '.']);
 node('tools/test.js');

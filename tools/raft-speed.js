@@ -3,7 +3,7 @@
  * driven by messages, and with entries of 100 bytes.
  *
  * Shows garbage collection as a share of the time, at full speed and at 400,000 entries per second (60,000 for batches
- * of one). To measure Go's library in the same way, run `cd interop/raft && go run . speed`.
+ * of one). To measure Go's library in the same way, run `go run -C tests/go ./raft speed`.
  */
 import { PerformanceObserver, performance } from 'node:perf_hooks';
 import { defaults, localAppendThread, localApplyThread, MemoryStorage, RawNode } from '../dist/raft/index.js';

@@ -13,6 +13,8 @@ export default async function* report(events) {
   let file;
   for await (const { type, data } of events) {
     if (type === 'test:stderr' || type === 'test:stdout') yield data.message;
+    // Node's own totals are diagnostics too, but belong to no file.
+    if (type === 'test:diagnostic' && data.file !== undefined) yield `         ${data.message}\n`;
     const isTest = (type === 'test:pass' || type === 'test:fail') && data.details?.type !== 'suite';
     if (!isTest) continue;
     // Events arrive file by file. A file that fails to load is reported as a test named after the file.
@@ -48,7 +50,7 @@ function* summary(files) {
   const failed = new Set(files.filter((file) => file.failed > 0).map(({ path }) => path));
   if (failed.size > 0) yield `\nfailed: ${[...failed].join(', ')}\n`;
   if (sum('skipped') > 0) yield `\n${sum('skipped')} skipped\n`;
-  yield `\nunit tests: ${sum('passed')} passed, ${sum('failed')} failed\n`;
+  yield `\ntests: ${sum('passed')} passed, ${sum('failed')} failed\n`;
 }
 
 const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
@@ -57,8 +59,8 @@ const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
 const nameOf = (path) =>
   relative(root, path)
     .replaceAll('\\', '/')
-    .replace(/^(dist|src)\//, '')
-    .replace(/\.js$/, '.ts');
+    .replace(/^dist\/dashboard-tests\//, 'dist/dashboard/src/')
+    .replace(/^(?:dist|src)\/(.*)\.[jt]s$/, '$1.ts');
 
 function textOf(error) {
   const cause = error?.cause ?? error;

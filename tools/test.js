@@ -1,38 +1,96 @@
+// @ts-check
 /**
- * `npm test [-- FILTER...]`: installs the dependencies, builds the project and runs the unit tests. With filters, only
- * the tests whose path contains one of them.
+ * `npm test [-- FILTER...]`: installs the dependencies, builds the project and runs the unit tests. This needs nothing
+ * but Node.
  *
- * This needs nothing but Node. Suites that need more (Go, Python, etcdctl) are listed at the end and left to `.ci/run`.
+ * Files named `*.long.test.ts` belong to the full tier. `--long` runs only those, one at a time, and `--all` runs them
+ * after the others. A filter selects all files whose path contains it, long ones too.
  */
 import { spawnSync } from 'node:child_process';
+import { readdirSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { suites } from '../interop/suites.js';
 import { build, install, root } from './run.js';
-import { testFiles } from './test-files.js';
+
+/** A file whose test has failed may keep its process alive. On a busy machine, the slowest file takes minutes. */
+const fileMsMax = 20 * 60_000;
+
+const words = process.argv.slice(2);
+const filters = words.filter((word) => word !== '--long' && word !== '--all');
+const onlyLong = words.includes('--long');
 
 install();
 build();
-const filters = process.argv.slice(2);
-const files = ['dist', 'bench'].flatMap((folder) => testFiles(join(root, folder), filters));
-if (files.length === 0) {
-  console.error(`no test file matches ${filters.join(' ')}`);
+const sources = ['src', 'dashboard/src', 'bench', 'tests/harness']
+  .flatMap(testsIn)
+  .filter((path) => filters.length === 0 || filters.some((part) => path.includes(part)));
+const long = words.length > 0 ? sources.filter((path) => path.includes('.long.test.')) : [];
+const short = onlyLong ? [] : sources.filter((path) => !path.includes('.long.test.'));
+if (short.length + long.length === 0) {
+  console.error(`no unit test matches ${words.join(' ')}; "npm run test:full -- --list" lists the other suites`);
   process.exit(1);
 }
-const reporter = pathToFileURL(join(root, 'tools', 'reporter.js')).href;
-/** A file whose test has failed may keep its process alive. On a busy machine, the slowest file takes minutes. */
-const fileMsMax = 20 * 60_000;
-const flags = ['--enable-source-maps', '--test', '--test-concurrency=2', `--test-timeout=${fileMsMax}`];
-const reports = [`--test-reporter=${reporter}`, '--test-reporter-destination=stdout'];
-const { status } = spawnSync(process.execPath, [...flags, ...reports, ...files], {
-  cwd: root,
-  stdio: 'inherit',
-});
-if (filters.length === 0) {
-  console.log(
-    '\nnot run here, because they need more than Node (node interop/run.js NAME runs one, .ci/run runs all):',
-  );
-  for (const { name, needs, proves } of suites)
-    console.log(`  ${name.padEnd(8)} ${proves} (${needs.length > 0 ? needs.join(', ') : 'takes minutes'})`);
+await bundleDashboardTests(sources.filter((path) => path.startsWith('dashboard/')));
+const results = [passes(short, availableParallelism()), passes(long, 1)];
+if (words.length === 0)
+  console.log('\n"npm run test:full" runs the long tests and the suites that need more than Node.');
+process.exit(results.every(Boolean) ? 0 : 1);
+
+/**
+ * Lists sources rather than built files, because `dist/` may still hold tests that were renamed or deleted.
+ *
+ * @param {string} folder
+ */
+function testsIn(folder) {
+  return readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+    .filter((path) => /\.test\.[jt]s$/.test(path))
+    .map((path) => `${folder}/${path.replaceAll('\\', '/')}`)
+    .sort();
 }
-process.exit(status ?? 1);
+
+/** @param {string} source */
+function builtPath(source) {
+  const built = source.replace(/^src\//, 'dist/').replace(/^dashboard\/src\//, 'dist/dashboard-tests/');
+  return join(root, built.replace(/\.ts$/, '.js'));
+}
+
+/**
+ * The dashboard's sources are written for a bundler, so Node cannot run them as they are.
+ *
+ * @param {string[]} entryPoints
+ */
+async function bundleDashboardTests(entryPoints) {
+  if (entryPoints.length === 0) return;
+  // It may have been installed only a moment ago.
+  const esbuild = await import('esbuild');
+  await esbuild.build({
+    absWorkingDir: root,
+    entryPoints,
+    outbase: 'dashboard/src',
+    outdir: 'dist/dashboard-tests',
+    bundle: true,
+    platform: 'node',
+    format: 'esm',
+    sourcemap: true,
+    logLevel: 'warning',
+  });
+}
+
+/**
+ * @param {string[]} sources
+ * @param {number} concurrency
+ */
+function passes(sources, concurrency) {
+  if (sources.length === 0) return true;
+  const flags = [
+    '--enable-source-maps',
+    '--test',
+    `--test-concurrency=${concurrency}`,
+    `--test-timeout=${fileMsMax}`,
+    `--test-reporter=${pathToFileURL(join(root, 'tools', 'reporter.js'))}`,
+  ];
+  return (
+    spawnSync(process.execPath, [...flags, ...sources.map(builtPath)], { cwd: root, stdio: 'inherit' }).status === 0
+  );
+}

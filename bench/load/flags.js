@@ -1,4 +1,4 @@
-/** Parses the flags of the load generator. They are those of `bench/go/load`. */
+/** Parses the flags of the load generator. They are those of `tests/go/load`. */
 const defaults = {
   endpoint: '127.0.0.1:2379',
   work: 'put',

@@ -3,7 +3,7 @@
  *
  *     node bench/load/main.js --endpoint=127.0.0.1:2379 --work=put --clients=1000 --connections=100 --seconds=5
  *
- * It takes the flags of `bench/go/load` and prints the same figures, but uses far less CPU, which leaves more for the
+ * It takes the flags of `tests/go/load` and prints the same figures, but uses far less CPU, which leaves more for the
  * server. Requests are encoded once, calls create no promises, and latencies are counted in buckets.
  */
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/** Our half of the contest for a lock and an election: see `interop/cluster/contend/main.go`. */
+/** Our half of the contest for a lock and an election: see `tests/go/cluster/contend/main.go`. */
 import { spawn } from 'node:child_process';
 import { connect } from '../../dist/client/index.js';
 import { untilThere } from '../../dist/recipes/testing/until-there.js';

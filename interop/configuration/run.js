@@ -3,7 +3,7 @@
  * says, and the values that it runs with.
  *
  * `node interop/configuration/run.js [--etcd PROGRAM] [--only TEXT]`: without a program, etcd is built from the module
- * that `interop/twin` pins. `--only` picks the cases that contain a text.
+ * that `tests/go` pins. `--only` picks the cases that contain a text.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /**
  * Programs in Go and ours register instances of one service, and find each other's with the resolvers of both languages.
- * Instances are killed, paused and ended. See `interop/cluster/naming/main.go` for the other half.
+ * Instances are killed, paused and ended. See `tests/go/cluster/naming/main.go` for the other half.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -113,7 +113,6 @@ async function measure(kind) {
     ...{ dir, port, peerPort: await freePort() },
     ready: (at) => getOnce('127.0.0.1', at),
     nodeFlags: [`--import=${join(root, 'interop', 'turns', 'turn-cost.js')}`],
-    flags: kind === 'etcd' ? ['--quota-backend-bytes=8589934592'] : [],
   });
   const client = await Client.connect(port);
   const turns = kind === 'quorate' ? new Turns(server) : undefined;

@@ -5,7 +5,7 @@ import { pageOf } from '../../tests/harness/page.js';
 import { goProgram } from '../../tests/harness/programs.js';
 
 /** A low cost makes logins fast, and nothing here has to survive a crash. */
-const common = ['--bcrypt-cost=4', '--unsafe-no-fsync', '--quota-backend-bytes=8589934592', '--log-level=fatal'];
+const common = ['--bcrypt-cost=4', '--unsafe-no-fsync', '--log-level=fatal'];
 
 /**
  * Whether a server is healthy and has settled on its versions. That takes a moment after the first election, and seconds

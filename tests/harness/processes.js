@@ -11,11 +11,13 @@ import { appendFileSync } from 'node:fs';
  * @property {NodeJS.ProcessEnv} [env] Added to the variables of this process. `undefined` removes one.
  * @property {string} [input] The standard input. By default it is empty.
  * @property {string} [logFile] All output is appended to this file.
+ * @property {boolean} [echo] All output is also printed.
  * @property {boolean} [group] Signals also reach the process's descendants, such as the program behind `npm start`.
  */
 
 /** A process that does not stop within this time is killed. */
 const stopTimeoutMs = 60_000;
+const orphanTimeoutMs = 10_000;
 const runTimeoutMs = 600_000;
 const keptChars = 16 * 1024 * 1024;
 const shownChars = 4000;
@@ -39,7 +41,7 @@ export class TestProcess {
    * @param {Command} command
    * @param {ProcessOptions} [options]
    */
-  constructor([program, ...args], { cwd, env, input = '', logFile, group = false } = {}) {
+  constructor([program, ...args], { cwd, env, input = '', logFile, echo, group = false } = {}) {
     this.#group = group;
     this.#child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: group });
     running.add(this);
@@ -48,11 +50,14 @@ export class TestProcess {
         this[name] += text;
         if (this[name].length > 2 * keptChars) this[name] = this[name].slice(-keptChars);
         if (logFile !== undefined) appendFileSync(logFile, text);
+        if (echo) process.stdout.write(text);
       });
     }
     // A program may exit without reading its input.
     this.#child.stdin.on('error', () => {}).end(input);
     this.#child.on('error', (error) => (this.stderr += `${error.message}\n`));
+    // Descendants that are left behind would keep the pipes open.
+    if (group) this.#child.on('exit', () => setTimeout(() => this.signal('SIGKILL'), orphanTimeoutMs).unref());
     this.exited = new Promise((resolve) => {
       this.#child.on('close', (code, signal) => {
         running.delete(this);

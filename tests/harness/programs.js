@@ -6,6 +6,7 @@
  * `tests/go/old`.
  */
 import { spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -30,6 +31,7 @@ const upstream = {
 };
 const ours = ['quorate', 'quoratectl', 'quorateutl'];
 
+const goOutput = join(root, 'tmp', 'go');
 /** @type {Set<string>} */
 const built = new Set();
 
@@ -52,7 +54,7 @@ export function commandOf(name, ...args) {
  * @returns {string}
  */
 export function goProgram(name) {
-  const path = join(root, 'tmp', 'go', name.replaceAll('/', '-'));
+  const path = join(goOutput, name.replaceAll('/', '-'));
   if (built.has(name)) return path;
   const { source, modfile = 'go.mod' } = upstream[name] ?? { source: `./${name}` };
   go('build', `-modfile=${modfile}`, '-o', path, source);
@@ -67,13 +69,32 @@ export function goProgram(name) {
  * @returns {string}
  */
 export function go(...args) {
+  mkdirSync(goOutput, { recursive: true });
   const { error, status, stdout, stderr } = spawnSync('go', args, {
     cwd: join(root, 'tests', 'go'),
-    // etcd's releases are built without cgo, too.
-    env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off' },
+    // etcd's releases are built without cgo, too. With GOTMPDIR on the same file system, Go replaces a program by a
+    // rename, so that two suites may build it at once.
+    env: { ...process.env, CGO_ENABLED: '0', GOWORK: 'off', GOTMPDIR: goOutput },
     encoding: 'utf8',
   });
   if (error !== undefined) throw new Error(`this needs Go 1.26 or newer on the PATH: ${error.message}`);
   if (status !== 0) throw new Error(`go ${args.join(' ')} failed:\n${stdout}${stderr}`);
   return stdout;
+}
+
+/**
+ * Returns the path of another version of Node, as its makers publish it on npm. It is installed once, in `tmp/`.
+ *
+ * @param {number} major
+ * @returns {string}
+ */
+export function nodeProgram(major) {
+  const name = `node-${process.platform}-${process.arch}`;
+  const prefix = join(root, 'tmp', `node${major}`);
+  const path = join(prefix, 'node_modules', name, 'bin', 'node');
+  if (existsSync(path)) return path;
+  const args = ['install', '--prefix', prefix, '--no-save', '--ignore-scripts', `${name}@${major}`];
+  const { status, stderr } = spawnSync('npm', args, { encoding: 'utf8' });
+  if (status !== 0) throw new Error(`could not install Node ${major}:\n${stderr}`);
+  return path;
 }

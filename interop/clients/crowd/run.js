@@ -2,7 +2,7 @@
  * `node interop/clients/crowd/run.js [NAME...]`: real client libraries in four languages, and nghttp2, each with a
  * thousand concurrent calls on one connection.
  *
- * The libraries are built first, which takes minutes. That is why this is not a suite of `interop/run.js`, where
+ * The libraries are built first, which takes minutes. That is why this is not a suite of the full tier, where
  * `interop/floods/honest.js` sends the same frames. Libraries that cannot be built on this machine are skipped and
  * reported. `--endpoint HOST:PORT` tests a server that already runs, such as a Go etcd.
  */

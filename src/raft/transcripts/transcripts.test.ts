@@ -1,5 +1,5 @@
 // Proves: the 41 transcripts of etcd's raft library are reproduced byte for byte, log lines included, and so are our
-// own. etcd's transcripts are in its Go module: `node interop/run.js transcripts` fetches it and sets
+// own. etcd's transcripts are in its Go module: `npm run test:full transcripts` fetches it and sets
 // QUORATE_RAFT_TESTDATA. QUORATE_REWRITE=1 rewrites our own transcripts. Review the diff before you commit it.
 import { deepEqual, fail } from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';

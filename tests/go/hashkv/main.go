@@ -1,6 +1,6 @@
 // Replays histories of operations on etcd's own store and records the results of HashKV.
 //
-// \tnode interop/hashkv/histories.js | go run . > vectors.json
+// \tnode interop/hashkv/histories.js | go run -C tests/go ./hashkv > interop/hashkv/vectors.json
 //
 // The test src/mvcc/hash.test.ts compares Quorate with the result and needs no Go.
 package main

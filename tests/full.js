@@ -1,0 +1,91 @@
+// @ts-check
+/**
+ * `npm run test:full [NAME...]`: runs the named suites of the full tier, by default all of them. `--list` describes them.
+ *
+ * Suites run one at a time, except that two of those marked `parallel` share the machine. Each one's output goes to
+ * `tmp/full/NAME.log`. A suite fails if a program that it needs is missing, because skipping it would look like success.
+ */
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { delimiter, dirname, join, relative } from 'node:path';
+import { build, install } from '../tools/run.js';
+import { run } from './harness/processes.js';
+import { nodeProgram, root } from './harness/programs.js';
+import { suites } from './suites.js';
+
+/** @import { Suite } from './suites.js' */
+
+/** Only ends a suite that hangs. */
+const suiteTimeoutMs = 40 * 60_000;
+const shownLines = 30;
+const logs = join(root, 'tmp', 'full');
+
+const words = process.argv.slice(2);
+if (words.includes('--list') || words.includes('--help')) {
+  for (const { name, proves } of suites) console.log(`${name.padEnd(15)} ${proves}`);
+  process.exit(0);
+}
+const unknown = words.filter((word) => !suites.some(({ name }) => name === word));
+if (unknown.length > 0) {
+  console.error(`unknown suite: ${unknown.join(', ')}\nknown suites: ${suites.map(({ name }) => name).join(', ')}`);
+  process.exit(2);
+}
+const chosen = suites.filter(({ name }) => words.length === 0 || words.includes(name));
+
+install();
+build();
+const absent = missing([...new Set(chosen.flatMap(({ needs }) => needs))]);
+// What this cannot install fails only the suites that need it.
+if (absent.length > 0) spawnSync('bash', [join(root, '.ci', 'install'), ...absent], { stdio: 'inherit' });
+mkdirSync(logs, { recursive: true });
+
+/** @type {string[]} */
+const failed = [];
+const queue = chosen.filter(({ parallel }) => parallel);
+await Promise.all([runAll(queue), runAll(queue)]);
+await runAll(chosen.filter(({ parallel }) => !parallel));
+if (failed.length > 0) console.log(`\nto run the failed suites again: npm run test:full ${failed.join(' ')}`);
+console.log(`\n${(performance.now() / 60_000).toFixed(1)} minutes`);
+console.log(`${chosen.length - failed.length} passed, ${failed.length} failed`);
+process.exitCode = failed.length === 0 ? 0 : 1;
+
+/** @param {Suite[]} queue Other calls may take suites from the same queue. */
+async function runAll(queue) {
+  for (let suite = queue.shift(); suite !== undefined; suite = queue.shift()) {
+    const logFile = join(logs, `${suite.name}.log`);
+    writeFileSync(logFile, '');
+    const beganMs = performance.now();
+    const failure = await runSuite(suite, logFile).catch((/** @type {Error} */ { message }) => message);
+    const seconds = `${((performance.now() - beganMs) / 1000).toFixed(0)} s`.padStart(7);
+    console.log(`${failure === undefined ? 'ok    ' : 'FAILED'} ${seconds}  ${suite.name}: ${suite.proves}`);
+    if (failure === undefined) continue;
+    failed.push(suite.name);
+    const tail = chosen.length === 1 ? [] : readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-shownLines);
+    for (const line of [...tail, `${failure}; see ${relative(root, logFile)}`]) console.log(`    ${line}`);
+  }
+}
+
+/**
+ * @param {Suite} suite
+ * @param {string} logFile
+ * @returns {Promise<string | undefined>} Why it failed.
+ */
+async function runSuite({ args, needs, node, env }, logFile) {
+  const absent = missing(needs);
+  if (absent.length > 0) return `needs ${absent.join(', ')} on the PATH`;
+  const program = node === undefined ? process.execPath : nodeProgram(node);
+  const { code } = await run([program, ...args], {
+    cwd: root,
+    // Programs that start with `#!/usr/bin/env node` must get the same Node.
+    env: { ...env, PATH: `${dirname(program)}${delimiter}${process.env.PATH}` },
+    logFile,
+    echo: chosen.length === 1,
+    timeoutMs: suiteTimeoutMs,
+  });
+  return code === 0 ? undefined : `exited with ${code}`;
+}
+
+/** @param {string[]} programs */
+function missing(programs) {
+  return programs.filter((program) => spawnSync(program, ['--version'], { stdio: 'ignore' }).error !== undefined);
+}

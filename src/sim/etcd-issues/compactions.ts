@@ -12,8 +12,8 @@ import type { Store } from '../../mvcc/store.js';
 import type { SimHost } from '../host.js';
 import { rule } from '../judge.js';
 import { op } from '../random-client.js';
-import type { Scenario } from './scenario.js';
-import type { Stage } from './stage.js';
+import type { Scenario } from '../scenario.js';
+import type { Stage } from '../stage.js';
 
 /** Removes the deletions at the compacted revision, which a compaction must keep. */
 function dropDeletions({ values, compactedRevision }: Store): void {

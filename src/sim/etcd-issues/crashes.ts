@@ -2,7 +2,7 @@
 import { Chores } from '../../base/chores.js';
 import { storeMaintenance } from '../../rpc/store-maintenance.js';
 import type { SimHost } from '../host.js';
-import type { Scenario } from './scenario.js';
+import type { Scenario } from '../scenario.js';
 
 /**
  * Defragments as in production: the value store commits everything written to it, without `StateCommitter` requesting it.

@@ -2,13 +2,13 @@
 // the same mistake is planted. `docs/etcd-issues.md` describes what happened, and what prevents it here.
 import { throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Scenario } from '../scenario.js';
+import { Stage, type StageFault } from '../stage.js';
 import { compactions } from './compactions.js';
 import { crashes } from './crashes.js';
 import { leases } from './leases.js';
 import { reads } from './reads.js';
-import type { Scenario } from './scenario.js';
 import { snapshots } from './snapshots.js';
-import { Stage, type StageFault } from './stage.js';
 import { watches } from './watches.js';
 
 const seeds = [1, 2];

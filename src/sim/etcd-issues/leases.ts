@@ -3,7 +3,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { rule } from '../judge.js';
-import type { Scenario } from './scenario.js';
+import type { Scenario } from '../scenario.js';
 
 export const leases: readonly Scenario[] = [
   {

@@ -1,7 +1,7 @@
 /** etcd issues about linearizable reads that missed a write. */
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { rule } from '../judge.js';
-import type { Scenario } from './scenario.js';
+import type { Scenario } from '../scenario.js';
 
 export const reads: readonly Scenario[] = [
   {

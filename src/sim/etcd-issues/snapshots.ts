@@ -1,8 +1,8 @@
 /** etcd issues about members that are restored from the leader's snapshot. */
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { rule } from '../judge.js';
+import type { Scenario } from '../scenario.js';
 import { defragment } from './crashes.js';
-import type { Scenario } from './scenario.js';
 
 const snapFolder = '/data/member/snap';
 

@@ -4,9 +4,9 @@ import type { Watcher } from '../../mvcc/watch/watcher.js';
 import type { SimHost } from '../host.js';
 import { rule } from '../judge.js';
 import { op } from '../random-client.js';
+import type { Scenario } from '../scenario.js';
+import type { Stage } from '../stage.js';
 import { WatchClient } from '../watch-client.js';
-import type { Scenario } from './scenario.js';
-import type { Stage } from './stage.js';
 
 const everyKey = { key: '', end: '' };
 const watchPath = '/etcdserverpb.Watch/Watch';

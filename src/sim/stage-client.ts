@@ -2,16 +2,16 @@
  * A client of one member. It sends the requests of a script, and waits for each response as long as it takes. The judge
  * checks every response.
  */
-import { utf8 } from '../../base/bytes.js';
-import { Random } from '../../base/random.js';
-import { DirectCall, type Reach } from '../calls.js';
-import { Exchange } from '../exchange.js';
-import type { SimHost } from '../host.js';
-import type { Judge } from '../judge.js';
-import { KvClient } from '../kv-client.js';
-import { LeaseClient } from '../lease-client.js';
-import { WatchClient } from '../watch-client.js';
-import { Watches } from '../watches.js';
+import { utf8 } from '../base/bytes.js';
+import { Random } from '../base/random.js';
+import { DirectCall, type Reach } from './calls.js';
+import { Exchange } from './exchange.js';
+import type { SimHost } from './host.js';
+import type { Judge } from './judge.js';
+import { KvClient } from './kv-client.js';
+import { LeaseClient } from './lease-client.js';
+import { WatchClient } from './watch-client.js';
+import { Watches } from './watches.js';
 
 const allBehind = Uint8Array.of(0);
 const callsMax = 10_000;

@@ -6,23 +6,23 @@
  *     ...                       the script: requests, partitions, crashes
  *     stage.end()               all faults end, and the complete state of every member is checked
  */
-import { noMember } from '../../base/ids.js';
-import { Random } from '../../base/random.js';
-import { clusterIdOf } from '../../cluster/ids.js';
-import type { MemberOptions } from '../../member/options.js';
-import { foundingEntry } from '../cluster.js';
-import { ClusterJudge } from '../cluster-judge.js';
-import type { CrashMode } from '../disk.js';
-import type { Fault } from '../faults.js';
-import type { SimHost } from '../host.js';
-import { Inspection } from '../inspection.js';
-import { rule, same } from '../judge.js';
-import { Machine } from '../machine.js';
-import { SimNetwork } from '../network.js';
-import { Schedule } from '../schedule.js';
-import { founder } from '../site.js';
-import { SimWorld } from '../world.js';
+import { noMember } from '../base/ids.js';
+import { Random } from '../base/random.js';
+import { clusterIdOf } from '../cluster/ids.js';
+import type { MemberOptions } from '../member/options.js';
+import { foundingEntry } from './cluster.js';
+import { ClusterJudge } from './cluster-judge.js';
+import type { CrashMode } from './disk.js';
+import type { Fault } from './faults.js';
+import type { SimHost } from './host.js';
+import { Inspection } from './inspection.js';
+import { rule, same } from './judge.js';
+import { Machine } from './machine.js';
+import { SimNetwork } from './network.js';
+import { Schedule } from './schedule.js';
+import { founder } from './site.js';
 import { StageClient } from './stage-client.js';
+import { SimWorld } from './world.js';
 
 const patienceMs = 60_000;
 const numbersPerClient = 1_000_000;

@@ -25,6 +25,7 @@ export const usesV2 = (seed: number): boolean => seed % 5 === 3;
 const files = ['/a', '/b', '/d/a', '/d/b', '/d/e/a'];
 const directories = ['/d', '/d/e', '/q'];
 const listing = 'recursive=true&sorted=true';
+const retryPauseMs = 10;
 const waitersCount = 3;
 /** What a member remembers for users who come back. */
 const historyEvents = 1000;
@@ -32,6 +33,8 @@ const historyEvents = 1000;
 const unknownOutcome = 300;
 
 interface Waiter {
+  /** After a response without an event, the user does not ask again before this time. */
+  retryAtMs: number;
   /** The index of the next event that it has not heard of. */
   since: number;
   host: SimHost | undefined;
@@ -57,7 +60,11 @@ export class V2Users {
     // A generator of its own leaves the rest of the run as it would be without these users.
     this.#random = new Random(seed + 0x20000);
     this.#everyMs = this.#random.pick([30, 100, 400]);
-    this.#waiters = Array.from({ length: waitersCount }, () => ({ since: this.#model.index + 1, host: undefined }));
+    this.#waiters = Array.from({ length: waitersCount }, () => ({
+      since: this.#model.index + 1,
+      host: undefined,
+      retryAtMs: 0,
+    }));
     this.#later();
   }
 
@@ -196,9 +203,9 @@ export class V2Users {
 
   /** Lets every waiter that waits at no member ask one. */
   #wait(): void {
-    const { serving } = this.#cluster;
+    const { serving, nowMs } = this.#cluster;
     for (const waiter of this.#waiters) {
-      if (waiter.host !== undefined || serving.length === 0) continue;
+      if (waiter.host !== undefined || nowMs < waiter.retryAtMs || serving.length === 0) continue;
       const host = this.#random.pick(serving);
       waiter.host = host;
       const query = `wait=true&recursive=true&waitIndex=${waiter.since}`;
@@ -210,6 +217,8 @@ export class V2Users {
     const body = textOf(response);
     const { since } = waiter;
     waiter.host = undefined;
+    // A member may refuse at once. Without a pause the user would ask again from within the same call, without end.
+    if (response.status >= 300 || body === '') waiter.retryAtMs = this.#cluster.nowMs + retryPauseMs;
     if (response.status >= 300) {
       const { code, index } = errorOf(body);
       if (code === unknownOutcome) return;

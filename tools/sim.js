@@ -7,9 +7,9 @@
  * A single member suffers power failures. `--every` crashes it at every disk call, in every mode, for each seed. A
  * cluster suffers every kind of failure for `--seconds` of simulated time.
  *
- * `--night` runs until it is stopped. `--planted` first checks how soon each planted fault is detected. `--ordinary`
- * only runs the seeds, one in eight, in which a client uses keys like an ordinary program. A broken rule ends the run
- * and prints the command that reproduces it.
+ * `--night` runs until it is stopped. `--planted` first checks how soon each planted fault is reported as a violation
+ * of the rule that it breaks. `--ordinary` only runs the seeds, one in eight, in which a client uses keys like an
+ * ordinary program. A broken rule ends the run and prints the command that reproduces it.
  */
 import { parseArgs } from 'node:util';
 import { clusterFaults } from '../dist/sim/cluster-faults.js';

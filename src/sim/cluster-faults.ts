@@ -158,16 +158,44 @@ const isTampering = (fault: string): fault is Tampering => Object.hasOwn(tamperi
 
 export type ClusterFault = Plant | Tampering | Fault;
 
-export const clusterFaults: readonly ClusterFault[] = [
-  ...Object.keys(plants).filter(isPlant),
-  ...Object.keys(tamperings).filter(isTampering),
-  'reportedBeforeDurable',
-  'hardStateForgotten',
-  'voteForgotten',
-  'lastEntryForgotten',
-  'leasesLost',
-  'clockTooFast',
-];
+const leaseEndsEarly = /^lease \d+ ends at/;
+const eventsDiffer = /^events from \d+ to \d+:/;
+const changesDiffer = /^what entry \d+ changes on member/;
+const leasesDiffer = /^(leases:|seconds granted to|lease \d+ lives and is not)/;
+const entryLost = /lost entry \S+ which was durable/;
+const voteLost = /voted in term \d+, and knows nothing of it/;
+
+/** The faults that the judge of clusters is tested with, and the violations that each of them must cause. */
+export const clusterViolations = {
+  ackedBeforeQuorum: [/^entry \d+ is committed, but stored by/],
+  staleReads: [/^revision \d+ is from before/],
+  leasesNotInSnapshot: [leasesDiffer, changesDiffer],
+  watchSkipsSnapshot: [eventsDiffer],
+  followerExpires: [leaseEndsEarly],
+  neverExpires: [/^timed out waiting for: the end of all leases/],
+  confChangeLost: [/^configuration of member/],
+  keepAliveByFollower: [leaseEndsEarly],
+  refusedButDone: [/^request \d+ was refused: .* and is in the log/],
+  watchLosesEvents: [eventsDiffer],
+  progressTooEarly: [/^a watch is told of revision/],
+  bitFlipped: [changesDiffer],
+  // Members that end nodes at different entries give different indexes to the writes that follow.
+  v2EndsByOwnClock: [/^a v2 write (got|was refused at) index/, /^two v2 writes got index/, /^v2 (event|state) \d+/],
+  v2LosesEvents: [/^index of the first v2 event since/],
+  proposalDoubled: [/^request \d+ is in the log twice/],
+  snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/],
+  reportedBeforeDurable: [entryLost, voteLost],
+  hardStateForgotten: [voteLost, /^the values are never ahead of the log/],
+  voteForgotten: [voteLost],
+  lastEntryForgotten: [entryLost],
+  leasesLost: [leasesDiffer, changesDiffer],
+  clockTooFast: [leaseEndsEarly],
+} satisfies Record<Plant | Tampering, readonly RegExp[]> & Partial<Record<Fault, readonly RegExp[]>>;
+
+export type TestedFault = keyof typeof clusterViolations;
+const isTested = (fault: string): fault is TestedFault => Object.hasOwn(clusterViolations, fault);
+
+export const clusterFaults: readonly TestedFault[] = Object.keys(clusterViolations).filter(isTested);
 
 /** Returns the part of a fault that is planted into a machine. */
 export function worldFault(fault: ClusterFault): Fault {

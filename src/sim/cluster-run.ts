@@ -1,6 +1,8 @@
 /** Runs whole clusters: trouble for a minute, then recovery, with the judge watching all the time. */
 import { SimCluster } from './cluster.js';
-import type { ClusterFault } from './cluster-faults.js';
+import { type ClusterFault, clusterViolations, type TestedFault } from './cluster-faults.js';
+import { firstSeedThatShows } from './detection.js';
+import { seedsFrom } from './runs.js';
 import { Trouble } from './trouble.js';
 import { usesV2 } from './v2/users.js';
 
@@ -67,18 +69,11 @@ export function simulateCluster(
   add(cluster, totals);
 }
 
-/** Returns the first seed whose run breaks a rule because of the fault. */
-export function seedThatShows(fault: ClusterFault, seedsMax: number, ms = clusterRunMs): number | undefined {
-  const isOfV2 = fault.startsWith('v2');
-  for (let seed = 1; seed <= seedsMax; seed++) {
-    if (isOfV2 && !usesV2(seed)) continue;
-    try {
-      simulateCluster(seed, noClusterTotals(), fault, ms);
-    } catch {
-      return seed;
-    }
-  }
-  return undefined;
+/** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
+export function seedThatShows(fault: TestedFault, seedsMax: number, ms = clusterRunMs): number | undefined {
+  const seeds = seedsFrom(1, seedsMax).filter((seed) => !fault.startsWith('v2') || usesV2(seed));
+  const run = (seed: number) => simulateCluster(seed, noClusterTotals(), fault, ms);
+  return firstSeedThatShows(clusterViolations[fault], seeds, run);
 }
 
 function add(cluster: SimCluster, totals: ClusterTotals): void {

@@ -32,5 +32,27 @@ export const faults = [
   'clockTooFast',
 ] as const;
 
+export type MemberFault = (typeof faults)[number];
+
+const entriesLost = /^lost: entries \d+ to \d+ were applied/;
+const logUnreadable = /^the log cannot be opened/;
+/** A revision, a range, a watch or the leases differ from the model. */
+const stateDiffers = /^(revision \d+ is|range |events from|keys of \d+:|leases:)/;
+
+/** The violations that each fault must cause in a member without peers. */
+export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> = {
+  reportedBeforeDurable: [entriesLost],
+  tornEndKept: [entriesLost, logUnreadable],
+  recordsAhead: [stateDiffers],
+  hardStateForgotten: [/^the values are never ahead of the log/, /^index of an entry:/],
+  commitReportedEarly: [/^the database of the recovered snapshot exists/],
+  leasesLost: [/^leases:/],
+  commitTorn: [stateDiffers],
+  partCommitted: [stateDiffers],
+  releasedTooFar: [logUnreadable],
+  lastEntryForgotten: [entriesLost],
+  clockTooFast: [/^lease \d+ ends at/],
+};
+
 /** `voteForgotten`: a start does not recover the vote. A member without peers does not notice this fault. */
-export type Fault = (typeof faults)[number] | 'voteForgotten' | 'none';
+export type Fault = MemberFault | 'voteForgotten' | 'none';

@@ -22,6 +22,8 @@ import { Server, type ServerOptions } from '../server/server.js';
 import { plainPasswords } from '../testing/plain-passwords.js';
 import { RecordingCall } from '../testing/recording-call.js';
 import type { Message } from '../wire/raftpb/types.js';
+import type { SnapDirectory } from '../wire/wal/snap-directory.js';
+import { rule } from './judge.js';
 import type { ReceivedDatabases } from './received.js';
 import { SimStorage } from './storage.js';
 import type { SimValues } from './values.js';
@@ -111,6 +113,10 @@ export class SimHost {
     return this.#storage.databases;
   }
 
+  get snaps(): SnapDirectory {
+    return this.#storage.snaps;
+  }
+
   get id(): MemberId {
     return this.#world.site.own.id;
   }
@@ -170,7 +176,7 @@ export class SimHost {
   /** Runs turns until `holds` returns true. */
   until(holds: () => boolean, what: string): void {
     for (let turns = 0; !holds(); turns++) {
-      if (turns === turnsMax) throw new Error(`timed out waiting for: ${what}`);
+      rule(turns < turnsMax, () => `timed out waiting for: ${what}`);
       this.turn();
     }
   }
@@ -198,7 +204,7 @@ export class SimHost {
       finished = true;
     });
     while (this.#world.disk.turn());
-    if (!finished) throw new Error('what is applied is made durable at the end');
+    check(finished, 'what is applied is made durable at the end');
     if (!restoring.active) this.#world.values.index.save(store);
     const hardState = member.takeUnwrittenHardState();
     // The member has stopped. It must not be told about the write that follows, because it did not request it.
@@ -249,7 +255,10 @@ export class SimHost {
    */
   endTurn(): number {
     this.server.endTurn();
-    if (this.#world.options.fault === 'partCommitted' && this.assembled.store.isChanging) this.values.commit(() => {});
+    const { options, values } = this.#world;
+    // Before the first commit no applied index is recorded, and the member would fail before its data can be compared.
+    const commitsPart = options.fault === 'partCommitted' && values.durable.length > 0;
+    if (commitsPart && this.assembled.store.isChanging) this.values.commit(() => {});
     return this.server.work();
   }
 

@@ -6,8 +6,9 @@
  */
 import { Random } from '../base/random.js';
 import { Clients } from './clients.js';
+import { firstSeedThatShows } from './detection.js';
 import { type CrashMode, SimCrash } from './disk.js';
-import type { Fault } from './faults.js';
+import { type Fault, type MemberFault, memberViolations } from './faults.js';
 import { SimHost } from './host.js';
 import { Inspection } from './inspection.js';
 import { rule } from './judge.js';
@@ -170,6 +171,11 @@ export function simulate(seed: number, totals: Totals, fault: Fault = 'none'): v
   }
   run.end(30);
   run.add(totals);
+}
+
+/** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
+export function seedThatShows(fault: MemberFault, seeds: Iterable<number>): number | undefined {
+  return firstSeedThatShows(memberViolations[fault], seeds, (seed) => simulate(seed, noTotals(), fault));
 }
 
 /** Stops the process. The power may fail during that too. */

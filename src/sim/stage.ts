@@ -30,6 +30,7 @@ const numbersPerClient = 1_000_000;
 export interface StageOptions {
   readonly size?: number;
   readonly snapshotCount?: number;
+  readonly snapshotsMax?: number;
   readonly compactionBatchLimit?: number;
   readonly member?: Partial<MemberOptions>;
 }
@@ -224,14 +225,15 @@ export class Stage {
   }
 }
 
-function worldOptions({ snapshotCount = 20, compactionBatchLimit = 1000, member }: StageOptions, fault: StageFault) {
+function worldOptions(options: StageOptions, fault: StageFault) {
+  const { snapshotCount = 20, snapshotsMax = 2, compactionBatchLimit = 1000, member } = options;
   return {
     fault: typeof fault === 'function' ? ('none' as const) : fault,
     snapshotCount,
     catchUpEntries: 5,
     segmentBytes: 32_768,
     walsMax: 2,
-    snapshotsMax: 2,
+    snapshotsMax,
     compactionBatchLimit,
     diskPace: 3,
     ...(member && { member }),

@@ -20,6 +20,7 @@ import type { StartPosition } from '../wire/wal/replay.js';
 import { SnapDirectory } from '../wire/wal/snap-directory.js';
 import { WalWriter } from '../wire/wal/writer.js';
 import type { Fault } from './faults.js';
+import { Verdict } from './judge.js';
 import { ReceivedDatabases } from './received.js';
 import { SimValues } from './values.js';
 import { dataDir, type SimWorld } from './world.js';
@@ -42,8 +43,8 @@ export class SimStorage {
   readonly recovered: RecoveredLog;
   readonly values: SimValues;
   readonly databases: ReceivedDatabases;
+  readonly snaps: SnapDirectory;
   readonly #world: SimWorld;
-  readonly #snaps: SnapDirectory;
   readonly #writer: WalWriter;
   readonly #events: StorageEvents;
 
@@ -52,10 +53,10 @@ export class SimStorage {
     this.#world = world;
     this.#events = events;
     const folders = makeDataDirectory(disk, dataDir);
-    this.#snaps = new SnapDirectory(disk, folders.snap, crc32c, silentLogger);
-    this.#snaps.clean();
+    this.snaps = new SnapDirectory(disk, folders.snap, crc32c, silentLogger);
+    this.snaps.clean();
     const identity = { memberId: site.own.id, clusterId: site.clusterId };
-    const wal = open(world, folders.wal, identity, this.#snaps.newest()?.metadata);
+    const wal = open(world, folders.wal, identity, this.snaps.newest()?.metadata);
     this.#writer = new WalWriter(wal.tail, {
       disk,
       checksum: crc32c,
@@ -71,7 +72,7 @@ export class SimStorage {
     this.values = new SimValues(disk, world.values, events.changed);
     this.databases = new ReceivedDatabases(disk, folders.snap);
     this.#catchUpWith(this.recovered.snapshot.index);
-    this.#snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => {});
+    this.snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => {});
   }
 
   append(batch: WalBatch): void {
@@ -82,10 +83,10 @@ export class SimStorage {
 
   saveSnapshot(snapshot: Snapshot, done: () => void): void {
     const { counts, options } = this.#world;
-    this.#snaps.save(snapshot, (failure) => {
+    this.snaps.save(snapshot, (failure) => {
       if (failure !== undefined) throw failure;
       counts.snapshots++;
-      this.#snaps.purge(options.snapshotsMax, () => this.#snaps.releaseDatabases(snapshot.metadata.index, () => {}));
+      this.snaps.purge(options.snapshotsMax, () => this.snaps.releaseDatabases(snapshot.metadata.index, () => {}));
       done();
     });
   }
@@ -117,7 +118,7 @@ export class SimStorage {
       closed = true;
     });
     while (disk.turn());
-    if (!closed) throw new Error('a log that is closed ends');
+    check(closed, 'a log that is closed ends');
   }
 
   /**
@@ -141,7 +142,7 @@ function open(
   const place = { directory, checksum: crc32c, segmentBytes };
   if (!walExists(disk, directory)) return createWal({ ...place, disk }, metadataBytes(identity));
   const opening = openWalAt({ ...place, disk }, newest);
-  if (!opening.ok) throw new Error(`the log cannot be opened: ${opening.refusal.text}`);
+  if (!opening.ok) throw new Verdict(`the log cannot be opened: ${opening.refusal.text}`);
   const { wal } = opening;
   if (fault !== 'tornEndKept' || wal.repaired === undefined) return wal;
   return { ...wal, tail: { ...wal.tail, offset: Math.ceil(wal.repaired.writtenTo / 8) * 8 } };

@@ -49,7 +49,9 @@ export class ValuesImage {
 
   crash(random: Random, mode: CrashMode): void {
     const kept = mode === 'keep' || (mode === 'tear' && random.oneIn(2));
-    if (this.fault === 'commitTorn' && !kept) this.underWay = this.underWay.slice(0, this.underWay.length / 2);
+    // A torn first commit loses the membership, and the member then fails before its data can be compared.
+    const torn = this.fault === 'commitTorn' && this.durable.length > 0;
+    if (torn && !kept) this.underWay = this.underWay.slice(0, this.underWay.length / 2);
     else if (this.fault === 'recordsAhead' && !kept)
       this.underWay = this.underWay.filter(({ kind }) => kind === 'record' || kind === 'lease');
     else if (!kept) this.underWay = [];

@@ -12,7 +12,7 @@ import type { Store } from '../../mvcc/store.js';
 import type { SimHost } from '../host.js';
 import { rule } from '../judge.js';
 import { op } from '../random-client.js';
-import type { Scenario } from '../scenario.js';
+import type { EtcdIssue } from '../scenario.js';
 import type { Stage } from '../stage.js';
 
 /** Removes the deletions at the compacted revision, which a compaction must keep. */
@@ -63,7 +63,7 @@ const callsOfCompaction = 12;
 /** Slows compactions down, so that values are committed meanwhile and a crash interrupts them. */
 const alone = { size: 1, compactionBatchLimit: 2, snapshotCount: 1000, member: { compactionSleepMs: 120 } };
 
-export const compactions: readonly Scenario[] = [
+export const compactions: readonly EtcdIssue[] = [
   {
     issue: 17780,
     holds: 'the revision never decreases after a crash during a compaction',

@@ -2,7 +2,7 @@
 import { Chores } from '../../base/chores.js';
 import { storeMaintenance } from '../../rpc/store-maintenance.js';
 import type { SimHost } from '../host.js';
-import type { Scenario } from '../scenario.js';
+import type { EtcdIssue } from '../scenario.js';
 
 /**
  * Defragments as in production: the value store commits everything written to it, without `StateCommitter` requesting it.
@@ -12,7 +12,7 @@ export function defragment(host: SimHost, done: () => void = () => {}): void {
   storeMaintenance(host.assembled, new Chores(), rewrite).defragment(done);
 }
 
-export const crashes: readonly Scenario[] = [
+export const crashes: readonly EtcdIssue[] = [
   {
     issue: 13766,
     holds: 'the applied index never becomes durable before the values of its entries',

@@ -3,9 +3,9 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { rule } from '../judge.js';
-import type { Scenario } from '../scenario.js';
+import type { EtcdIssue } from '../scenario.js';
 
-export const leases: readonly Scenario[] = [
+export const leases: readonly EtcdIssue[] = [
   {
     issue: 15247,
     holds: 'a leader that was deposed while it hung revokes no lease',

@@ -1,9 +1,9 @@
 /** etcd issues about linearizable reads that missed a write. */
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { rule } from '../judge.js';
-import type { Scenario } from '../scenario.js';
+import type { EtcdIssue } from '../scenario.js';
 
-export const reads: readonly Scenario[] = [
+export const reads: readonly EtcdIssue[] = [
   {
     issue: 7331,
     holds: 'a new leader answers reads only once it knows what its predecessors committed',

@@ -1,12 +1,12 @@
 /** etcd issues about members that are restored from the leader's snapshot. */
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { rule } from '../judge.js';
-import type { Scenario } from '../scenario.js';
+import type { EtcdIssue } from '../scenario.js';
 import { defragment } from './crashes.js';
 
 const snapFolder = '/data/member/snap';
 
-export const snapshots: readonly Scenario[] = [
+export const snapshots: readonly EtcdIssue[] = [
   {
     issue: 14571,
     holds: 'a snapshot restores everything that decides whether a request is refused',

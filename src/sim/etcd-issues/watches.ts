@@ -4,7 +4,7 @@ import type { Watcher } from '../../mvcc/watch/watcher.js';
 import type { SimHost } from '../host.js';
 import { rule } from '../judge.js';
 import { op } from '../random-client.js';
-import type { Scenario } from '../scenario.js';
+import type { EtcdIssue } from '../scenario.js';
 import type { Stage } from '../stage.js';
 import { WatchClient } from '../watch-client.js';
 
@@ -66,7 +66,7 @@ function watchAhead(stage: Stage): void {
   rule(watch.events === 6, () => `${watch.events} events of 6`);
 }
 
-export const watches: readonly Scenario[] = [
+export const watches: readonly EtcdIssue[] = [
   {
     issue: 8411,
     holds: 'a watch receives the events that its member got through a snapshot',

@@ -1,0 +1,68 @@
+/** Bugs that Quorate once had in the renewal of leases. */
+import type { LeaseId } from '../../base/ids.js';
+import { rule, same } from '../judge.js';
+import type { Scenario } from '../scenario.js';
+
+const lease = 7n as LeaseId;
+
+export const leases: readonly Scenario[] = [
+  {
+    holds: 'a leader that stops refuses a waiting renewal, and does not forward it to itself',
+    /** The lessor takes a stop for a lost leadership, and so forwards the renewal to the leader that it knows. */
+    fault({ assembled: { leaseDuties } }) {
+      const { leadership } = leaseDuties;
+      const { whenSure } = leadership;
+      leadership.whenSure = (waiter) =>
+        whenSure.call(leadership, {
+          confirmed: () => waiter.confirmed(),
+          failed: () => waiter.failed('notPrimaryLessor'),
+        });
+    },
+    seen: /the leader forwards a renewal to itself/,
+    play(stage) {
+      const { leader } = stage;
+      const host = stage.hostOf(leader);
+      stage.clientOf(leader).leases.grant(lease, 600);
+      stage.settle();
+      // Without a quorum the leader cannot confirm that it still leads, so the renewal has to wait.
+      stage.cutOff(leader);
+      stage.until(() => !host.assembled.leaseDuties.leadership.isSure, 'the last confirmation to expire');
+      const { lessor } = host.server.services;
+      const results: string[] = [];
+      stage.reach(host, () =>
+        lessor.renew(lease, { renewed: () => results.push('renewed'), failed: (error) => results.push(error) }),
+      );
+      rule(host.assembled.member.isLeader && results.length === 0, () => 'the renewal does not wait at the leader');
+      // The bug recurses until the stack overflows. This reports its first round.
+      lessor.renew = () => rule(false, () => 'the leader forwards a renewal to itself');
+      // A leadership transfer cannot succeed either, so the process stops without one.
+      host.stop();
+      leader.kill();
+      same('result of the renewal', results.join(), 'stopped');
+    },
+  },
+  {
+    holds: 'a renewal clears a checkpoint that is proposed but not yet applied',
+    stage: { member: { leaseCheckpointMs: 5000 } },
+    /** A renewal looks only at the checkpoints that have been applied. */
+    fault({ assembled: { leaseDuties } }) {
+      Object.defineProperty(leaseDuties, 'hasPendingCheckpoint', { get: () => false });
+    },
+    seen: /lease 7 ends at/,
+    play(stage) {
+      const { leader, follower: next } = stage;
+      const { member, leases: book } = stage.hostOf(leader).assembled;
+      const client = stage.clientOf(leader);
+      client.leases.grant(lease, 12);
+      stage.settle();
+      stage.until(() => member.pendingProposals > 0, 'the proposal of a checkpoint');
+      rule(book.checkpointedSecondsOf(book.slotOf(lease)) === 0, () => 'the checkpoint was applied before the renewal');
+      client.leases.keepAlive(lease);
+      stage.until(() => !client.waiting && member.pendingProposals === 0, 'the renewal and the checkpoint');
+      // The next leader starts from the checkpoint, if there is one. The judge knows what the renewal promised.
+      leader.enter(() => member.transferLeader(next.id));
+      stage.until(() => stage.hostOf(next).assembled.member.isLeader, 'a new leader');
+      stage.until(() => !stage.judge.model.leases.has(lease), 'the end of the lease');
+    },
+  },
+];

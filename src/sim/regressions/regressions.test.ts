@@ -1,0 +1,13 @@
+// Proves: bugs that random runs of clusters once found in Quorate stay fixed, and each scenario fails when its bug is
+// planted again. A seed cannot prove that, because any change of the simulator gives it another schedule.
+import { ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { detectsMistake, runScenario } from '../scenario.js';
+import { hashes } from './hashes.js';
+import { leases } from './leases.js';
+import { snapshots } from './snapshots.js';
+
+for (const scenario of [...leases, ...snapshots, ...hashes]) {
+  test(scenario.holds, () => runScenario(scenario));
+  test(`fails with the mistake planted: ${scenario.holds}`, () => ok(detectsMistake(scenario)));
+}

@@ -1,0 +1,50 @@
+/** A bug that Quorate once had with the databases that arrive with snapshots. */
+import { type Message, messageType } from '../../wire/raftpb/types.js';
+import { rule } from '../judge.js';
+import type { Scenario } from '../scenario.js';
+
+const snapFolder = '/data/member/snap';
+
+export const snapshots: readonly Scenario[] = [
+  {
+    holds: 'the database of an accepted snapshot is not purged because of a newer one that raft has not seen',
+    stage: { snapshotsMax: 1 },
+    /** Databases are purged by count, like snapshot files. */
+    fault({ snaps, id }, { machines }) {
+      const { purge } = snaps;
+      const disk = machines.find((machine) => machine.id === id)?.world.disk;
+      snaps.purge = (keep, done) => {
+        const databases = (disk?.list(snapFolder) ?? []).filter((name) => name.endsWith('.snap.db')).sort();
+        for (const name of databases.slice(0, -keep)) disk?.removeNow(`${snapFolder}/${name}`);
+        purge.call(snaps, keep, done);
+      };
+    },
+    seen: /a process ended itself/,
+    play(stage) {
+      const { follower } = stage;
+      const host = stage.hostOf(follower);
+      stage.fallBehind(follower);
+      // The databases are stored, but raft does not get their messages.
+      const { received } = host;
+      const held: Message[] = [];
+      host.received = (message) => {
+        if (message.type === messageType.snap) held.push(message);
+        else received.call(host, message);
+      };
+      const indexOf = (message: Message | undefined) => message?.snapshot?.metadata.index ?? 0;
+      stage.network.openAll();
+      stage.until(() => held.length > 0, 'a snapshot');
+      stage.write(stage.leader, 40);
+      stage.until(() => indexOf(held.at(-1)) > indexOf(held[0]), 'a newer snapshot');
+      stage.cutOff(follower);
+      const [older, newer] = [indexOf(held[0]), indexOf(held.at(-1))];
+      rule(host.databases.has(older) && host.databases.has(newer), () => 'the follower does not have both databases');
+      host.received = received;
+      stage.reach(host, () => {
+        for (const message of held.slice(0, 1)) host.received(message);
+      });
+      stage.until(() => host.assembled.member.applied === older, 'the older snapshot to be restored');
+      stage.powerFails(follower, 'drop');
+    },
+  },
+];

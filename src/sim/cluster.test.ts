@@ -1,69 +1,49 @@
-// Proves: a cluster of production members keeps every rule through a minute of all kinds of faults, and recovers soon
-// after they end. `node tools/sim.js cluster` runs for as long as you like.
+// Proves: a cluster of production members keeps every rule through all kinds of faults, and recovers soon after they
+// end. `cluster.long.test.ts` has more runs, and `node tools/sim.js cluster` runs for as long as you like.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ClusterFault, clusterFaults } from './cluster-faults.js';
-import { noClusterTotals, seedThatShows, simulateCluster } from './cluster-run.js';
+import { messageType } from '../wire/raftpb/types.js';
+import { SimCluster } from './cluster.js';
+import { noClusterTotals, simulateCluster } from './cluster-run.js';
+import { checkTotals, forRuns } from './runs.js';
 
-/** Adds the command that reproduces a failure to its message. */
-function forSeeds(seeds: Iterable<number>, run: (seed: number) => void): void {
-  for (const seed of seeds) {
-    try {
-      run(seed);
-    } catch (cause) {
-      const text = cause instanceof Error ? cause.message : String(cause);
-      throw new Error(`node tools/sim.js cluster --seed ${seed}: ${text}`, { cause });
-    }
-  }
-}
-
-test('clusters keep their rules under faults, and recover', () => {
+test('a cluster keeps its rules under faults, and recovers', () => {
   const totals = noClusterTotals();
-  forSeeds([11, 12, 13], (seed) => simulateCluster(seed, totals));
-  // A simulation in which nothing happens proves nothing.
-  const wanted = {
-    elections: 6,
-    entries: 300,
-    answers: 300,
-    starts: 12,
-    v2Changes: 100,
-    v2Expired: 5,
-    v2Events: 100,
-  } as const;
-  for (const [name, least] of Object.entries(wanted)) {
-    const count = totals[name as keyof typeof totals];
-    ok(count >= least, `${name}: ${count}`);
+  forRuns('node tools/sim.js cluster --seconds 30', [3], (seed) => simulateCluster(seed, totals, 'none', 30_000));
+  checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
+});
+
+// A member rightly refuses requests while the leader changes, and the judge once took that for a fault.
+test('the final inspection waits for the end of a leadership transfer', () => {
+  const cluster = new SimCluster(1);
+  cluster.run(3000);
+  // The clients stop, so that only the transfer can delay the inspection.
+  cluster.healing = true;
+  cluster.run(3000);
+  const { leader } = cluster;
+  const next = cluster.machines.find((machine) => machine !== leader);
+  ok(leader?.host !== undefined && next !== undefined);
+  const { member } = leader.host.assembled;
+  // The successor is never told to campaign, so the transfer lasts until it times out.
+  cluster.network.tampering.arrives = (message) => (message.type === messageType.timeoutNow ? [] : [message]);
+  leader.enter(() => member.transferLeader(next.id));
+  ok(member.isHandingOver);
+  let calls = 0;
+  for (const host of cluster.serving) {
+    const { call } = host;
+    host.call = (path, headers) => {
+      calls++;
+      ok(!member.isHandingOver, `${path} is called during the transfer`);
+      return call.call(host, path, headers);
+    };
   }
+  cluster.heal();
+  ok(calls > 0);
 });
 
 test('the same seed gives the same run', () => {
   const [once, again] = [noClusterTotals(), noClusterTotals()];
-  simulateCluster(7, once, 'none', 10_000);
-  simulateCluster(7, again, 'none', 10_000);
+  simulateCluster(7, once, 'none', 5000);
+  simulateCluster(7, again, 'none', 5000);
   equal(JSON.stringify(once), JSON.stringify(again));
 });
-
-/** Seeds that once revealed a fault, with a description of it. */
-const found: readonly (readonly [seed: number, what: string])[] = [
-  [1185, 'the database that the log rests on, purged for one of a later index that raft never heard of'],
-  [1289, 'a lease renewed while a checkpoint of it was on its way, and ended by the next leader as if it had not been'],
-  [1017, 'a leader that stops in good order and asks itself to renew a lease, for ever'],
-  [4, 'a CORRUPT alarm where no key was alive: hashes that differ by how far compactions had come'],
-  [2192, 'no fault of a member: the judge asked while leadership was being handed over, and was told so'],
-  [2, 'restores that had been taken out: a log that rests on a database which nobody fetched'],
-];
-
-test('seeds that once revealed a fault pass', () => {
-  forSeeds(
-    found.map(([seed]) => seed),
-    (seed) => simulateCluster(seed, noClusterTotals()),
-  );
-});
-
-/** Faults that take many runs to find. `tools/sim.js cluster --planted` covers them. */
-const rare: readonly ClusterFault[] = ['staleReads', 'watchSkipsSnapshot', 'snapshotTooNew', 'confChangeLost'];
-
-for (const fault of clusterFaults) {
-  if (rare.includes(fault)) continue;
-  test(`the judge sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 20, 20_000) !== undefined));
-}

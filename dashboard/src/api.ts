@@ -1,11 +1,6 @@
 /** Requests to the member that serves this page, and to no other host. */
+import { Refused } from './refused';
 import { mustLogIn, token, user } from './session';
-
-/** The member refused, with its own text. */
-export class Refused extends Error {}
-
-/** Why something failed, as text to show. */
-export const reasonOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
 /** The page is at `.../ui/`, perhaps below the path of a proxy. The API is beside it. */
 const base = new URL('../', location.href.replace(/[?#].*/, ''));

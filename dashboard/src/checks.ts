@@ -1,7 +1,7 @@
 /** The alerts that people know from etcd, each with its value, its limit, and what to do. */
 import type { Cluster, Member, Row } from '../../src/dashboard/views';
-import { fullestOf } from './cluster';
 import { size, whole, withMs } from './figures';
+import { fullestOf } from './membership';
 import { syncMsMax } from './syncs';
 import { rowOf } from './tapes';
 import { t } from './texts';

@@ -1,36 +1,19 @@
 /** The cluster as it is, asked for once a second. */
 import { computed, signal } from '@preact/signals';
-import type { Cluster, Member, View } from '../../src/dashboard/views';
-import { ask, Refused } from './api';
+import type { Cluster, Member } from '../../src/dashboard/views';
+import { ask } from './api';
+import { leaderAmong, viewsOf } from './membership';
+import { Refused } from './refused';
 import { mustLogIn } from './session';
 import { mayBecomeSlow } from './syncs';
 import { newestSecond, newSeconds, record } from './tapes';
-
-/** A member that was added and has not started yet has no name. */
-export const nameOf = ({ name, id }: Pick<Member, 'name' | 'id'>): string => name || id;
-export const votersAmong = (members: readonly Member[]): readonly Member[] =>
-  members.filter(({ isLearner }) => !isLearner);
-export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
-const viewsOf = (members: readonly Member[]): readonly View[] =>
-  members.flatMap(({ view }) => (view === null ? [] : [view]));
-/** The largest database. */
-export const fullestOf = (members: readonly Member[]): View | undefined =>
-  viewsOf(members).toSorted((a, b) => b.sizeBytes - a.sizeBytes)[0];
 
 /** Its members are in the order of their names. */
 export const cluster = signal<Cluster | undefined>(undefined);
 /** Why there was no answer, and since when. The last figures stay, but they are old. */
 export const lost = signal<{ readonly sinceMs: number; readonly reason: string } | undefined>(undefined);
 
-export const leader = computed(() => {
-  const { members = [] } = cluster.value ?? {};
-  // A member that was cut off may still believe in an old leader. The highest term is right.
-  const views = viewsOf(members);
-  const newest = views.toSorted((a, b) => b.term - a.term).find((view) => view.leader !== null);
-  const isOver = views.some((view) => newest !== undefined && view.term > newest.term);
-  const found = isOver ? undefined : members.find(({ id }) => id === newest?.leader);
-  return found?.state === 'silent' && !members.some(({ view }) => view?.leader === found.id) ? undefined : found;
-});
+export const leader = computed(() => leaderAmong(cluster.value?.members ?? []));
 
 export const ownMember = computed(() => cluster.value?.members.find(({ id }) => id === cluster.value?.seenFrom));
 

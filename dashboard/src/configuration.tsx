@@ -1,7 +1,7 @@
 /** The options that the members run with, side by side, and what set each of them. */
 import { useState } from 'preact/hooks';
 import type { Setting, Told } from '../../src/dashboard/views';
-import { nameOf } from './cluster';
+import { nameOf } from './membership';
 import { Refusal } from './slow';
 import { t } from './texts';
 import { useTold } from './told';

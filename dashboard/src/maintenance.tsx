@@ -3,10 +3,11 @@ import type { View } from '../../src/dashboard/views';
 import { ask } from './api';
 import { backup } from './backup';
 import { canChange } from './can-change';
-import { cluster, nameOf, ownMember } from './cluster';
+import { cluster, ownMember } from './cluster';
 import { Command } from './command';
 import { size, whole } from './figures';
 import { decimalOf } from './ids';
+import { nameOf } from './membership';
 import { type Asked, askFirst } from './question';
 import { t } from './texts';
 

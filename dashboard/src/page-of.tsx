@@ -1,5 +1,5 @@
 import type { Member } from '../../src/dashboard/views';
-import { nameOf } from './cluster';
+import { nameOf } from './membership';
 
 /** A link to another member's own page. */
 export function PageOf({ member, hash = '' }: { member: Member; hash?: string }) {

@@ -7,8 +7,8 @@
  *     follower     |████ disk ██████|
  */
 import type { Cluster, Follower, Member } from '../../src/dashboard/views';
-import { quorumOf, votersAmong } from './cluster';
 import { duration, ms, whole, withMs } from './figures';
+import { quorumOf, votersAmong } from './membership';
 import { lastOf, rowOf } from './tapes';
 import { t } from './texts';
 import { laggardsOf } from './troubles/speed';

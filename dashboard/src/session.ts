@@ -1,5 +1,6 @@
 /** Who is logged in, and how the page looks. The token leaves this page only in the header of its own requests. */
 import { effect, signal } from '@preact/signals';
+import { language } from './texts';
 
 /** Storage may be forbidden, for example in a private window. The page then forgets. */
 function kept(storage: () => Storage, name: string) {
@@ -44,9 +45,10 @@ export function changeTheme(): void {
   theme.value = isLight.value ? 'dark' : 'light';
 }
 
-export const language = kept(() => localStorage, 'quorate.language');
-if (language.value === '') language.value = navigator.language.startsWith('zh') ? 'zh' : 'en';
+const storedLanguage = kept(() => localStorage, 'quorate.language');
+language.value = storedLanguage.value || (navigator.language.startsWith('zh') ? 'zh' : 'en');
 effect(() => {
+  storedLanguage.value = language.value;
   document.documentElement.lang = language.value;
 });
 

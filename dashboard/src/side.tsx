@@ -5,8 +5,8 @@ import { opened } from './find';
 import { Mark } from './mark';
 import { pages } from './pages';
 import { linkTo, place } from './place';
-import { changeTheme, language, logOut, token, user } from './session';
-import { t } from './texts';
+import { changeTheme, logOut, token, user } from './session';
+import { language, t } from './texts';
 
 export function Side() {
   return (

@@ -1,7 +1,7 @@
 /** The last requests that took long, on all members, and what they waited for. */
 import type { SlowRequest } from '../../src/dashboard/views';
-import { nameOf } from './cluster';
 import { clock, ms, withMs } from './figures';
+import { nameOf } from './membership';
 import { t } from './texts';
 import { useTold } from './told';
 

@@ -1,6 +1,9 @@
 /** Texts in the reader's language, with values for the names in braces. */
+import { signal } from '@preact/signals';
 import { chinese } from './chinese';
-import { language } from './session';
+
+/** `session.ts` sets it when the page starts, and stores the reader's choice. */
+export const language = signal('en');
 
 export type Text = keyof typeof chinese;
 

@@ -2,8 +2,9 @@
  * What an operator must know first: one sentence, one number, what to do. Worked out from the cluster as it answers now.
  * The first trouble that applies is the verdict; the order is that of their cost to clients.
  */
-import { nameOf, quorumOf, votersAmong } from './cluster';
+
 import { duration, ms } from './figures';
+import { nameOf, quorumOf, votersAmong } from './membership';
 import { t } from './texts';
 import { corrupt, parted } from './troubles/data';
 import { cutOff, noLeader, noQuorum, silentMember } from './troubles/quorum';

@@ -9,9 +9,10 @@ import type { Caller } from '../../../src/client/caller';
 import { EtcdError } from '../../../src/client/errors';
 import { AlarmRequestAlarmAction } from '../../../src/gen/api';
 import { grpcCode } from '../../../src/wire/grpc/service';
-import { ask, reasonOf } from '../api';
+import { ask } from '../api';
 import { fromBase64, toBase64 } from '../bytes';
 import { canChange } from '../can-change';
+import { reasonOf } from '../refused';
 import { running } from './around';
 
 const prefix = '/etcdserverpb.';

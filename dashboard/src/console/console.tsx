@@ -1,8 +1,8 @@
 /** A line for commands of `quoratectl`. They do what the user who is logged in may do, and nothing else. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { reasonOf } from '../api';
 import { takeFocus } from '../focus';
+import { reasonOf } from '../refused';
 import { t } from '../texts';
 
 /** Long answers would make the page slow. */

@@ -3,26 +3,11 @@
  * it scrolls into view, so the tree stands at once however many keys there are.
  */
 import { computed, effect, signal } from '@preact/signals';
-import { ask, reasonOf } from '../api';
+import { ask } from '../api';
 import { fromBase64, percentEncoded, shownKey } from '../bytes';
+import { reasonOf } from '../refused';
 import { type Asked, asked, isSearch, queryFor } from './asked';
-
-export interface Entry {
-  readonly bytes: Uint8Array;
-  /** The whole key as text. */
-  readonly key: string;
-  /** Missing for a key. Null if there are too many to count them as they were. */
-  readonly keys?: number | null;
-  readonly storedBytes?: number;
-  readonly revision?: number;
-}
-
-interface Folder {
-  readonly entries: readonly Entry[];
-  /** Where the next page begins. */
-  readonly next: Uint8Array | undefined;
-  readonly keys: number | undefined;
-}
+import { type Entry, type Folder, foldersAbove, rowsOf, top } from './tree-rows';
 
 interface Answer {
   readonly keys?: number;
@@ -30,20 +15,8 @@ interface Answer {
   readonly next?: string;
 }
 
-export type TreeRow =
-  | {
-      readonly kind: 'entry';
-      readonly entry: Entry;
-      readonly depth: number;
-      readonly name: string;
-      readonly isOpen: boolean;
-    }
-  | { readonly kind: 'more'; readonly folder: string; readonly depth: number };
-
 const pageEntries = 200;
 const entriesMax = 1000;
-/** The name of what is at the top. No key is shown like this. */
-const top = '\0';
 
 const folders = signal<ReadonlyMap<string, Folder>>(new Map());
 /** The open folders by their names. */
@@ -100,10 +73,7 @@ export function toggle({ key, bytes }: Pick<Entry, 'key' | 'bytes'>, isOpen = !o
 
 /** Opens the folders above a key. */
 export function reveal(bytes: Uint8Array): void {
-  for (let at = bytes.indexOf(0x2f, 1); at >= 0; at = bytes.indexOf(0x2f, at + 1)) {
-    const folder = bytes.slice(0, at + 1);
-    toggle({ key: shownKey(folder), bytes: folder }, true);
-  }
+  for (const folder of foldersAbove(bytes)) toggle({ key: shownKey(folder), bytes: folder }, true);
 }
 
 /** Reads again what is shown. Long folders, searches and what was long ago stay as they are. */
@@ -123,22 +93,7 @@ export async function refresh(): Promise<void> {
 }
 
 /** Scrolling draws the tree for each frame, so this must not be worked out each time. */
-export const rows = computed((): readonly TreeRow[] => {
-  const found: TreeRow[] = [];
-  const add = (name: string, depth: number) => {
-    const folder = folders.value.get(name);
-    for (const entry of folder?.entries ?? []) {
-      const isOpen = entry.keys !== undefined && open.value.has(entry.key);
-      // Below the top, a name is what follows its folder. At the top it is whole, also if somebody searched.
-      found.push({ kind: 'entry', entry, depth, name: depth === 0 ? entry.key : entry.key.slice(name.length), isOpen });
-      if (isOpen) add(entry.key, depth + 1);
-    }
-    // A folder that was just opened is read when this row is in view.
-    if (folder === undefined || folder.next !== undefined) found.push({ kind: 'more', folder: name, depth });
-  };
-  add(top, 0);
-  return found;
-});
+export const rows = computed(() => rowsOf(folders.value, open.value));
 
 /** What is shown, with how many keys there are. */
 export const shown = (): Folder | undefined => folders.value.get(top);

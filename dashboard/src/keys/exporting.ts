@@ -1,12 +1,12 @@
 /** Takes keys out of the cluster as lines of JSON, as `quoratectl export` does. */
-import { textOf, toBase64, typedKey } from '../bytes';
+import { typedKey } from '../bytes';
 import { download } from '../download';
 import { whole } from '../figures';
-import { hexOf } from '../ids';
 import { type Asked, textIn } from '../question';
 import { t } from '../texts';
+import { pairLine } from './key-file';
 import { keyArgument } from './quoted';
-import { rangeOf, type Version } from './store';
+import { rangeOf } from './store';
 
 export function exporting(folder: string, revision: number): Asked {
   return {
@@ -31,13 +31,4 @@ export function exporting(folder: string, revision: number): Asked {
       download(parts, 'keys.jsonl');
     },
   };
-}
-
-const pairLine = ({ key, value, lease }: Version): string =>
-  `${JSON.stringify({ ...named('key', key), ...named('value', value), ...(lease !== '0' && { lease: hexOf(lease) }) })}\n`;
-
-/** What is no text is in base64, under another name. */
-function named(name: string, bytes: Uint8Array): object {
-  const text = textOf(bytes);
-  return text === undefined ? { [`${name}64`]: toBase64(bytes) } : { [name]: text };
 }

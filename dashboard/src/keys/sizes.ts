@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import { ask } from '../api';
 import { percentEncoded } from '../bytes';
-import type { Entry } from './entries';
+import type { Entry } from './tree-rows';
 
 const freshMs = 300_000;
 /** A folder is measured again sooner if the number of its keys has changed by this share. */

@@ -1,8 +1,9 @@
 /** Reads and writes keys through `/v3/`, with the permissions of the user. */
 import { rangeEndOfPrefix } from '../../../src/base/range-ends';
 import type { KeyHistory } from '../../../src/dashboard/views';
-import { ask, reasonOf } from '../api';
+import { ask } from '../api';
 import { fromBase64, percentEncoded, toBase64 } from '../bytes';
+import { reasonOf } from '../refused';
 
 export interface Version {
   readonly key: Uint8Array;

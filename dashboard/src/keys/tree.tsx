@@ -2,8 +2,9 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { short, size } from '../figures';
 import { t } from '../texts';
-import { type Entry, loadMore, refusal, rows, type TreeRow, toggle } from './entries';
+import { loadMore, refusal, rows, toggle } from './entries';
 import { measure, sizeOf } from './sizes';
+import type { Entry, TreeRow } from './tree-rows';
 
 /** As in `keys.css`. */
 const rowHigh = 24;

@@ -1,7 +1,7 @@
 /** Members whose data differ: the worst there is, because clients read different values. */
 import type { Cluster } from '../../../src/dashboard/views';
-import { nameOf } from '../cluster';
 import { whole } from '../figures';
+import { nameOf } from '../membership';
 import { t } from '../texts';
 import { listed, type Remedy, type Trouble } from './trouble';
 

@@ -1,6 +1,6 @@
 /** Members that do not answer, and what that means for the others. */
 import type { Member } from '../../../src/dashboard/views';
-import { nameOf, quorumOf, votersAmong } from '../cluster';
+import { nameOf, quorumOf, votersAmong } from '../membership';
 import { t } from '../texts';
 import { isSilent, listed, reaching, starting, type Trouble, type Verdict } from './trouble';
 

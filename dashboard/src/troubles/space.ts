@@ -1,7 +1,8 @@
 /** The quota is reached, or will be soon. */
-import { fullestOf } from '../cluster';
+
 import { duration, size, sizeParts } from '../figures';
 import { fullSoonIn } from '../forecast';
+import { fullestOf } from '../membership';
 import { rowOf } from '../tapes';
 import { t } from '../texts';
 import type { Remedy, Step, Trouble, Verdict } from './trouble';

@@ -1,7 +1,7 @@
 /** Members that are too slow to stand in for another. */
 import type { Follower, Member } from '../../../src/dashboard/views';
-import { nameOf } from '../cluster';
 import { ms, whole } from '../figures';
+import { nameOf } from '../membership';
 import { slowSyncOf } from '../syncs';
 import { t } from '../texts';
 import { isSilent, type Trouble } from './trouble';

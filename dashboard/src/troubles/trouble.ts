@@ -1,6 +1,6 @@
 /** What can be wrong, and what to do about it. Each trouble looks at the facts, and is undefined if it does not apply. */
 import type { Cluster, Member } from '../../../src/dashboard/views';
-import { nameOf } from '../cluster';
+import { nameOf } from '../membership';
 import { t } from '../texts';
 
 export interface Step {

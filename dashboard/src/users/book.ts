@@ -2,8 +2,9 @@
 
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../../src/base/range-ends';
-import { ask, reasonOf } from '../api';
+import { ask } from '../api';
 import { bytesOf, fromBase64, lettersOf, shownKey, toBase64, typedKey } from '../bytes';
+import { reasonOf } from '../refused';
 
 export interface Permission {
   readonly type: 'READ' | 'WRITE' | 'READWRITE';

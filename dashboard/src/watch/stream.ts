@@ -2,8 +2,9 @@
 
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../../src/base/range-ends';
-import { Refused, resultsIn, send } from '../api';
+import { resultsIn, send } from '../api';
 import { fromBase64, shownKey, toBase64 } from '../bytes';
+import { Refused } from '../refused';
 
 export interface Change {
   readonly kind: 'PUT' | 'DEL';

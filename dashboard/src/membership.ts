@@ -1,0 +1,22 @@
+/** What a list of members says: who votes, how many are a quorum, and who leads. */
+import type { Member, View } from '../../src/dashboard/views';
+
+/** A member that was added and has not started yet has no name. */
+export const nameOf = ({ name, id }: Pick<Member, 'name' | 'id'>): string => name || id;
+export const votersAmong = (members: readonly Member[]): readonly Member[] =>
+  members.filter(({ isLearner }) => !isLearner);
+export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
+export const viewsOf = (members: readonly Member[]): readonly View[] =>
+  members.flatMap(({ view }) => (view === null ? [] : [view]));
+/** The largest database. */
+export const fullestOf = (members: readonly Member[]): View | undefined =>
+  viewsOf(members).toSorted((a, b) => b.sizeBytes - a.sizeBytes)[0];
+
+export function leaderAmong(members: readonly Member[]): Member | undefined {
+  // A member that was cut off may still believe in an old leader. The highest term is right.
+  const views = viewsOf(members);
+  const newest = views.toSorted((a, b) => b.term - a.term).find((view) => view.leader !== null);
+  const isOver = views.some((view) => newest !== undefined && view.term > newest.term);
+  const found = isOver ? undefined : members.find(({ id }) => id === newest?.leader);
+  return found?.state === 'silent' && !members.some(({ view }) => view?.leader === found.id) ? undefined : found;
+}

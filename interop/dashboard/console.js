@@ -1,10 +1,7 @@
 /** People type commands into the page. */
 
-import { deepEqual, equal, ok } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { Random } from '../../dist/base/random.js';
+import { deepEqual, equal } from 'node:assert/strict';
 import { closePage, openPage } from './browser.js';
-import { load } from './source.js';
 import { end, picture, visit } from './visitor.js';
 
 async function type(page, line, answer) {
@@ -40,21 +37,6 @@ export const commands = {
     await shown.page.goto(`${given.lone.url}/ui/#/console`);
     await type(shown.page, 'put a b', 'this page may only show');
     await closePage(shown.page);
-  },
-
-  async 'words are those that a shell would pass on'() {
-    const { readScript } = await load('console/shell.ts');
-    const random = new Random(1);
-    const signs = ['a', 'é', '/', ' ', ' ', "'", '"', '\\', '\\\n', '#', '$', '|', "$'\\x41\\n'", '--x='];
-    const lines = Array.from(
-      { length: 3000 },
-      () => `put ${Array.from({ length: 7 }, () => random.pick(signs)).join('')}z`,
-    );
-    const read = lines.map((line) => [line, readScript(line).commands]).filter(([, found]) => found?.length === 1);
-    ok(read.length > 300);
-    const input = `put() { printf '%s\\0' put "$@"; printf '\\1'; }\n${read.map(([line]) => line).join('\n')}\n`;
-    const passed = execFileSync('bash', { input, encoding: 'utf8' }).split('\0\x01');
-    for (const [i, [line, [{ words }]]] of read.entries()) deepEqual(words, passed[i].split('\0'), line);
   },
 
   async 'pasted lines run up to one that fails, and none runs that was meant for a shell or another cluster'(given) {

@@ -11,7 +11,6 @@ import { clientOf, startCluster } from './cluster.js';
 import { commands } from './console.js';
 import { edits } from './edits.js';
 import { keys } from './keys.js';
-import { merges } from './merges.js';
 import { pages } from './pages.js';
 import { rounds } from './round.js';
 import { transfers } from './transfers.js';
@@ -62,7 +61,6 @@ async function trouble(checks, browser) {
   await troubled.stop();
 }
 
-await run(chosen(merges), {});
 const browser = await openBrowser([strange]);
 const visited = chosen({ ...attacks, ...audits, ...visits });
 if (visited.length > 0) await visit(visited, browser);

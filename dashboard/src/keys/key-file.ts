@@ -17,7 +17,7 @@ function named(name: string, bytes: Uint8Array): object {
 /** All lines are read before anything is put. */
 export function pairsIn(file: Uint8Array): readonly ReadPair[] {
   return decoded(file)
-    .split('\n')
+    .split(/\r\n?|\n/)
     .flatMap((line, at) => {
       const pairs = line.trim() === '' ? [] : readPairs(line);
       if (pairs === undefined)

@@ -1,4 +1,5 @@
 /** The rows of the tree of keys, given the folders that were read and those that are open. */
+import { shownKey } from '../bytes';
 
 export interface Entry {
   readonly bytes: Uint8Array;
@@ -32,20 +33,31 @@ export const top = '\0';
 
 export function rowsOf(folders: ReadonlyMap<string, Folder>, open: ReadonlyMap<string, unknown>): readonly TreeRow[] {
   const found: TreeRow[] = [];
-  const add = (name: string, depth: number) => {
+  const add = (parent: Entry | undefined, depth: number) => {
+    const name = parent?.key ?? top;
     const folder = folders.get(name);
     for (const entry of folder?.entries ?? []) {
       const isOpen = entry.keys !== undefined && open.has(entry.key);
       // Below the top, a name is what follows its folder. At the top it is whole, also if somebody searched.
-      found.push({ kind: 'entry', entry, depth, name: depth === 0 ? entry.key : entry.key.slice(name.length), isOpen });
-      if (isOpen) add(entry.key, depth + 1);
+      found.push({
+        kind: 'entry',
+        entry,
+        depth,
+        name: parent === undefined ? entry.key : nameIn(parent, entry),
+        isOpen,
+      });
+      if (isOpen) add(entry, depth + 1);
     }
     // A folder that was just opened is read when this row is in view.
     if (folder === undefined || folder.next !== undefined) found.push({ kind: 'more', folder: name, depth });
   };
-  add(top, 0);
+  add(undefined, 0);
   return found;
 }
+
+/** A key that is no text is shown with escapes throughout, so it may not begin as its folder is shown. */
+const nameIn = (folder: Entry, { key, bytes }: Entry): string =>
+  key.startsWith(folder.key) ? key.slice(folder.key.length) : shownKey(bytes.subarray(folder.bytes.length));
 
 /** The folders that hold a key, outermost first. A slash at the start belongs to the first folder's name. */
 export function foldersAbove(key: Uint8Array): readonly Uint8Array[] {

@@ -8,9 +8,10 @@ export const votersAmong = (members: readonly Member[]): readonly Member[] =>
 export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
 export const viewsOf = (members: readonly Member[]): readonly View[] =>
   members.flatMap(({ view }) => (view === null ? [] : [view]));
-/** The largest database. */
+const quotaShareOf = ({ sizeBytes, quotaBytes }: View): number => (quotaBytes ? sizeBytes / quotaBytes : 0);
+/** The database that is closest to its quota, or the largest if none has one. */
 export const fullestOf = (members: readonly Member[]): View | undefined =>
-  viewsOf(members).toSorted((a, b) => b.sizeBytes - a.sizeBytes)[0];
+  viewsOf(members).toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a) || b.sizeBytes - a.sizeBytes)[0];
 
 export function leaderAmong(members: readonly Member[]): Member | undefined {
   // A member that was cut off may still believe in an old leader. The highest term is right.

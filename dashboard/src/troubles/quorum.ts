@@ -12,6 +12,8 @@ export const cutOff: Trouble = ({ cluster, leader }) => {
   // Who hears a leader is not cut off, however busy the others are. A leader itself takes seconds to step down.
   const hearsLeader = leader !== undefined && leader.id !== seenFrom;
   if (hearsLeader || own === undefined || others.length < 2 || !others.every(isSilent)) return undefined;
+  // The only voter needs no other member to take writes.
+  if (!own.isLearner && votersAmong(members).length === 1) return undefined;
   const name = nameOf(own);
   return {
     mood: 'bad',

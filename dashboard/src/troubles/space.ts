@@ -25,7 +25,7 @@ export const noSpace: Trouble = ({ cluster, leader }) => {
 };
 
 export const nearlyFull: Trouble = ({ cluster }) => {
-  const fullest = fullestOf(cluster.members.filter(({ view }) => view?.quotaBytes));
+  const fullest = fullestOf(cluster.members);
   if (!fullest?.quotaBytes || fullest.sizeBytes < nearly * fullest.quotaBytes) return undefined;
   return {
     mood: 'warn',

@@ -1,7 +1,7 @@
 /** Members that are too slow to stand in for another. */
 import type { Follower, Member } from '../../../src/dashboard/views';
 import { ms, whole } from '../figures';
-import { nameOf } from '../membership';
+import { nameOf, quorumOf, votersAmong } from '../membership';
 import { slowSyncOf } from '../syncs';
 import { t } from '../texts';
 import { isSilent, type Trouble } from './trouble';
@@ -14,14 +14,15 @@ export const slowDisk: Trouble = ({ cluster, leader }) => {
   if (member === undefined) return undefined;
   const [name, leads] = [nameOf(member), member.id === leader?.id];
   const other = cluster.members.find((each) => each !== member && !each.isLearner && !isSilent(each));
+  const voters = votersAmong(cluster.members).length;
+  const isNeededForQuorum = !member.isLearner && quorumOf(voters) === voters;
   return {
     mood: 'warn',
     short: t('{name}: slow disk', { name }),
     title: t('The disk of {name} is slow.', { name }),
-    text:
-      cluster.members.length === 1
-        ? t('Each write waits for it.')
-        : t('Writes go on as fast as the disks of the others. If one of them fails, each write waits for this one.'),
+    text: isNeededForQuorum
+      ? t('Each write waits for it.')
+      : t('Writes go on as fast as the disks of the others. If one of them fails, each write waits for this one.'),
     one: [t('Disk sync'), ms(slowSyncOf(member.id) ?? null), 'ms', t('should be below 10 ms')],
     remedy: {
       title: t('Give {name} a disk that keeps up', { name }),

@@ -15,6 +15,9 @@ import { putCompany } from './company.js';
 import { Operator } from './operator.js';
 import { base64, end, limits, limitsKey, picture } from './visitor.js';
 
+/** A call to a busy member ends at the first of these. */
+const timeouts = { requestTimeoutMs: 180_000, dialTimeoutMs: 180_000, keepaliveTimeoutMs: 180_000 };
+
 export const rounds = {
   async 'every page and action works with the keyboard alone, without users and with them'(given) {
     await round(given, undefined, 'dark');
@@ -25,7 +28,7 @@ export const rounds = {
 async function round({ browser, troubled, shots, keyCount }, user, colorScheme) {
   const leader = await troubled.leader();
   const url = troubled.urls[leader];
-  const etcd = connect(url, { timeoutMs: 180_000, ...(user && { auth: { user, password: user } }) });
+  const etcd = connect(url, { ...timeouts, ...(user && { auth: { user, password: user } }) });
   if (user === undefined) await putCompany(etcd, keyCount);
   const opened = await openPage(browser, `${url}/ui/`, { colorScheme });
   const { page } = opened;

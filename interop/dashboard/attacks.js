@@ -1,7 +1,7 @@
 /** What must not happen: each attack that a page in a browser has to expect, tried in a browser. */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { createServer } from 'node:http';
-import { closePage, openContext, openPage } from './browser.js';
+import { closePage, openContext, openPage } from '../../tests/harness/browser.js';
 import { logIn } from './visitor.js';
 
 const harm = `<img src=x onerror="alert(1)"><script>alert(2)</script>"'><svg onload=alert(3)>\${alert(4)}`;

@@ -1,7 +1,7 @@
 /** People type commands into the page. */
 
 import { deepEqual, equal } from 'node:assert/strict';
-import { closePage, openPage } from './browser.js';
+import { closePage, openPage } from '../../tests/harness/browser.js';
 import { end, picture, visit } from './visitor.js';
 
 async function type(page, line, answer) {

@@ -1,6 +1,6 @@
 /** People look for keys, and read them with their history. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { closePage, openPage } from './browser.js';
+import { closePage, openPage } from '../../tests/harness/browser.js';
 import { clientOf } from './cluster.js';
 import { base64, end, limits, limitsHash, limitsKey, picture, putLimits, visit } from './visitor.js';
 

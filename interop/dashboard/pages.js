@@ -1,7 +1,7 @@
 /** What people do with the pages that show the cluster, its members and its users. */
 import { equal, rejects } from 'node:assert/strict';
 import { createServer, request } from 'node:http';
-import { closePage, openPage } from './browser.js';
+import { closePage, openPage } from '../../tests/harness/browser.js';
 import { clientOf } from './cluster.js';
 import { told } from './troubles.js';
 import { base64, confirm, end, logIn, picture, putLimits, visit } from './visitor.js';

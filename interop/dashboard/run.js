@@ -4,9 +4,9 @@
  * `--shots`, it leaves pictures of the pages in both themes. `--keys 1000000` gives the operator's round a large cluster.
  */
 import { parseArgs } from 'node:util';
+import { openBrowser } from '../../tests/harness/browser.js';
 import { attacks } from './attacks.js';
 import { audits } from './audits.js';
-import { openBrowser } from './browser.js';
 import { clientOf, startCluster } from './cluster.js';
 import { commands } from './console.js';
 import { edits } from './edits.js';

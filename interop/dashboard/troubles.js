@@ -1,6 +1,6 @@
 /** What the first page says when something goes wrong with a real cluster. How long it took is printed, not judged. */
 import { equal } from 'node:assert/strict';
-import { closePage, openPage } from './browser.js';
+import { closePage, openPage } from '../../tests/harness/browser.js';
 import { clientOf } from './cluster.js';
 
 /** Opens the page of member `i`, and waits until all is well. */

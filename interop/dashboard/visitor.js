@@ -1,7 +1,7 @@
 /** What every visit of the page needs: a login, a question that is answered, a picture. */
 import { deepEqual } from 'node:assert/strict';
 import { join } from 'node:path';
-import { closePage, openPage } from './browser.js';
+import { closePage, openPage } from '../../tests/harness/browser.js';
 
 export const base64 = (text) => Buffer.from(text).toString('base64');
 export const limitsKey = 'config/payments/limits';

@@ -24,7 +24,7 @@ const (
 	Away Trouble = iota
 	// Handover: leadership moves from one member to another at our request.
 	Handover
-	// Election: the members had no common leader for a while, as happens on an overloaded machine.
+	// Election: the members had no common leader for a while.
 	Election
 )
 
@@ -62,7 +62,8 @@ type Story struct {
 }
 
 func New(verbose bool) *Story {
-	return &Story{began: time.Now(), notes: map[string]int{}, Over: make(chan struct{}), Verbose: verbose}
+	notes := map[string]int{spontaneousElections: 0}
+	return &Story{began: time.Now(), notes: notes, Over: make(chan struct{}), Verbose: verbose}
 }
 
 // Say prints a step of the run with its time.
@@ -119,28 +120,13 @@ func (s *Story) Begin(trouble Trouble, member string) *Window {
 	return w
 }
 
-// End closes the window. `spread` is the time until all members have noticed.
+// End closes the window, unless it has closed already. `spread` is the time until all members have noticed.
 func (w *Window) End(spread time.Duration) {
 	w.story.mu.Lock()
-	w.till = time.Now().Add(spread)
+	if till := time.Now().Add(spread); w.till.IsZero() || till.Before(w.till) {
+		w.till = till
+	}
 	w.story.mu.Unlock()
-}
-
-// Elected opens a window for an election that has happened since `from`. Unless a known trouble explains it, the election
-// was spontaneous.
-func (s *Story) Elected(from time.Time, what string) *Window {
-	window := &Window{Trouble: Election, from: from, story: s}
-	s.mu.Lock()
-	spontaneous := !slices.ContainsFunc(s.windows, func(w *Window) bool { return w.covers(from, time.Now()) })
-	s.windows = append(s.windows, window)
-	if spontaneous {
-		s.notes["spontaneous elections"]++
-	}
-	s.mu.Unlock()
-	if spontaneous {
-		s.Say("a spontaneous election: %s", what)
-	}
-	return window
 }
 
 func (w *Window) covers(from, till time.Time) bool {

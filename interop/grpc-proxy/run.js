@@ -1,3 +1,7 @@
+/**
+ * `node interop/grpc-proxy/run.js [--clients=10000] [--seed=7] [--sequences=500] [NAME...]`: `quorate grpc-proxy` beside
+ * that of Go etcd, for real clients and for crowds.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -36,7 +36,7 @@ func (s *Story) Elected(from time.Time, leader, what string) *Window {
 	if caused {
 		return window
 	}
-	fmt.Printf("  %6.2f  a spontaneous election after %s led: %s\n", now.Sub(s.began).Seconds(), leader, what)
+	fmt.Printf("  %6.2f  a spontaneous election: %s, last leader %q\n", now.Sub(s.began).Seconds(), what, leader)
 	if count > spontaneousMax {
 		s.Wrong("%d spontaneous elections, but at most %d are allowed", count, spontaneousMax)
 	}
@@ -44,7 +44,7 @@ func (s *Story) Elected(from time.Time, leader, what string) *Window {
 }
 
 // unseats reports whether this trouble is a reason for the leader to lose its role. A follower that is away is none, and
-// neither is an earlier election.
+// neither is an earlier election. While no leader is known yet, any member that is away may have led.
 func (w *Window) unseats(leader string) bool {
-	return w.Trouble == Handover || w.Trouble == Away && w.Member == leader
+	return w.Trouble == Handover || w.Trouble == Away && (w.Member == leader || leader == "")
 }

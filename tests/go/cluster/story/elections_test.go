@@ -48,6 +48,16 @@ func TestCausesOfAnElection(t *testing.T) {
 	}
 }
 
+// Proves: a member that is stopped before any leader was seen counts as the cause of an election.
+func TestAnUnknownLeaderMayBeAway(t *testing.T) {
+	s := New(false)
+	s.Begin(Away, "m2")
+	s.Elected(time.Now(), "", "term 3")
+	if got := s.Figure(spontaneousElections); got != 0 {
+		t.Errorf("%d spontaneous elections", got)
+	}
+}
+
 // Proves: an election excuses the errors of a leader change close to it, however long the members stay unsettled.
 func TestAnElectionExcusesOnlyErrorsCloseToIt(t *testing.T) {
 	noLeader := status.Error(codes.Unavailable, "etcdserver: no leader")

@@ -9,7 +9,7 @@ import { get, request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client/index.js';
-import { closePage, openBrowser, openPage } from '../interop/dashboard/browser.js';
+import { closePage, openBrowser, openPage } from '../tests/harness/browser.js';
 import { putCompany } from '../interop/dashboard/company.js';
 import { generate } from './generators.js';
 import { withCluster } from './measure.js';
@@ -26,7 +26,7 @@ await withCluster('quorate', measure, 3);
 
 async function measure(cluster) {
   const url = `http://${(await cluster.leader()).endpoint}`;
-  const etcd = connect(url, { timeoutMs: 180_000 });
+  const etcd = connect(url, { requestTimeoutMs: 180_000, dialTimeoutMs: 180_000, keepaliveTimeoutMs: 180_000 });
   await putCompany(etcd, Number(options.keys));
   await Promise.all(Array.from({ length: 20 }, (_, i) => etcd.lock(`locks/job-${i}`)));
   const browser = await openBrowser();

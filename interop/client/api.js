@@ -1,3 +1,9 @@
+/**
+ * `node interop/client/api.js`: tests our client with a Go etcd.
+ *
+ * The client's own tests run against it. On a member of each kind, Go programs and ours contend for the same lock and the
+ * same election. And clusters of both kinds lose members while clients watch, write and lock.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,10 @@
+/**
+ * `node interop/client/cluster.js`: our client with clusters whose members fail.
+ *
+ * Clusters of both kinds, with and without TLS and users. While clients write and read, members are paused, killed and
+ * stopped. Reads must not fail, and see what was written before. Each write has a key of its own, so its version shows
+ * whether it was applied twice.
+ */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,12 @@
+/**
+ * `node interop/client/faults.js [ROUNDS] [KIND] [SEED]`: our client while members are killed, hang, are cut off in one or
+ * both directions, are replaced, get other certificates and forget their users' tokens. By default each fault happens
+ * once, to a cluster of each kind. 200 rounds take about half an hour for each kind.
+ *
+ * A watch must lose and repeat nothing, nobody may believe in a lock or a lease that has ended, and an error of a write
+ * must tell truly whether it may have been applied. In the end, all clients are closed, and this process must end by
+ * itself.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,8 @@
+/**
+ * `node interop/logs/run.js`: the flags for logs do the same as on a Go member: the same refusals, the same files with
+ * the same modes, and lines of the same form in the same places. The messages that operators look for have the same
+ * fields.
+ */
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

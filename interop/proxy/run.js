@@ -1,3 +1,4 @@
+/** `node interop/proxy/run.js [NAME...]`: what stands in front of a cluster, beside what etcd has for it. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,9 @@
+/**
+ * `node interop/recipes/run.js [--turns N]`: recipes that Go programs and ours share, and all recipes on a Go etcd.
+ *
+ * On a member of each kind, Go programs and ours take turns, and some are killed. Then the tests of the recipes run against
+ * secured members of both kinds.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,7 @@
+/**
+ * `node interop/tracing/run.js`: makes the same calls to a Go etcd and a Quorate server, both of which send their traces
+ * to a collector here. The traces must be equal in names, kinds, attributes, events, status and parents.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

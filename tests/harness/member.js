@@ -10,6 +10,7 @@ import { commandOf } from './programs.js';
 import { defer, tempDir } from './scope.js';
 import { waitFor } from './wait.js';
 
+/** @import { ConnectOptions } from '../../dist/client/index.js' */
 /** @import { Certificates } from './certificates.js' */
 /** @import { Scope } from './scope.js' */
 
@@ -27,6 +28,8 @@ export { freePort };
  */
 
 const pageTimeoutMs = 10_000;
+/** With the defaults, a machine that stalls for seconds would fail a call. */
+const clientTimeouts = { requestTimeoutMs: 180_000, dialTimeoutMs: 180_000, keepaliveTimeoutMs: 180_000 };
 
 /**
  * Starts a cluster of one member and waits until it serves.
@@ -123,9 +126,14 @@ export class Member {
     this.process?.signal('SIGCONT');
   }
 
-  /** Returns a client that talks to this member only. It is closed when the scope ends. */
-  connect() {
-    const client = connect(this.url, this.#certificates && { tls: this.#certificates.client('good') });
+  /**
+   * Returns a client that talks to this member only. It is closed when the scope ends.
+   *
+   * @param {ConnectOptions} [options]
+   */
+  connect(options) {
+    const tls = this.#certificates?.client('good');
+    const client = connect(this.url, { ...clientTimeouts, ...(tls && { tls }), ...options });
     defer(this.#scope, () => client.close());
     return client;
   }

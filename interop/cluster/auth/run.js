@@ -1,3 +1,10 @@
+/**
+ * `node interop/cluster/auth/run.js [--kinds go,go,quorate] [--seed 1]`
+ *
+ * Tests users, roles and permissions on mixed clusters, with either kind as the leader. Users work on all members while
+ * root changes what they may do, and every answer must follow the rules, whichever member gives it. Members are replaced,
+ * and backups are restored by the other program.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';

@@ -108,14 +108,19 @@ test('requests that are not gRPC get the same HTTP status as from grpc-go', () =
   deepEqual(ask(1, [':method', 'GET'], json), ['415', '3', 'invalid gRPC request content-type "application/json"']);
   deepEqual(ask(3, [':method', 'POST']), ['415', '3', 'invalid gRPC request content-type ""']);
   const notPost = 'Received a HEADERS frame with :method "GET" which should be POST';
-  deepEqual(ask(5, [':method', 'GET'], grpc), ['405', '13', notPost]);
+  deepEqual(ask(5, [':method', 'GET'], grpc, ['host', 'a']), ['405', '13', notPost]);
   const timeout = 'malformed grpc-timeout: transport: timeout unit is not recognized: "12x"';
   deepEqual(ask(7, [':method', 'POST'], grpc, ['grpc-timeout', '12x']), ['400', '13', timeout]);
   const binary = 'malformed binary metadata "ab*d" in header "x-bin": illegal base64 data at input byte 2';
   deepEqual(ask(11, [':method', 'POST'], grpc, ['x-bin', 'ab*d']), ['400', '13', binary]);
   const hosts = 'num values of :authority: 0, num values of host: 2, both must only have 1 value as per HTTP/2 spec';
   deepEqual(ask(13, [':method', 'POST'], grpc, ['host', 'a'], ['host', 'b']), ['400', '13', hosts]);
-  deepEqual(ask(15, [':method', 'POST'], grpc, ['grpc-timeout', '0S']), ['200', '4', 'context deadline exceeded']);
+  deepEqual(ask(15, [':method', 'POST'], grpc, ['host', 'a'], ['grpc-timeout', '0S']), [
+    '200',
+    '4',
+    'context deadline exceeded',
+  ]);
+  deepEqual(ask(17, [':method', 'POST'], grpc), ['400', '13', 'no host or :authority header present']);
 });
 
 test('the response repeats the subtype of the content type', () => {
@@ -125,6 +130,7 @@ test('the response repeats the subtype of the content type', () => {
     { name: ':method', value: 'POST' },
     { name: ':scheme', value: 'http' },
     { name: ':path', value: unary },
+    { name: ':authority', value: 'a' },
     { name: 'content-type', value: 'application/grpc+proto' },
   ]);
   client.send(rawFrame(frameType.headers, flag.endHeaders, 1, block), client.message(1, 3));

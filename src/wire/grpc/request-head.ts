@@ -103,6 +103,7 @@ export class Registry {
       return refusal(415, grpcCode.invalidArgument, `invalid gRPC request content-type ${quote(contentType)}`);
     }
     if (malformed !== undefined) return malformed;
+    if (hosts + authorities === 0) return refusal(400, grpcCode.internal, 'no host or :authority header present');
     if (head.httpMethod === 'POST') return undefined;
     const text = `Received a HEADERS frame with :method ${quote(head.httpMethod)} which should be POST`;
     return refusal(405, grpcCode.internal, text);

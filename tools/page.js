@@ -13,8 +13,10 @@ const [sources, built] = [join(root, 'dashboard'), join(root, 'dist', 'ui')];
 const files = (folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name));
 const newest = (paths) => Math.max(...paths.map((path) => statSync(path).mtimeMs));
 const done = statSync(join(built, 'index.html.gz'), { throwIfNoEntry: false });
+// The dashboard also imports from `src/`. The compiler rewrites `.tsbuildinfo` after each change there.
+const inputs = [sources, ...files(sources), join(root, 'package-lock.json'), join(root, 'dist', '.tsbuildinfo')];
 
-if (done === undefined || done.mtimeMs < newest([...files(sources), join(root, 'package-lock.json')])) {
+if (done === undefined || done.mtimeMs < newest(inputs)) {
   await build({ configFile: join(sources, 'vite.config.js') });
   let total = 0;
   // `index.html` comes last, because its time says that the build is complete.

@@ -1,21 +1,23 @@
 #!/usr/bin/env node
+const { load } = require('./load.js');
+
 void run(process.argv.slice(2));
 
 async function run(words) {
   if (words[0] === 'dev') {
-    const { runDev } = await import('../dist/cli/dev/dev.js');
+    const { runDev } = await load('cli/dev/dev');
     await runDev(words.slice(1));
   } else if (words[0] === 'discovery') {
-    const { runDiscovery } = await import('../dist/cli/discovery/discovery.js');
+    const { runDiscovery } = await load('cli/discovery/discovery');
     await runDiscovery(words);
   } else if (words[0] === 'gateway') {
-    const { runGateway } = await import('../dist/cli/gateway/gateway.js');
+    const { runGateway } = await load('cli/gateway/gateway');
     await runGateway(words);
   } else if (words[0] === 'grpc-proxy') {
-    const { runGrpcProxy } = await import('../dist/cli/grpc-proxy/grpc-proxy.js');
+    const { runGrpcProxy } = await load('cli/grpc-proxy/grpc-proxy');
     await runGrpcProxy(words);
   } else {
-    const { quorate } = await import('../dist/cli/programs.js');
+    const { quorate } = await load('cli/programs');
     await quorate(['quorate', ...words]);
   }
 }

@@ -1,2 +1,4 @@
 #!/usr/bin/env node
-void import('../dist/cli/programs.js').then(({ quorateutl }) => quorateutl(process.argv.slice(2)));
+const { load } = require('./load.js');
+
+void load('cli/programs').then(({ quorateutl }) => quorateutl(process.argv.slice(2)));

@@ -5,14 +5,14 @@
 FROM node:24-bookworm-slim AS build
 WORKDIR /build
 COPY package.json package-lock.json .npmrc ./
-RUN npm ci
+RUN npm ci --ignore-scripts
 COPY . .
 RUN npm run pack
 # Only the packages that the server needs, in the versions of the lock file.
 RUN mkdir /quorate /data \
  && tar --extract --gzip --file dist/quorate.tgz --directory /quorate --strip-components 1 \
  && cp package-lock.json .npmrc /quorate \
- && npm ci --omit=dev --prefix /quorate
+ && npm ci --ignore-scripts --omit=dev --prefix /quorate
 
 FROM gcr.io/distroless/cc-debian12:nonroot
 # The same Node that compiled the programs, because only that one can use the compiled code.

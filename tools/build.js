@@ -1,5 +1,5 @@
-/** `npm run build`: installs the dependencies and builds the project. */
+/** `npm run build`: installs the dependencies and builds the project. `--install-only` skips the build. */
 import { build, install } from './run.js';
 
 install();
-build();
+if (!process.argv.includes('--install-only')) build();

@@ -33,7 +33,10 @@ export function install() {
   const isThere = ([place, { version, optional }]) => place === '' || optional || there[place]?.version === version;
   if (Object.entries(wanted).every(isThere)) return;
   console.log('installing dependencies (npm ci)');
-  run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { stdio: ['ignore', 'ignore', 'inherit'] });
+  // An npm that runs this script passes on its own settings, such as `--omit=dev`, `--global` or `--dry-run`.
+  const overrides = ['--include=dev', '--include=optional', '--no-global', '--location=project', '--no-dry-run'];
+  const flags = ['--ignore-scripts', '--no-audit', '--no-fund', `--prefix=${root}`, ...overrides];
+  run('npm', ['ci', ...flags], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 
 const packagesOf = (lock) => JSON.parse(readFileSync(lock, 'utf8')).packages;
@@ -42,4 +45,5 @@ export function build() {
   tool('tsc', ['-b']);
   node(join(root, 'tools', 'page.js'));
   node(join(root, 'tools', 'bundle.js'));
+  node(join(root, 'tools', 'pack', 'build.js'));
 }

@@ -3,8 +3,8 @@
  *
  * All files lie one folder deep, because some modules find others by a path such as `../bundle/`.
  */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { build } from 'esbuild';
 import { root } from '../run.js';
 import { entriesOf } from './packages.js';
 
@@ -19,6 +19,8 @@ export async function writeCode(wanted, folder) {
     ...entriesOf(wanted).map(([entry, module]) => [fileOf(entry), compiled(module)]),
     ...Object.entries(wanted.loadedByPath).map(([file, module]) => [file, compiled(module)]),
   ]);
+  // Imported here, because a fresh clone loads this module before it installs the dependencies.
+  const { build } = await import('esbuild');
   const { metafile } = await build({
     absWorkingDir: root,
     entryPoints,
@@ -40,7 +42,12 @@ export async function writeCode(wanted, folder) {
   return [...new Set(modules.flatMap((path) => packageOf(path) ?? []))];
 }
 
-const compiled = (module) => join(root, 'dist', `${module}.js`);
+/** The compiler leaves the output of a deleted source in `dist/`, and that must not get into a package. */
+function compiled(module) {
+  if (!existsSync(join(root, 'src', `${module}.ts`))) throw new Error(`the package needs src/${module}.ts`);
+  return join(root, 'dist', `${module}.js`);
+}
+
 const packageOf = (path) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1];
 
 /** In a clone, programs can also run from their modules. A package always has the bundles, so it needs no second copy. */

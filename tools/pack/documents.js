@@ -2,20 +2,19 @@
  * Copies the documents of a package. Their links work there: a link to a page or file that the package does not have
  * becomes plain text, and a list item that begins with such a link is left out.
  */
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { root } from '../run.js';
+import { renamedIn } from './packages.js';
 
 /** Call it last: what is in `folder` by then can be linked to. */
-export function writeDocuments({ readme, readmeEdits, includesPage }, folder, rename) {
-  const pages = readdirSync(join(root, 'docs')).filter(
-    (name) => name.endsWith('.md') && includesPage(name.slice(0, -3)),
-  );
+export function writeDocuments(wanted, folder) {
+  const { readme, readmeEdits, pages } = wanted;
   /** From places in the repository to places in the package. */
-  const places = new Map([...pages.map((name) => [`docs/${name}`, `docs/${name}`]), [readme, 'README.md']]);
+  const places = new Map([...pages.map((page) => [page, page]), [readme, 'README.md']]);
   const placeOf = (path) => places.get(path) ?? (existsSync(join(folder, path)) ? path : undefined);
   for (const [source, place] of places) {
-    const text = rename(readFileSync(join(root, source), 'utf8'));
+    const text = renamedIn(wanted, readFileSync(join(root, source), 'utf8'));
     const edits = source === readme ? readmeEdits : [];
     const edited = edits.reduce((before, [pattern, replacement]) => before.replace(pattern, replacement), text);
     const file = join(folder, place);

@@ -1,0 +1,29 @@
+// @ts-check
+/** Writes the built part of a package: its code, types, bundles and dashboard, and the licences of the code in it. */
+import { cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../run.js';
+import { writeCode } from './code.js';
+import { writeNotices } from './notices.js';
+import { entriesOf, renamedIn } from './packages.js';
+import { writeTypes } from './types.js';
+
+/** The packages that the dashboard contains. Its build does not list them. */
+const inPage = ['@preact/signals', '@preact/signals-core', 'preact', 'uplot'];
+
+/**
+ * @param {typeof import('./packages.js').quorate | typeof import('./packages.js').client} wanted
+ * @param {string} folder
+ * @returns {Promise<void>}
+ */
+export async function writeContents(wanted, folder) {
+  const included = await writeCode(wanted, folder);
+  writeTypes(
+    entriesOf(wanted).map(([, module]) => module),
+    join(folder, 'types'),
+    (/** @type {string} */ text) => renamedIn(wanted, text),
+  );
+  for (const [from, to] of Object.entries(wanted.folders))
+    cpSync(join(root, from), join(folder, to), { recursive: true });
+  writeNotices([...included, ...('dist/ui' in wanted.folders ? inPage : [])], join(folder, 'NOTICE'));
+}

@@ -32,7 +32,7 @@ export const quorate = {
   loadedByPath,
   folders: { 'dist/bundle': 'bundle', 'dist/ui': 'ui' },
   readme: 'README.md',
-  readmeEdits: [],
+  readmeEdits: [['Quorate is not on npm yet. ', '']],
   renamed: {},
 };
 

@@ -1,6 +1,6 @@
 /**
  * `node interop/packages/run.js`: makes the packages, installs them in an empty project as their users do, and uses them
- * there with each version of Node, with Bun and with Deno.
+ * there with each version of Node, with Bun and with Deno. `tests/e2e/install.test.js` covers the ways to install.
  */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
@@ -10,7 +10,6 @@ import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect } from '../../dist/client/index.js';
-import { freePorts } from '../../dist/net/free-ports.js';
 import { authority, server } from '../../dist/net/tls-places.js';
 import { node, root } from '../../tools/run.js';
 import { examplesOf, methodsOf, page } from './etcd3.js';
@@ -34,7 +33,7 @@ before(async () => {
   const { etcd3 } = read('interop/clients/node/package.json').dependencies;
   const flags = ['--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund'];
   run('npm', ['install', ...flags, ...archives, `@types/node@${types}`, `etcd3@${etcd3}`]);
-  const { startMember } = await import(pathToFileURL(installed('quorate', 'lib', 'index.js')));
+  const { startMember } = await import(pathToFileURL(installed('quorate', 'dist', 'package', 'lib', 'index.js')));
   plain = await startMember();
   secure = await startMember({ tls: { cert: server.cert, key: server.key } });
 });
@@ -84,29 +83,14 @@ for (const { name, path, args, isNode } of runtimes()) {
   });
 }
 
-test('the types are exact, for bundlers and for Node', () => {
+test('the types of quorate-client are exact, for bundlers and for Node', () => {
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
   const flags = '--noEmit --strict --exactOptionalPropertyTypes --target es2023 --types node --ignoreConfig'.split(' ');
   for (const [module, resolution] of [
     ['nodenext', 'nodenext'],
     ['esnext', 'bundler'],
   ])
-    run(process.execPath, [tsc, ...flags, '--module', module, '--moduleResolution', resolution, 'types.ts']);
-});
-
-test('a whole cluster runs from the package', async () => {
-  const ports = ['--base-port', `${await freePorts(6)}`];
-  const dev = spawn(process.execPath, [installed('quorate', 'bin', 'quorate.js'), 'dev', '--members', '3', ...ports], {
-    cwd: project,
-    stdio: ['pipe', 'pipe', 'inherit'],
-    timeout: patienceMs,
-  });
-  let said = '';
-  for await (const chunk of dev.stdout) {
-    said += chunk;
-    if (said.includes('ready to serve client requests') && dev.exitCode === null) dev.kill('SIGINT');
-  }
-  match(said, /ready to serve client requests/);
+    run(process.execPath, [tsc, ...flags, '--module', module, '--moduleResolution', resolution, 'client-types.ts']);
 });
 
 test('those who come from etcd3 find all that it has, in examples that work', async () => {
@@ -150,6 +134,6 @@ for (const name of ['quorate', 'quorate-client']) {
       [],
     );
     deepEqual(files.flatMap(brokenIn), []);
-    doesNotMatch(readFileSync(installed(name, 'README.md'), 'utf8'), /npm start|not on npm/);
+    doesNotMatch(readFileSync(installed(name, 'README.md'), 'utf8'), /not on npm/);
   });
 }

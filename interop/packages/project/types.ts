@@ -1,28 +1,14 @@
-// Compiled with all strict checks, also of the declarations of the packages.
+// Compiled with all strict checks, also of the declarations of `quorate`.
 import { type EmbeddedMember, startMember } from 'quorate';
-import { connect as connectToo } from 'quorate/client';
+import { connect } from 'quorate/client';
 import { MemoryStorage } from 'quorate/raft';
-import { barrier as sameBarrier } from 'quorate/recipes';
+import { barrier } from 'quorate/recipes';
 import { type Fault, testMember } from 'quorate/testing';
-import { type Change, connect, type Etcd, type Pair } from 'quorate-client';
-import { barrier } from 'quorate-client/recipes';
-
-export async function greet(etcd: Etcd): Promise<string | undefined> {
-  await etcd.put('greeting', 'hello');
-  const pair: Pair<Uint8Array> | undefined = await etcd.get('greeting');
-  const users = etcd.collection<{ name: string }>('users/');
-  // @ts-expect-error A user has a name, not a number.
-  await users.put('ada', 7);
-  for await (const change of etcd.watch({ prefix: 'users/' })) return describe(change);
-  return pair?.text();
-}
-
-const describe = ({ key }: Change<Uint8Array>): string => key;
 
 export async function main(): Promise<void> {
   const member: EmbeddedMember = await startMember({ dir: 'memory' });
-  await greet(connect(member.clientUrl));
-  await connectToo(member.clientUrl).close();
+  // @ts-expect-error A key is not a number.
+  await connect(member.clientUrl).get(7);
   await member.close();
 }
 
@@ -32,6 +18,6 @@ export async function fail(): Promise<void> {
   await member.client.put('a', 'b');
 }
 
-export const barriers = (etcd: Etcd) => [barrier(etcd, 'a'), sameBarrier(connectToo('http://127.0.0.1:2379'), 'b')];
+export const gate = barrier(connect('http://127.0.0.1:2379'), 'a');
 
 export const storage = new MemoryStorage();

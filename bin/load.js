@@ -9,7 +9,6 @@ const { pathToFileURL } = require('node:url');
 
 const root = dirname(__dirname);
 const hasModules = existsSync(join(root, 'dist', 'cli'));
-const builtFolder = hasModules ? join(root, 'dist') : join(root, 'dist', 'package');
 
 /**
  * Imports a module, or ends the process if nothing was built. The build finds the calls of this function, and makes
@@ -19,7 +18,7 @@ const builtFolder = hasModules ? join(root, 'dist') : join(root, 'dist', 'packag
  * @returns {Promise<unknown>}
  */
 function load(name) {
-  const file = join(builtFolder, hasModules ? `${name}.js` : `lib/${basename(name)}.js`);
+  const file = join(root, 'dist', hasModules ? `${name}.js` : `package/lib/${basename(name)}.js`);
   if (existsSync(file)) return import(pathToFileURL(file).href);
   console.error(whyNotBuilt());
   process.exit(1);
@@ -34,4 +33,4 @@ function whyNotBuilt() {
   ].join('\n');
 }
 
-module.exports = { builtFolder, load };
+module.exports = { load };

@@ -1,5 +1,7 @@
 #!/usr/bin/env node
-const { load } = require('./load.js');
+const { existsSync } = require('node:fs');
+
+const load = (name) => require('./load.js').load(name);
 
 void run(process.argv.slice(2));
 
@@ -17,7 +19,10 @@ async function run(words) {
     const { runGrpcProxy } = await load('cli/grpc-proxy/grpc-proxy');
     await runGrpcProxy(words);
   } else {
-    const { quorate } = await load('cli/programs');
+    // A member starts with as few files as possible, so it needs `load.js` only to report a missing build.
+    const paths = ['../dist/cli/programs.js', '../dist/package/lib/programs.js'];
+    const built = paths.find((path) => existsSync(`${__dirname}/${path}`));
+    const { quorate } = await (built === undefined ? load('cli/programs') : import(built));
     await quorate(['quorate', ...words]);
   }
 }

@@ -54,7 +54,8 @@ export function commandOf(name, ...args) {
  * @returns {string}
  */
 export function goProgram(name) {
-  const path = join(goOutput, name.replaceAll('/', '-'));
+  // Programs print their file's name in help texts, so a version goes into the folder's name: `3.4/etcdctl`.
+  const path = join(goOutput, name.replaceAll('/', '-').replace(/^(.*)-(\d\.\d)$/, '$2/$1'));
   if (built.has(name)) return path;
   const { source, modfile = 'go.mod' } = upstream[name] ?? { source: `./${name}` };
   go('build', `-modfile=${modfile}`, '-o', path, source);

@@ -11,8 +11,10 @@ const slowMs = 5000;
 export default async function* report(events) {
   const files = [];
   let file;
+  /** What was printed since the last result. Only a failure shows it. */
+  let output = '';
   for await (const { type, data } of events) {
-    if (type === 'test:stderr' || type === 'test:stdout') yield data.message;
+    if (type === 'test:stderr' || type === 'test:stdout') output += data.message;
     // Node's own totals are diagnostics too, but belong to no file.
     if (type === 'test:diagnostic' && data.file !== undefined) yield `         ${data.message}\n`;
     const isTest = (type === 'test:pass' || type === 'test:fail') && data.details?.type !== 'suite';
@@ -31,8 +33,9 @@ export default async function* report(events) {
     } else if (type === 'test:pass') file.passed++;
     else {
       file.failed++;
-      yield `\nFAILED ${path}: ${data.name}\n${textOf(data.details.error)}\n\n`;
+      yield `\nFAILED ${path}: ${data.name}\n${output}${textOf(data.details.error)}\n\n`;
     }
+    output = '';
   }
   if (file !== undefined) yield lineOf(file);
   yield* summary(files);

@@ -32,7 +32,8 @@ if (short.length + long.length === 0) {
   process.exit(1);
 }
 await bundleDashboardTests(sources.filter((path) => path.startsWith('dashboard/')));
-const results = [passes(short, availableParallelism()), passes(long, 1)];
+// Many files wait for sockets and disks, so one more than there are cores keeps all cores busy.
+const results = [passes(short, availableParallelism() + 1), passes(long, 1)];
 if (words.length === 0)
   console.log('\n"npm run test:full" runs the long tests and the suites that need more than Node.');
 process.exit(results.every(Boolean) ? 0 : 1);

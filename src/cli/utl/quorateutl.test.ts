@@ -110,7 +110,7 @@ test('the command line is parsed as by etcdutl', async () => {
   );
   match((await run('snapshot', 'status', '-w')).err, /flag needs an argument: 'w' in -w/);
   equal((await run('snapshot', 'status', 'none')).err, 'Error: stat none: no such file or directory\n');
-  match((await run('version')).out, /^quorateutl version: 3\.7\.1\nAPI version: 3\.7\n$/);
+  match((await run('version')).out, /^quorateutl version: 3\.7\.5\nAPI version: 3\.7\n$/);
 });
 
 test('a snapshot file is described', async () => {

@@ -60,7 +60,8 @@ export const suites = [
   })),
   {
     name: 'turns',
-    args: ['interop/turns/run.js', '--kinds', 'quorate', '--judge'],
+    // A garbage collection can bring a turn close to 20 ms. A request that is not sliced takes hundreds.
+    args: ['interop/turns/run.js', '--kinds', 'quorate', '--judge', '--turn-ms', '50'],
     needs: [],
     proves: 'the most expensive requests on a million keys hold up no other client, lease or leader',
   },

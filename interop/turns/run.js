@@ -1,5 +1,5 @@
 /**
- * `node interop/turns/run.js [--keys 1000000] [--ops 8] [--kinds quorate,etcd] [--judge]`
+ * `node interop/turns/run.js [--keys 1000000] [--ops 8] [--kinds quorate,etcd] [--judge] [--turn-ms 20]`
  *
  * Sends the most expensive requests that are permitted, over many keys, one after the other, and measures how long
  * another client has to wait meanwhile. It also shows our server's longest turn in CPU time, which does not depend on
@@ -25,11 +25,12 @@ const { values: options } = parseArgs({
     keys: { type: 'string', default: '1000000' },
     ops: { type: 'string', default: '8' },
     kinds: { type: 'string', default: 'quorate,etcd' },
+    'turn-ms': { type: 'string', default: '20' },
     judge: { type: 'boolean', default: false },
   },
 });
 const keyCount = Number(options.keys);
-const turnMsMax = 20;
+const turnMsMax = Number(options['turn-ms']);
 const opsPerFill = 128;
 const fillers = 16;
 const restMs = 2000;

@@ -20,17 +20,21 @@ const words = process.argv.slice(2);
 const filters = words.filter((word) => word !== '--long' && word !== '--all');
 const onlyLong = words.includes('--long');
 
-install();
-build();
-const sources = ['src', 'dashboard/src', 'bench', 'tests/harness']
-  .flatMap(testsIn)
-  .filter((path) => filters.length === 0 || filters.some((part) => path.includes(part)));
+const known = ['src', 'dashboard/src', 'bench', 'tests/harness'].flatMap(testsIn);
+const sources = known.filter((path) => filters.length === 0 || filters.some((part) => path.includes(part)));
 const long = words.length > 0 ? sources.filter((path) => path.includes('.long.test.')) : [];
 const short = onlyLong ? [] : sources.filter((path) => !path.includes('.long.test.'));
-if (short.length + long.length === 0) {
-  console.error(`no unit test matches ${words.join(' ')}; "npm run test:full -- --list" lists the other suites`);
+const unmatched = filters.filter((part) => ![...short, ...long].some((path) => path.includes(part)));
+if (unmatched.length > 0) {
+  console.error(`no unit test has ${unmatched.join(' or ')} in its path`);
+  console.error(
+    'usage: npm test [-- [--long | --all] FILTER...]; "npm run test:full -- --list" lists the other suites',
+  );
   process.exit(1);
 }
+
+install();
+build();
 await bundleDashboardTests(sources.filter((path) => path.startsWith('dashboard/')));
 // Many files wait for sockets and disks, so one more than there are cores keeps all cores busy.
 const results = [passes(short, availableParallelism() + 1), passes(long, 1)];

@@ -47,13 +47,20 @@ export async function startCluster(scope, options = {}) {
 }
 
 export class Cluster {
+  #links;
+
   /**
    * @param {readonly Member[]} members
    * @param {Links | undefined} links
    */
   constructor(members, links) {
     this.members = members;
-    this.links = links;
+    this.#links = links;
+  }
+
+  get links() {
+    if (this.#links === undefined) throw new Error('links can be disturbed only in a cluster with faultyLinks: true');
+    return this.#links;
   }
 
   /**
@@ -64,7 +71,7 @@ export class Cluster {
    */
   start(member) {
     member.start();
-    this.links?.pids(this.members.map(({ process }) => process?.pid));
+    this.#links?.pids(this.members.map(({ process }) => process?.pid));
     return member;
   }
 
@@ -75,6 +82,7 @@ export class Cluster {
    */
   leader() {
     return waitFor('a leader', async () => {
+      if (!this.members.some(({ process }) => process?.isRunning)) throw new Error('no member is running');
       const leads = await Promise.all(this.members.map((each) => each.metric('etcd_server_is_leader', pollTimeoutMs)));
       const leaders = this.members.filter((_, i) => leads[i] === 1);
       return leaders.length === 1 && leaders[0];

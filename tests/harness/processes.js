@@ -24,7 +24,8 @@ const shownChars = 4000;
 
 /** @type {Set<TestProcess>} */
 const running = new Set();
-process.on('exit', () => {
+// This comes before other listeners, which delete the children's directories.
+process.prependListener('exit', () => {
   for (const child of running) child.signal('SIGKILL');
 });
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(130));

@@ -57,6 +57,10 @@ export function goProgram(name) {
   // Programs print their file's name in help texts, so a version goes into the folder's name: `3.4/etcdctl`.
   const path = join(goOutput, name.replaceAll('/', '-').replace(/^(.*)-(\d\.\d)$/, '$2/$1'));
   if (built.has(name)) return path;
+  if (upstream[name] === undefined && !existsSync(join(root, 'tests', 'go', name))) {
+    const known = [...ours, ...Object.keys(upstream)].join(', ');
+    throw new Error(`unknown program ${name}: use one of ${known}, or a folder of tests/go`);
+  }
   const { source, modfile = 'go.mod' } = upstream[name] ?? { source: `./${name}` };
   go('build', `-modfile=${modfile}`, '-o', path, source);
   built.add(name);

@@ -13,6 +13,10 @@ import { join } from 'node:path';
 /** @type {WeakMap<Scope, (() => unknown)[]>} */
 const pending = new WeakMap();
 
+/** @type {Set<string>} Directories whose scope has not ended, as after Ctrl-C. */
+const dirs = new Set();
+process.on('exit', () => dirs.forEach(remove));
+
 /**
  * Calls `release` when the scope ends. Unlike Node's hooks, releases run in reverse order, so a member stops before its
  * directory is deleted.
@@ -21,6 +25,7 @@ const pending = new WeakMap();
  * @param {() => unknown} release
  */
 export function defer(scope, release) {
+  if (typeof scope?.after !== 'function') throw new TypeError("the first argument must be the test's context, t");
   const known = pending.get(scope);
   if (known !== undefined) return void known.push(release);
   const releases = [release];
@@ -45,7 +50,18 @@ async function releaseAll(releases) {
  */
 export function tempDir(scope) {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-test-'));
-  if (process.env.KEEP_TEST_FILES) console.log(`keeping ${dir}`);
-  else defer(scope, () => rmSync(dir, { recursive: true, force: true }));
+  if (process.env.KEEP_TEST_FILES) {
+    console.log(`keeping ${dir}`);
+    return dir;
+  }
+  dirs.add(dir);
+  defer(scope, () => remove(dir));
   return dir;
+}
+
+/** @param {string} dir */
+function remove(dir) {
+  // A process that was just killed may still be writing.
+  rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
+  dirs.delete(dir);
 }

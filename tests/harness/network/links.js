@@ -13,10 +13,12 @@ import { Worker } from 'node:worker_threads';
 
 export class Links {
   #worker;
+  #places;
 
   /** `places` holds for each member the port that it advertises and the port that it listens on. */
   static async start(places) {
     const links = new Links();
+    links.#places = places;
     links.#worker = new Worker(new URL('./links-worker.js', import.meta.url), { workerData: places });
     await once(links.#worker, 'message');
     return links;
@@ -32,22 +34,32 @@ export class Links {
    * open new connections.
    */
   blackhole(from, to) {
-    this.#worker.postMessage({ blackhole: { from, to } });
+    this.#worker.postMessage({ blackhole: this.#way(from, to) });
   }
 
   /** Breaks all current connections between two members. */
   cut(from, to) {
-    this.#worker.postMessage({ cut: { from, to } });
+    this.#worker.postMessage({ cut: this.#way(from, to) });
   }
 
   /** Delays everything in one direction until `heal`. */
   delay(from, to, delayMs) {
-    this.#worker.postMessage({ delay: { from, to, delayMs } });
+    this.#worker.postMessage({ delay: { ...this.#way(from, to), delayMs } });
   }
 
   /** Delivers everything that was held back, as TCP's retransmission would. */
   heal() {
     this.#worker.postMessage({ heal: true });
+  }
+
+  /** Each end is a `Member` of the cluster, or its index. */
+  #way(...ends) {
+    const [from, to] = ends.map((end) => {
+      const index = this.#places.findIndex(({ port }, i) => end === i || end?.peerPort === port);
+      if (index < 0) throw new TypeError(`a link ends at a member of the cluster or its index, not at ${end}`);
+      return index;
+    });
+    return { from, to };
   }
 
   close() {

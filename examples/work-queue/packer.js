@@ -1,6 +1,6 @@
 /** Packs the orders of the queue, one after the other. Start as many as you like. */
 import { setTimeout as pack } from 'node:timers/promises';
-import { connect, HoldingEnded } from 'quorate/client';
+import { connect, LockEndedError } from 'quorate/client';
 import { queue } from 'quorate/recipes';
 
 const etcd = connect(process.env.ETCD ?? 'http://127.0.0.1:2379');
@@ -16,7 +16,7 @@ try {
       await order.done(etcd.at(`packed/${order.text()}`).put(new Date().toISOString()));
     } catch (cause) {
       // The network was cut for so long that somebody else packs it.
-      if (!(order.signal.aborted || cause instanceof HoldingEnded)) throw cause;
+      if (!(order.signal.aborted || cause instanceof LockEndedError)) throw cause;
     }
   }
 } catch (cause) {

@@ -2,7 +2,7 @@
 import { kvService } from '../gen/api.js';
 import type { CallOptions } from './caller.js';
 import { isOneKey, type Key, type KeyRange, type Keys } from './kv/keys.js';
-import { KeySpot, RangeSpot } from './kv/operation.js';
+import { KeyRef, RangeRef } from './kv/operation.js';
 import { pagesOf } from './kv/pages.js';
 import type { Pair } from './kv/pair.js';
 import {
@@ -133,10 +133,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /** Names a key or a range for a transaction: `etcd.at('config/colour').version.equals(0)`. */
-  at(key: Key): KeySpot<Written, Read>;
-  at(range: KeyRange): RangeSpot<Written, Read>;
-  at(keys: Keys): KeySpot<Written, Read> | RangeSpot<Written, Read> {
-    return isOneKey(keys) ? new KeySpot(this.space, keys) : new RangeSpot(this.space, keys);
+  at(key: Key): KeyRef<Written, Read>;
+  at(range: KeyRange): RangeRef<Written, Read>;
+  at(keys: Keys): KeyRef<Written, Read> | RangeRef<Written, Read> {
+    return isOneKey(keys) ? new KeyRef(this.space, keys) : new RangeRef(this.space, keys);
   }
 
   /**

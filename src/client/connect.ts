@@ -4,7 +4,7 @@ import type { ChannelOptions } from './channel/options.js';
 import { Etcd, type EtcdOptions } from './etcd.js';
 
 /** Where the cluster is: URLs of some members, or a domain whose SRV records name them. */
-export type ClusterPlace = string | readonly string[] | Required<Pick<ChannelOptions, 'srv'>>;
+export type Endpoints = string | readonly string[] | Required<Pick<ChannelOptions, 'srv'>>;
 
 export interface ConnectOptions
   extends Omit<ChannelOptions, 'endpoints' | 'srv' | 'user' | 'password' | 'authToken'>,
@@ -24,7 +24,7 @@ export interface ConnectOptions
  * An idle client does not keep the process running, but open watches and leases do. Throws if an endpoint or a
  * certificate is invalid, or if `auth` lacks something.
  */
-export function connect(place: ClusterPlace, { auth, ...options }: ConnectOptions = {}): Etcd {
+export function connect(place: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   const credentials = auth === undefined ? {} : credentialsOf(auth);
   const found = typeof place === 'object' && 'srv' in place ? place : { endpoints: place };
   return new Etcd(new Channel({ ...options, ...credentials, ...found }), options);

@@ -31,7 +31,7 @@ export interface ErrorContext extends ErrorOptions {
  * - `unreachable`: no endpoint has accepted a connection in time, so nothing was sent.
  * - `clientClosed`: the client was closed before or during the call.
  */
-export type Situation = 'outcomeUnknown' | 'unreachable' | 'clientClosed';
+export type ClientErrorName = 'outcomeUnknown' | 'unreachable' | 'clientClosed';
 
 /**
  * A call that failed, with gRPC's code and etcd's text. The message adds where that was.
@@ -69,11 +69,11 @@ export class EtcdError extends Error {
    *
    *     if (cause instanceof EtcdError && cause.is('outcomeUnknown')) await lookWhatHasHappened();
    */
-  is(...wanted: readonly (ErrorName | Situation)[]): boolean {
+  is(...wanted: readonly (ErrorName | ClientErrorName)[]): boolean {
     return wanted.some((name) => name === this.error || this.#isIn(name));
   }
 
-  #isIn(situation: ErrorName | Situation): boolean {
+  #isIn(situation: ErrorName | ClientErrorName): boolean {
     if (situation === 'outcomeUnknown') return this.#context.isOutcomeUnknown === true;
     if (situation === 'unreachable') return this.text.startsWith(unreachableText);
     return situation === 'clientClosed' && this.text === closedText;

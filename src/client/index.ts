@@ -8,18 +8,22 @@
  *     (await etcd.get('config/colour'))?.text();
  */
 /// <reference lib="esnext.disposable" preserve="true" />
+
+export { abortable } from './abortable.js';
+export { AbortableIterator } from './abortable-iterator.js';
 export type { Access, Auth, Permission } from './admin/auth.js';
 export type { Cluster, Member } from './admin/cluster.js';
 export type { Alarm, AlarmKind, Maintenance, MemberStatus } from './admin/maintenance.js';
 export type { Caller, CallOptions } from './caller.js';
 export { Collection } from './collection.js';
-export { type ClusterPlace, type ConnectOptions, connect } from './connect.js';
-export { type ErrorName, EtcdError, isClientClosed, type Situation } from './errors.js';
+export { type ConnectOptions, connect, type Endpoints } from './connect.js';
+export * from './deprecated.js';
+export { type ClientErrorName, type ErrorName, EtcdError, isClientClosed } from './errors.js';
 export { Etcd, type EtcdOptions } from './etcd.js';
-export { InvalidValue, type StandardSchema } from './kv/codec.js';
+export { InvalidValueError, type StandardSchema } from './kv/codec.js';
 export type { Comparison } from './kv/comparison.js';
 export type { Key, KeyRange, Keys } from './kv/keys.js';
-export type { KeySpot, Operation, RangeSpot } from './kv/operation.js';
+export type { KeyRef, Operation, RangeRef } from './kv/operation.js';
 export { Pair } from './kv/pair.js';
 export type {
   AttachOptions,
@@ -34,22 +38,27 @@ export type {
 } from './kv/requests.js';
 export type { Isolation, Stm, StmOptions } from './kv/stm.js';
 export type { Txn, TxnResult } from './kv/txn.js';
-export { Lease, LeaseEnded } from './lease/lease.js';
+export { Lease, LeaseEndedError } from './lease/lease.js';
 export type { LeaseStatus, Leases } from './lease/leases.js';
-export { Leavable } from './leavable.js';
 export { type Election, Leadership } from './lock/election.js';
-export { Holding } from './lock/holding.js';
-export { HoldingEnded } from './lock/holding-ended.js';
-export { defaultTtlSeconds, Line, type LineOptions, type Standing, type Turn, type Won } from './lock/line.js';
 export { Lock } from './lock/lock.js';
-export { Place } from './lock/place.js';
+export { LockEndedError } from './lock/lock-ended-error.js';
+export { LockHandle } from './lock/lock-handle.js';
+export {
+  type Acquired,
+  defaultTtlSeconds,
+  type LockOptions,
+  type WaitCondition,
+  type WaitOptions,
+  WaitQueue,
+} from './lock/wait-queue.js';
+export { WaitQueueEntry } from './lock/wait-queue-entry.js';
 export { Mirror, type MirrorEvents } from './mirror.js';
 export { Namespace } from './namespace.js';
-export { persistently } from './persistently.js';
+export { retry } from './retry.js';
 export { type Limits, signalOf } from './time-limit.js';
 export type { Change, Deletion, Put } from './watch/change.js';
-export { WatchCompacted } from './watch/compacted.js';
+export { WatchCompactedError } from './watch/compacted.js';
 export type { Current, Reset, Step } from './watch/follow.js';
-export { type Seen, untilChanged, untilDeleted } from './watch/until-changed.js';
+export { type SeenKey, untilChanged, untilDeleted } from './watch/until-changed.js';
 export type { Watch, WatchOptions } from './watch/watch.js';
-export { whileWanted } from './while-wanted.js';

@@ -4,7 +4,7 @@ import { clientClosed, EtcdError } from './errors.js';
 import type { Pair } from './kv/pair.js';
 import { type Limits, signalOf } from './time-limit.js';
 import type { Change } from './watch/change.js';
-import { WatchCompacted } from './watch/compacted.js';
+import { WatchCompactedError } from './watch/compacted.js';
 import type { Step } from './watch/follow.js';
 import { RevisionGoals } from './watch/revision-goals.js';
 import type { Watch } from './watch/watch.js';
@@ -228,7 +228,7 @@ export class Mirror<Value = Uint8Array>
         if (!isLate || !this.#goals.areOpen) return;
         // Then all keys are listed again, which also tells.
         this.#listedFor = revision;
-        watch.fail(new WatchCompacted(0));
+        watch.fail(new WatchCompactedError(0));
       },
     );
   }

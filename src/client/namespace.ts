@@ -8,8 +8,8 @@ import { Txn } from './kv/txn.js';
 import type { Lease } from './lease/lease.js';
 import { Leases } from './lease/leases.js';
 import { Election } from './lock/election.js';
-import { Line, type LineOptions } from './lock/line.js';
 import { Lock } from './lock/lock.js';
+import { type LockOptions, WaitQueue } from './lock/wait-queue.js';
 
 export class Namespace extends Collection {
   /** The keys that begin with `prefix`, by the rest of their names: `etcd.namespace('app/').get('x')` reads `app/x`. */
@@ -72,13 +72,13 @@ export class Namespace extends Collection {
    * The names of locks are no paths: somebody who holds `jobs/42` also keeps others from `jobs`. So does every other key
    * with a lease whose name begins with `jobs/`, such as those of a recipe called `jobs`.
    */
-  async lock(name: string, options: LineOptions = {}): Promise<Lock> {
-    return new Lock(await new Line(this, name).wait('', options));
+  async lock(name: string, options: LockOptions = {}): Promise<Lock> {
+    return new Lock(await new WaitQueue(this, name).wait('', options));
   }
 
   /** Takes a lock if nobody holds it or waits for it. Otherwise resolves to undefined at once. */
-  async tryLock(name: string, options: LineOptions = {}): Promise<Lock | undefined> {
-    const won = await new Line(this, name).takeIfFree('', options);
+  async tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
+    const won = await new WaitQueue(this, name).takeIfFree('', options);
     return won && new Lock(won);
   }
 

@@ -1,6 +1,6 @@
 import { anyOf } from '../base/any-of.js';
+import { AbortableIterator } from './abortable-iterator.js';
 import { isClientClosed } from './errors.js';
-import { Leavable } from './leavable.js';
 
 /** Makes an async generator end as soon as its reader leaves, or the client is closed. */
 export function untilLeft<Item>(
@@ -8,5 +8,5 @@ export function untilLeft<Item>(
   signal?: AbortSignal,
 ): AsyncIterableIterator<Item, undefined> {
   const left = new AbortController();
-  return new Leavable(left, generate(anyOf(left.signal, signal)), isClientClosed);
+  return new AbortableIterator(left, generate(anyOf(left.signal, signal)), isClientClosed);
 }

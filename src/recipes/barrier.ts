@@ -4,7 +4,7 @@ import {
   type Lease,
   type Limits,
   type Namespace,
-  persistently,
+  retry,
   signalOf,
   untilDeleted,
 } from '../client/index.js';
@@ -32,7 +32,7 @@ export interface Barrier {
 export function barrier(etcd: Namespace, name: string): Barrier {
   const what = `barrier '${name}'`;
   const wait = async (signal: AbortSignal | undefined) => {
-    const { pairs, revision } = await persistently(() => etcd.list(name, { signal }), signal);
+    const { pairs, revision } = await retry(() => etcd.list(name, { signal }), signal);
     const [pair] = pairs;
     if (pair === undefined) return;
     await untilDeleted(etcd, { key: name, createRevision: pair.createRevision, revision }, signal);
@@ -43,7 +43,7 @@ export function barrier(etcd: Namespace, name: string): Barrier {
       const txn = etcd.txn().if(spot.version.equals(0)).then(spot.put('', { lease }));
       await explained(
         what,
-        persistently(() => txn.commit(options), signalOf(options)),
+        retry(() => txn.commit(options), signalOf(options)),
       );
     },
     async release(options) {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Etcd } from '../client/index.js';
 import { OvertakenChannel } from '../client/testing/overtaken-channel.js';
 import { startTestedClient } from '../host/tested-member.js';
-import { BarrierFull, doubleBarrier } from './index.js';
+import { BarrierFullError, doubleBarrier } from './index.js';
 import { untilThere } from './testing/until-there.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
@@ -34,7 +34,7 @@ test('whoever comes too late is told, and leaves no key', async () => {
   const inside = await Promise.all([pair.enter(), pair.enter()]);
   await rejects(
     pair.enter(),
-    (cause) => cause instanceof BarrierFull && /'pair' is full: 2 others/.test(cause.message),
+    (cause) => cause instanceof BarrierFullError && /'pair' is full: 2 others/.test(cause.message),
   );
   await untilThere(etcd, 'pair/waiters/', 2);
   await Promise.all(inside.map((entered) => entered.leave()));

@@ -1,36 +1,36 @@
 /** Double barriers: a group begins together, and ends together. */
 import { randomUUID } from 'node:crypto';
 import {
-  Holding,
+  type Acquired,
   type Limits,
-  Line,
-  type LineOptions,
+  LockHandle,
+  type LockOptions,
   type Namespace,
-  type Place,
-  persistently,
+  retry,
   signalOf,
   untilChanged,
   untilDeleted,
-  type Won,
+  WaitQueue,
+  type WaitQueueEntry,
 } from '../client/index.js';
 import { explained } from './explained.js';
 
 export interface DoubleBarrier {
-  /** Resolves when `size` have entered. Rejects with `BarrierFull` if so many have entered before. */
-  enter(options?: LineOptions): Promise<Entered>;
+  /** Resolves when `size` have entered. Rejects with `BarrierFullError` if so many have entered before. */
+  enter(options?: LockOptions): Promise<BarrierEntry>;
 }
 
 /** More have come than the barrier is for. */
-export class BarrierFull extends Error {
+export class BarrierFullError extends Error {
   override readonly name = 'BarrierFull';
 }
 
 /** Somebody who has begun together with the others. Whoever dies, or releases its place, has left. */
-export class Entered extends Holding {
+export class BarrierEntry extends LockHandle {
   readonly #group: Group;
-  readonly #place: Place;
+  readonly #place: WaitQueueEntry;
 
-  constructor(won: Won, group: Group) {
+  constructor(won: Acquired, group: Group) {
     super(won);
     this.#group = group;
     this.#place = won.place;
@@ -80,11 +80,11 @@ class Group {
   }
 
   /** Resolves when the group is complete. */
-  async gather(place: Place, signal: AbortSignal): Promise<void> {
+  async gather(place: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     const { keys } = await this.members(signal, place.revision);
-    if (keys.length > this.#size) throw new BarrierFull(`${this.what} is full: ${this.#size} others have entered`);
+    if (keys.length > this.#size) throw new BarrierFullError(`${this.what} is full: ${this.#size} others have entered`);
     if (keys.length === this.#size) {
-      const { revision } = await persistently(() => this.etcd.put(this.#ready, '', { signal }), signal);
+      const { revision } = await retry(() => this.etcd.put(this.#ready, '', { signal }), signal);
       this.#opened = revision;
     } else this.#opened = await this.#opening(place.revision, signal);
   }
@@ -93,7 +93,7 @@ class Group {
     for (let revision = after; ; ) {
       const change = await untilChanged(this.etcd, this.#ready, { revision: revision + 1, only: 'put', signal });
       if (change !== undefined) return change.revision;
-      const { pairs, ...now } = await persistently(() => this.etcd.list(this.#ready, { signal }), signal);
+      const { pairs, ...now } = await retry(() => this.etcd.list(this.#ready, { signal }), signal);
       if (pairs[0] !== undefined && pairs[0].modRevision > after) return pairs[0].modRevision;
       revision = now.revision;
     }
@@ -102,7 +102,7 @@ class Group {
   async members(signal: AbortSignal | undefined, maxCreateRevision = this.#opened) {
     const options = { sortBy: 'createRevision', keysOnly: true, maxCreateRevision, signal } as const;
     const list = () => this.etcd.list({ prefix: `${this.#name}/waiters/` }, options);
-    const { pairs, revision } = await persistently(list, signal);
+    const { pairs, revision } = await retry(list, signal);
     const keys = pairs.map(({ keyBytes: key, createRevision }) => ({ key, createRevision }));
     return { keys, revision };
   }
@@ -114,7 +114,7 @@ class Group {
       .txn()
       .if(ready.modRevision.lessThan(this.#opened + 1))
       .then(ready.delete());
-    await persistently(() => txn.commit({ signal }), signal);
+    await retry(() => txn.commit({ signal }), signal);
   }
 }
 
@@ -131,9 +131,9 @@ export function doubleBarrier(etcd: Namespace, name: string, size: number): Doub
   return {
     async enter(options = {}) {
       const group = new Group(etcd, name, size);
-      const line = new Line(etcd, name, { key: `${name}/waiters/${randomUUID()}` });
+      const line = new WaitQueue(etcd, name, { key: `${name}/waiters/${randomUUID()}` });
       const gathered = line.wait('', options, (place, signal) => group.gather(place, signal));
-      return new Entered(await explained(group.what, gathered), group);
+      return new BarrierEntry(await explained(group.what, gathered), group);
     },
   };
 }

@@ -4,7 +4,7 @@
  * number there, so that we need not list all items to find it.
  */
 import { randomUUID } from 'node:crypto';
-import { type LineOptions, type Namespace, type Pair, persistently } from '../client/index.js';
+import { type LockOptions, type Namespace, type Pair, retry } from '../client/index.js';
 import { explained } from './explained.js';
 import { takeFirst } from './go-queue.js';
 
@@ -12,7 +12,7 @@ export interface GoPriorityQueue {
   /** Items with a smaller priority, from 0 to 65,535, come first. */
   add(value: string | Uint8Array, priority: number, options?: { readonly signal?: AbortSignal }): Promise<void>;
   /** Removes the first item, and waits if there is none. */
-  take(options?: LineOptions): Promise<Pair>;
+  take(options?: LockOptions): Promise<Pair>;
 }
 
 const priorityMax = 65_535;
@@ -43,7 +43,7 @@ async function addLast(
 ): Promise<void> {
   const counter = etcd.at(`__${items}`);
   const id = randomUUID();
-  let seen = await persistently(() => etcd.get(`__${items}`, { signal }), signal);
+  let seen = await retry(() => etcd.get(`__${items}`, { signal }), signal);
   for (;;) {
     const number = 1 + (numberIn(seen) ?? (await lastNumber(etcd, items, signal)));
     const txn = etcd
@@ -51,7 +51,7 @@ async function addLast(
       .if(counter.modRevision.equals(seen?.modRevision ?? 0))
       .then(counter.put(`${number} ${id}`), etcd.at(`${items}/${String(number).padStart(16, '0')}`).put(value))
       .else(counter.get());
-    const done = await persistently(() => txn.commit({ signal }), signal);
+    const done = await retry(() => txn.commit({ signal }), signal);
     if (done.succeeded) return;
     [seen] = done.results;
     // The answer to an attempt was lost that has succeeded.
@@ -66,6 +66,6 @@ function numberIn(counter: Pair | undefined): number | undefined {
 
 async function lastNumber(etcd: Namespace, items: string, signal: AbortSignal | undefined): Promise<number> {
   const options = { sortBy: 'key', order: 'descending', limit: 1, keysOnly: true, signal } as const;
-  const { pairs } = await persistently(() => etcd.list({ prefix: `${items}/` }, options), signal);
+  const { pairs } = await retry(() => etcd.list({ prefix: `${items}/` }, options), signal);
   return pairs[0] === undefined ? -1 : Number(pairs[0].key.slice(items.length + 1));
 }

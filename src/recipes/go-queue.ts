@@ -5,13 +5,13 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { anyOf } from '../base/any-of.js';
 import {
-  Line,
-  type LineOptions,
+  type LockOptions,
   type Namespace,
   type Pair,
-  persistently,
+  retry,
   signalOf,
   untilChanged,
+  WaitQueue,
 } from '../client/index.js';
 import { explained } from './explained.js';
 
@@ -22,7 +22,7 @@ export interface GoQueue {
    * Removes the first item, and waits if there is none. If this rejects because the connection has broken, an item may be
    * lost.
    */
-  take(options?: LineOptions): Promise<Pair>;
+  take(options?: LockOptions): Promise<Pair>;
 }
 
 /** Workers that are in each other's way choose among so many items at most. */
@@ -41,7 +41,7 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
       const txn = etcd.txn().if(spot.version.equals(0)).then(spot.put(value));
       await explained(
         what,
-        persistently(() => txn.commit({ signal }), signal),
+        retry(() => txn.commit({ signal }), signal),
       );
     },
     take: (options = {}) => explained(what, takeFirst(etcd, name, options)),
@@ -57,13 +57,13 @@ function nanoseconds(): bigint {
   return last;
 }
 
-export async function takeFirst(etcd: Namespace, name: string, options: LineOptions): Promise<Pair> {
+export async function takeFirst(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
   const limit = signalOf(options);
   const first = await takeNow(etcd, name, limit);
   if (typeof first === 'object') return first;
   // Only the first of all who wait watches the queue. Go takes each key that begins with the name, so this one must not.
   const line = `__${name}/idle`;
-  const { place, leave } = await new Line(etcd, line, { key: `${line}/${randomUUID()}` }).wait('', {
+  const { place, leave } = await new WaitQueue(etcd, line, { key: `${line}/${randomUUID()}` }).wait('', {
     ...options,
     signal: limit,
   });
@@ -84,7 +84,7 @@ export async function takeFirst(etcd: Namespace, name: string, options: LineOpti
 async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | undefined): Promise<Pair | number> {
   for (let choice = 1; ; choice = Math.min(choice * 2, choiceMax)) {
     const list = () => etcd.list({ prefix: `${name}/` }, { limit: choice, signal });
-    const { pairs, revision } = await persistently(list, signal);
+    const { pairs, revision } = await retry(list, signal);
     const pair = pairs[randomInt(Math.max(pairs.length, 1))];
     if (pair === undefined) return revision;
     const spot = etcd.at(pair.keyBytes);

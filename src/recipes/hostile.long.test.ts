@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
-import { connect, type Etcd, HoldingEnded } from '../client/index.js';
+import { connect, type Etcd, LockEndedError } from '../client/index.js';
 import { Relay } from '../client/testing/relay.js';
 import { startTestedClient } from '../host/tested-member.js';
 import { type Item, queue, readWriteLock, semaphore } from './index.js';
@@ -52,7 +52,7 @@ test('each item of a queue has its effect exactly once', async () => {
           if (fate === 0) {
             // To the others, this worker has died. It does not know that yet, and tries to finish its work.
             await etcd.leases.revoke(lease.id);
-            await rejects(finish(item), HoldingEnded);
+            await rejects(finish(item), LockEndedError);
             break;
           }
           // An item that is not done goes back.

@@ -10,7 +10,8 @@
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type Barrier, barrier } from './barrier.js';
-export { BarrierFull, type DoubleBarrier, doubleBarrier, type Entered } from './double-barrier.js';
+export * from './deprecated.js';
+export { type BarrierEntry, BarrierFullError, type DoubleBarrier, doubleBarrier } from './double-barrier.js';
 export { type Fleet, fleet, type JoinOptions } from './fleet/fleet.js';
 export type { FleetView, Machine } from './fleet/fleet-view.js';
 export type { Heartbeat, HeartbeatEvents } from './fleet/heartbeat.js';
@@ -39,6 +40,6 @@ export { type GrpcModule, resolveGrpc } from './services/grpc-resolver.js';
 export type { Instance } from './services/instance.js';
 export type { Instances, InstancesOptions, PickOptions, UseOptions } from './services/instances.js';
 export { type RegisterOptions, type Registration, type Service, service } from './services/service.js';
-export { type ResultOptions, type Task, TaskFailed } from './tasks/task.js';
+export { type ResultOptions, type Task, TaskFailedError } from './tasks/task.js';
 export { type SubmitOptions, type Tasks, type TasksOptions, tasks, type WorkOptions } from './tasks/tasks.js';
-export type { Assigned, Work, Worker, WorkerEvents } from './tasks/worker.js';
+export type { AssignedTask, Work, Worker, WorkerEvents } from './tasks/worker.js';

@@ -7,20 +7,20 @@
  */
 import { randomUUID } from 'node:crypto';
 import {
-  Holding,
-  HoldingEnded,
-  Line,
-  type LineOptions,
+  LockEndedError,
+  LockHandle,
+  type LockOptions,
   type Namespace,
-  type Place,
-  persistently,
+  retry,
   untilChanged,
+  WaitQueue,
+  type WaitQueueEntry,
 } from '../client/index.js';
 import { explained } from './explained.js';
 
 export interface Semaphore {
   /** Resolves when fewer than `size` others hold the semaphore, in the order in which they came. */
-  acquire(options?: LineOptions): Promise<Holding>;
+  acquire(options?: LockOptions): Promise<LockHandle>;
 }
 
 /**
@@ -32,9 +32,9 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
   if (!Number.isInteger(size) || size < 1) throw new RangeError(`semaphore '${name}': ${size} is no number of holders`);
   return {
     async acquire(options = {}) {
-      const line = new Line(etcd, name, { key: `${name}/${randomUUID()}` });
-      const comeIn = (place: Place, signal: AbortSignal) => untilIn(etcd, { name, size, place }, signal);
-      return new Holding(await explained(`semaphore '${name}'`, line.wait('waits', options, comeIn)));
+      const line = new WaitQueue(etcd, name, { key: `${name}/${randomUUID()}` });
+      const comeIn = (place: WaitQueueEntry, signal: AbortSignal) => untilIn(etcd, { name, size, place }, signal);
+      return new LockHandle(await explained(`semaphore '${name}'`, line.wait('waits', options, comeIn)));
     },
   };
 }
@@ -42,7 +42,7 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
 interface Waiting {
   readonly name: string;
   readonly size: number;
-  readonly place: Place;
+  readonly place: WaitQueueEntry;
 }
 
 async function untilIn(etcd: Namespace, { name, size, place }: Waiting, signal: AbortSignal): Promise<void> {
@@ -53,8 +53,8 @@ async function untilIn(etcd: Namespace, { name, size, place }: Waiting, signal: 
   const before = etcd.at(line).list({ ...order, order: 'descending', ...older });
   const look = etcd.txn().if(place.isKept).then(first, before);
   for (;;) {
-    const { succeeded, results, revision } = await persistently(() => look.commit({ signal }), signal);
-    if (!succeeded) throw new HoldingEnded('lost', `'${place.key}' was deleted`);
+    const { succeeded, results, revision } = await retry(() => look.commit({ signal }), signal);
+    if (!succeeded) throw new LockEndedError('lost', `'${place.key}' was deleted`);
     const ahead = results[0].pairs.filter(({ createRevision }) => createRevision < place.revision).length;
     const isLast = results[0].count === ahead + 1;
     if (ahead < size) return isLast ? undefined : tellNext(etcd, place, signal);
@@ -65,7 +65,7 @@ async function untilIn(etcd: Namespace, { name, size, place }: Waiting, signal: 
   }
 }
 
-async function tellNext(etcd: Namespace, place: Place, signal: AbortSignal): Promise<void> {
+async function tellNext(etcd: Namespace, place: WaitQueueEntry, signal: AbortSignal): Promise<void> {
   const put = etcd.at(place.key).put('holds', { lease: place.lease });
-  await persistently(() => etcd.txn().if(place.isKept).then(put).commit({ signal }), signal);
+  await retry(() => etcd.txn().if(place.isKept).then(put).commit({ signal }), signal);
 }

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { connect, EtcdError, WatchCompacted } from '../client/index.js';
+import { connect, EtcdError, WatchCompactedError } from '../client/index.js';
 import { testMember } from './index.js';
 
 test('members of parallel tests do not disturb each other', async () => {
@@ -97,7 +97,7 @@ test('a watch that was cut off has missed what is compacted', async () => {
   await outage.end();
   await rejects(async () => {
     for await (const _ of watch);
-  }, WatchCompacted);
+  }, WatchCompactedError);
 });
 
 test('there is no leader for as long as one likes', async () => {

@@ -1,8 +1,8 @@
 /** How a command fails: with an exit code that scripts can rely on, and a text. Both are etcdctl's. */
 import { faultText } from '../../base/fault.js';
 import { EtcdError } from '../../client/errors.js';
-import { LeaseEnded } from '../../client/lease/lease.js';
-import { HoldingEnded } from '../../client/lock/holding-ended.js';
+import { LeaseEndedError } from '../../client/lease/lease.js';
+import { LockEndedError } from '../../client/lock/lock-ended-error.js';
 import { statusText } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 
@@ -52,6 +52,6 @@ export function errorText(cause: unknown): string {
 /** Whether the world or the user is at fault. Anything else is a bug of this program and deserves its stack trace. */
 export function isExpected(cause: unknown): boolean {
   const isOfSystem = cause instanceof Error && typeof (cause as NodeJS.ErrnoException).code === 'string';
-  const isOfClient = cause instanceof EtcdError || cause instanceof HoldingEnded || cause instanceof LeaseEnded;
+  const isOfClient = cause instanceof EtcdError || cause instanceof LockEndedError || cause instanceof LeaseEndedError;
   return cause instanceof Failure || isOfClient || isOfSystem;
 }

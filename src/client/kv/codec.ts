@@ -35,7 +35,7 @@ export interface SchemaIssue {
 }
 
 /** A value that its schema refuses, when it is written or when it is read. */
-export class InvalidValue extends Error {
+export class InvalidValueError extends Error {
   override readonly name = 'InvalidValue';
 
   constructor(readonly issues: readonly SchemaIssue[]) {
@@ -67,6 +67,6 @@ export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>)
 function checked<Read>(schema: StandardSchema<unknown, Read>, value: unknown): Read {
   const result = schema['~standard'].validate(value);
   if (result instanceof Promise) throw new TypeError('the schema of a collection must not be asynchronous');
-  if (result.issues !== undefined) throw new InvalidValue(result.issues);
+  if (result.issues !== undefined) throw new InvalidValueError(result.issues);
   return result.value;
 }

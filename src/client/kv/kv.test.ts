@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { startTestedClient } from '../../host/tested-member.js';
-import { type Etcd, EtcdError, InvalidValue, type Pair, type StandardSchema } from '../index.js';
+import { type Etcd, EtcdError, InvalidValueError, type Pair, type StandardSchema } from '../index.js';
 
 const { etcd } = await startTestedClient();
 
@@ -181,7 +181,7 @@ test('a collection has values of one type, which its schema checks', async () =>
   deepEqual(keysOf(await gathered(users.range({ prefix: '' }))), ['ada', 'bob']);
 
   await rejects(users.put('eve', {} as User), (cause) => {
-    ok(cause instanceof InvalidValue);
+    ok(cause instanceof InvalidValueError);
     equal(cause.message, 'name: expected a text');
     return true;
   });
@@ -189,7 +189,7 @@ test('a collection has values of one type, which its schema checks', async () =>
   await etcd.put('users/eve', '{}');
   const [, , eve] = await gathered(users.range({ prefix: '' }));
   equal(eve?.key, 'eve');
-  await rejects(async () => eve?.value, InvalidValue);
+  await rejects(async () => eve?.value, InvalidValueError);
 });
 
 test('without a schema, a collection has JSON', async () => {

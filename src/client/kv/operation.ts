@@ -31,7 +31,7 @@ export interface Operation<Result> {
 }
 
 /** What a key and a range have in common. */
-class Spot<Written, Read> {
+class Ref<Written, Read> {
   protected readonly space: Space<Written, Read>;
   protected readonly span: Span;
 
@@ -76,7 +76,7 @@ class Spot<Written, Read> {
 }
 
 /** One key, for transactions: `etcd.at('config/colour')`. */
-export class KeySpot<Written, Read> extends Spot<Written, Read> {
+export class KeyRef<Written, Read> extends Ref<Written, Read> {
   /**
    * The whole key, one character a byte.
    * @internal
@@ -124,7 +124,7 @@ export class KeySpot<Written, Read> extends Spot<Written, Read> {
 }
 
 /** Several keys, for transactions. A comparison holds if it does for each key that exists in the range. */
-export class RangeSpot<Written, Read> extends Spot<Written, Read> {
+export class RangeRef<Written, Read> extends Ref<Written, Read> {
   list(options: ListOptions = {}): Operation<Listing<Read>> {
     const { space, span } = this;
     return {

@@ -36,7 +36,7 @@ export class Pair<Value = Uint8Array> {
 
   /**
    * The value: its bytes, or in a collection what they stand for. It is decoded when it is first used, so that one bad
-   * value does not end a watch or a listing. Throws if it is not JSON, or `InvalidValue` if the schema refuses it.
+   * value does not end a watch or a listing. Throws if it is not JSON, or `InvalidValueError` if the schema refuses it.
    */
   get value(): Value {
     this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };

@@ -2,7 +2,7 @@
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import type { Comparison } from './comparison.js';
-import type { KeySpot, Operation } from './operation.js';
+import type { KeyRef, Operation } from './operation.js';
 import type { Txn } from './txn.js';
 
 /**
@@ -17,7 +17,7 @@ export interface StmOptions extends CallOptions {
   readonly isolation?: Isolation | undefined;
 }
 
-type AnySpot = KeySpot<never, unknown>;
+type AnySpot = KeyRef<never, unknown>;
 
 interface Write {
   readonly operation: Operation<unknown>;
@@ -45,7 +45,7 @@ export class Stm {
   }
 
   /** Returns the value of a key, or undefined if there is no such key. It sees the writes that were made before it. */
-  async get<Read>(spot: KeySpot<never, Read>): Promise<Read | undefined> {
+  async get<Read>(spot: KeyRef<never, Read>): Promise<Read | undefined> {
     const written = this.#writes.get(spot.id);
     const known = written ?? this.#reads.get(spot.id) ?? (await this.#read(spot));
     return known.value as Read | undefined;
@@ -65,7 +65,7 @@ export class Stm {
     return read;
   }
 
-  put<Written, Read>(spot: KeySpot<Written, Read>, value: Written): void {
+  put<Written, Read>(spot: KeyRef<Written, Read>, value: Written): void {
     this.#writes.set(spot.id, { spot, operation: spot.put(value), value: spot.readBack(value) });
   }
 

@@ -7,8 +7,8 @@
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
 import type { Caller, Stream } from '../caller.js';
 import { isClientClosed } from '../errors.js';
-import { Backoff } from '../persistently.js';
-import { expired, type Lease, LeaseEnded, notRenewed } from './lease.js';
+import { Backoff } from '../retry.js';
+import { expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
 import { Removals } from './removals.js';
 
 const answerMsMax = 5_000;
@@ -47,7 +47,7 @@ export class LeaseKeeper {
   }
 
   /** Stops renewing the lease. */
-  release(lease: Lease, cause: LeaseEnded): void {
+  release(lease: Lease, cause: LeaseEndedError): void {
     clearTimeout(this.#renewals.get(lease.id)?.timer);
     this.#renewals.delete(lease.id);
     lease.end(cause);
@@ -122,7 +122,7 @@ export class LeaseKeeper {
 
   close(): void {
     for (const { lease } of this.#renewals.values()) {
-      this.release(lease, new LeaseEnded('closed', 'the client was closed, so its leases are no longer renewed'));
+      this.release(lease, new LeaseEndedError('closed', 'the client was closed, so its leases are no longer renewed'));
     }
   }
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
 import { Channel } from '../channel/channel.js';
-import { connect, Etcd, EtcdError, LeaseEnded } from '../index.js';
+import { connect, Etcd, EtcdError, LeaseEndedError } from '../index.js';
 import { ObservedChannel } from '../testing/observed-channel.js';
 import { Relay } from '../testing/relay.js';
 
@@ -12,9 +12,9 @@ import { Relay } from '../testing/relay.js';
 const { member, etcd } = await startTestedClient({ heartbeatMs: 20 });
 
 /** Resolves when the signal has aborted, to its reason. */
-async function endOf(signal: AbortSignal): Promise<LeaseEnded> {
+async function endOf(signal: AbortSignal): Promise<LeaseEndedError> {
   if (!signal.aborted) await once(signal, 'abort');
-  ok(signal.reason instanceof LeaseEnded);
+  ok(signal.reason instanceof LeaseEndedError);
   return signal.reason;
 }
 
@@ -81,7 +81,7 @@ test('a lease that the program has given up is not renewed, so its keys do not s
   using watch = etcd.watch('given-up', { only: 'delete' });
   await watch.ready;
   // As if the process had stood still for longer than the lease lives, just before the answer.
-  giveUp = () => lease.end(new LeaseEnded('lost', 'too old'));
+  giveUp = () => lease.end(new LeaseEndedError('lost', 'too old'));
   await watch.next();
 });
 

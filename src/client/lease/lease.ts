@@ -4,7 +4,7 @@ import { jsonOf } from '../printable.js';
 import { Places } from './places.js';
 
 /** Why a lease has ended. It is the reason of the lease's signal. */
-export class LeaseEnded extends Error {
+export class LeaseEndedError extends Error {
   override readonly name = 'LeaseEnded';
 
   constructor(
@@ -52,7 +52,7 @@ export class Lease implements AsyncDisposable {
 
   /**
    * Aborts when the lease has ended, or may have: also if the cluster cannot be reached, at the latest when the lease
-   * would end there. Its reason is a `LeaseEnded`. Reading this property reads the clock, so the signal has aborted even
+   * would end there. Its reason is a `LeaseEndedError`. Reading this property reads the clock, so the signal has aborted even
    * if the process was stopped for a while and no timer has fired yet.
    */
   get signal(): AbortSignal {
@@ -105,10 +105,10 @@ export class Lease implements AsyncDisposable {
   }
 
   /** @internal */
-  end(cause: LeaseEnded): void {
+  end(cause: LeaseEndedError): void {
     this.#controller.abort(cause);
   }
 }
 
-export const expired = (): LeaseEnded => new LeaseEnded('lost', 'the lease has expired or was revoked');
-export const notRenewed = (): LeaseEnded => new LeaseEnded('lost', 'the lease could not be renewed in time');
+export const expired = (): LeaseEndedError => new LeaseEndedError('lost', 'the lease has expired or was revoked');
+export const notRenewed = (): LeaseEndedError => new LeaseEndedError('lost', 'the lease could not be renewed in time');

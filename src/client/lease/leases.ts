@@ -1,14 +1,14 @@
 /** Leases by their ids, whoever keeps them alive. */
 import { text } from '../../base/bytes.js';
 import { leaseService } from '../../gen/api.js';
+import { abortable } from '../abortable.js';
 import type { Caller, CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import type { Space } from '../kv/space.js';
 import type { ClientParts } from '../parts.js';
 import { printable } from '../printable.js';
-import { whileWanted } from '../while-wanted.js';
 import type { LeaseKeeper } from './keeper.js';
-import { expired, Lease, LeaseEnded, type LeaseHost } from './lease.js';
+import { expired, Lease, LeaseEndedError, type LeaseHost } from './lease.js';
 
 export interface LeaseStatus {
   readonly id: bigint;
@@ -58,7 +58,7 @@ export class Leases implements LeaseHost {
   /** If the caller gives up, the cluster may grant the lease nevertheless. Then it is revoked. */
   #grantWhileWanted(ttlSeconds: number, { signal, ...options }: { readonly id?: bigint } & CallOptions) {
     signal?.throwIfAborted();
-    return whileWanted(this.grant(ttlSeconds, options), signal, ({ id }) => this.revoke(id));
+    return abortable(this.grant(ttlSeconds, options), signal, ({ id }) => this.revoke(id));
   }
 
   /** Keeps a lease alive that exists already. Rejects with `leaseNotFound` if it does not. */
@@ -78,7 +78,7 @@ export class Leases implements LeaseHost {
 
   /** Ends a lease and deletes its keys. It is no error if the lease has ended already. */
   async revoke(lease: bigint | Lease, options: CallOptions = {}): Promise<void> {
-    if (lease instanceof Lease) this.#keeper.release(lease, new LeaseEnded('revoked', 'the lease was revoked'));
+    if (lease instanceof Lease) this.#keeper.release(lease, new LeaseEndedError('revoked', 'the lease was revoked'));
     const ID = lease instanceof Lease ? lease.id : lease;
     try {
       await this.#caller.call(leaseService.leaseRevoke, { ID }, options);

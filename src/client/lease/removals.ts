@@ -1,6 +1,7 @@
 /** Keys and leases that the client is removing. Often nobody waits for that, so the client does when it is closed. */
+
+import { abortable } from '../abortable.js';
 import { signalOf } from '../time-limit.js';
-import { whileWanted } from '../while-wanted.js';
 import { disposalMsMax } from './lease.js';
 
 export class Removals {
@@ -15,6 +16,6 @@ export class Removals {
   /** Resolves when those that are running have ended, or after a moment. Undefined if there are none. */
   finished(): Promise<unknown> | undefined {
     if (this.#running.size === 0) return undefined;
-    return whileWanted(Promise.allSettled(this.#running), signalOf({ timeoutMs: disposalMsMax })).catch(() => {});
+    return abortable(Promise.allSettled(this.#running), signalOf({ timeoutMs: disposalMsMax })).catch(() => {});
   }
 }

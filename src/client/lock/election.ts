@@ -2,18 +2,18 @@
 import type { CallOptions } from '../caller.js';
 import type { Pair } from '../kv/pair.js';
 import type { Namespace } from '../namespace.js';
-import { persistently } from '../persistently.js';
+import { retry } from '../retry.js';
 import { untilLeft } from '../until-left.js';
 import { untilChanged } from '../watch/until-changed.js';
-import { Holding } from './holding.js';
 import { leasedKey } from './leased.js';
-import { Line, type LineOptions, type Won } from './line.js';
+import { LockHandle } from './lock-handle.js';
+import { type Acquired, type LockOptions, WaitQueue } from './wait-queue.js';
 
 /** The leadership of an election, as long as it is held. */
-export class Leadership extends Holding {
+export class Leadership extends LockHandle {
   readonly #keys: Namespace;
 
-  constructor(keys: Namespace, won: Won) {
+  constructor(keys: Namespace, won: Acquired) {
     super(won);
     this.#keys = keys;
   }
@@ -50,8 +50,8 @@ export class Election {
   }
 
   /** Resolves when this candidate leads. `value` tells the others who or where the leader is. */
-  async campaign(value: string, options: LineOptions = {}): Promise<Leadership> {
-    return new Leadership(this.#keys, await new Line(this.#keys, this.#name).wait(value, options));
+  async campaign(value: string, options: LockOptions = {}): Promise<Leadership> {
+    return new Leadership(this.#keys, await new WaitQueue(this.#keys, this.#name).wait(value, options));
   }
 
   /** Returns the leader's key and value, or undefined if nobody leads. */
@@ -79,7 +79,7 @@ export class Election {
   async *#observe(signal: AbortSignal): AsyncGenerator<Pair, void, undefined> {
     let seen = 0;
     for (;;) {
-      const { leader, revision } = await persistently(() => this.#look({ signal }), signal);
+      const { leader, revision } = await retry(() => this.#look({ signal }), signal);
       if (leader !== undefined && leader.modRevision !== seen) {
         seen = leader.modRevision;
         yield leader;

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/stri
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
-import { connect, Etcd, HoldingEnded } from '../index.js';
+import { connect, Etcd, LockEndedError } from '../index.js';
 import { disposalMsMax } from '../lease/lease.js';
 import { OvertakenChannel } from '../testing/overtaken-channel.js';
 import { Relay } from '../testing/relay.js';
@@ -164,7 +164,7 @@ test('a holder learns that its key was deleted, and can no longer write under th
   equal((await etcd.txn().if(lock.held).then(etcd.at('written').put('2')).commit()).succeeded, false);
   await aborted;
   const { reason } = lock.signal;
-  ok(reason instanceof HoldingEnded);
+  ok(reason instanceof LockEndedError);
   equal(reason.how, 'lost');
   await lock.release();
 });
@@ -219,7 +219,7 @@ test('a wait with a lease of yours ends with that, and says for which lock', asy
   const lease = await etcd.lease(60);
   const second = etcd.lock('given', { lease });
   await inLine('given', 2);
-  const lost = rejects(second, /^HoldingEnded: lost the place in the line for 'given': the lease was revoked$/);
+  const lost = rejects(second, /^LockEndedError: lost the place in the line for 'given': the lease was revoked$/);
   await lease.revoke();
   await lost;
   await rejects(etcd.lock('given', { timeoutMs: 10 }), /deadline exceeded/);
@@ -280,7 +280,7 @@ test('an election has one leader, and shows who it is', async () => {
   await ada.resign();
   ok((await bob).fencingToken > ada.fencingToken);
   equal((await seen.next()).value?.text(), 'bob');
-  await rejects(ada.proclaim('again'), HoldingEnded);
+  await rejects(ada.proclaim('again'), LockEndedError);
   const waiting = seen.next();
   await seen.return?.();
   equal((await waiting).done, true);

@@ -1,5 +1,5 @@
 /** Locks that one process in the whole cluster holds at a time. */
-import { Holding } from './holding.js';
+import { LockHandle } from './lock-handle.js';
 
 /**
  * A lock that is held. `etcd.lock` waits for one.
@@ -9,4 +9,4 @@ import { Holding } from './holding.js';
  *
  * Go programs that use `concurrency.NewMutex` with the same name wait for the same lock.
  */
-export class Lock extends Holding {}
+export class Lock extends LockHandle {}

@@ -5,15 +5,15 @@
  * as its process, and its key would block the line until then.
  */
 import { anyOf } from '../../base/any-of.js';
+import { abortable } from '../abortable.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import type { Lease } from '../lease/lease.js';
 import type { Namespace } from '../namespace.js';
-import { persistently } from '../persistently.js';
+import { retry } from '../retry.js';
 import { signalOf } from '../time-limit.js';
 import { untilChanged } from '../watch/until-changed.js';
-import { whileWanted } from '../while-wanted.js';
-import { Place } from './place.js';
+import { WaitQueueEntry } from './wait-queue-entry.js';
 
 export interface TicketTerms {
   /** The name of the line. */
@@ -26,7 +26,7 @@ export interface TicketTerms {
 
 /** A place at the end of the line. */
 export interface Taken {
-  readonly place: Place;
+  readonly place: WaitQueueEntry;
   readonly isFirst: boolean;
 }
 
@@ -58,8 +58,8 @@ export class Ticket {
         throw cause;
       });
     };
-    this.#taking = lease.places.take(line, key).then(() => persistently(attempt, signal));
-    return whileWanted(this.#taking, signal);
+    this.#taking = lease.places.take(line, key).then(() => retry(attempt, signal));
+    return abortable(this.#taking, signal);
   }
 
   /** `options` limit how long the caller waits. With a lease that lives on, the key is deleted nevertheless. */
@@ -70,7 +70,7 @@ export class Ticket {
       this.#leaving = lease.finishBeforeClose(this.#deleteOwn());
       lease.places.leave(line, key, this.#leaving);
     }
-    await whileWanted(this.#leaving, anyOf(lease.signal, options && signalOf(options)));
+    await abortable(this.#leaving, anyOf(lease.signal, options && signalOf(options)));
   }
 
   async #deleteOwn(): Promise<void> {
@@ -79,8 +79,8 @@ export class Ticket {
     if (this.#hasUnansweredPut) this.#deleteLate().catch(() => {});
   }
 
-  #delete(place: Place): Promise<void> {
-    return persistently(() => place.leave(), place.lease.signal);
+  #delete(place: WaitQueueEntry): Promise<void> {
+    return retry(() => place.leave(), place.lease.signal);
   }
 
   /** Deletes the key whenever it is there although the lease does not stand in the line with it. */
@@ -89,10 +89,10 @@ export class Ticket {
     const { line, key, lease } = this.#terms;
     const signal = signalOf({ signal: lease.signal, timeoutMs: latePutMsMax });
     for (;;) {
-      const { pairs, revision } = await persistently(() => keys.list(key, { signal }), signal);
+      const { pairs, revision } = await retry(() => keys.list(key, { signal }), signal);
       const [late] = pairs;
       if (late !== undefined && !lease.places.has(key))
-        lease.places.leave(line, key, this.#delete(new Place(keys, key, lease, late.createRevision)));
+        lease.places.leave(line, key, this.#delete(new WaitQueueEntry(keys, key, lease, late.createRevision)));
       await untilChanged(keys, key, { revision: revision + 1, only: 'put', signal });
     }
   }

@@ -2,10 +2,10 @@
 import type { Init, Method } from '../../base/message-table.js';
 import { kvService, type TxnRequest } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
+import { abortable } from '../abortable.js';
 import type { CallOptions } from '../caller.js';
 import { Channel } from '../channel/channel.js';
 import { EtcdError } from '../errors.js';
-import { whileWanted } from '../while-wanted.js';
 
 /** Sends the transaction, also if its caller has cancelled it. Resolves when it was applied. */
 type Pass = () => Promise<unknown>;
@@ -38,7 +38,7 @@ export class OvertakenChannel extends Channel {
     );
     if (trap.isUnanswered)
       return Promise.reject(new EtcdError(grpcCode.unavailable, 'lost', { isOutcomeUnknown: true }));
-    return whileWanted(response, options?.signal);
+    return abortable(response, options?.signal);
   }
 }
 

@@ -6,7 +6,7 @@
  */
 import { kvService } from '../../gen/api.js';
 import type { Caller } from '../caller.js';
-import { persistently } from '../persistently.js';
+import { retry } from '../retry.js';
 import type { Watcher } from './watcher.js';
 
 export interface BeginningsEvents {
@@ -60,7 +60,7 @@ export class Beginnings {
     const request = { key: first.question.key, countOnly: true };
     const { signal } = abandoned;
     try {
-      const { header } = await persistently(() => this.#caller.call(kvService.range, request, { signal }), signal);
+      const { header } = await retry(() => this.#caller.call(kvService.range, request, { signal }), signal);
       for (const watcher of watchers) {
         watcher.place((header?.revision ?? 0) + 1);
         this.#events.placed(watcher);

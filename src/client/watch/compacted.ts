@@ -2,7 +2,7 @@
 import { errors } from '../../wire/errors.js';
 import { EtcdError } from '../errors.js';
 
-export class WatchCompacted extends EtcdError {
+export class WatchCompactedError extends EtcdError {
   /** `revision` is the first one that the cluster still has. Everything between the last event and it is lost. */
   constructor(readonly revision: number) {
     super(errors.compacted.code, errors.compacted.text);

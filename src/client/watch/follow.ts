@@ -6,7 +6,7 @@ import type { Keys } from '../kv/keys.js';
 import { pagesOf } from '../kv/pages.js';
 import { rangeRequest } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
-import { Backoff, isPassing } from '../persistently.js';
+import { Backoff, isPassing } from '../retry.js';
 import type { Change, Put } from './change.js';
 import type { Watch, WatchOptions } from './watch.js';
 

@@ -9,7 +9,7 @@
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Caller } from '../caller.js';
 import { clientClosed, type EtcdError, isClientClosed } from '../errors.js';
-import { Backoff, isPassing } from '../persistently.js';
+import { Backoff, isPassing } from '../retry.js';
 import { Beginnings } from './beginnings.js';
 import { WatchStream } from './stream.js';
 import type { Watcher, WatcherHost } from './watcher.js';

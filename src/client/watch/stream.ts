@@ -4,7 +4,7 @@ import { type WatchCreateRequest, type WatchRequest, type WatchResponse, watchSe
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Caller, Stream, StreamEvents } from '../caller.js';
 import { EtcdError } from '../errors.js';
-import { WatchCompacted } from './compacted.js';
+import { WatchCompactedError } from './compacted.js';
 
 /** The id in answers to `askProgress`. */
 const allWatches = -1;
@@ -118,7 +118,7 @@ export class WatchStream<Watcher extends Served> implements StreamEvents<WatchRe
 
   #canceled(id: number, watcher: Watcher, { compactRevision, cancelReason }: WatchResponse): void {
     this.#forget(id, watcher);
-    if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompacted(compactRevision));
+    if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompactedError(compactRevision));
     const cause = refusalOf(cancelReason);
     if (cause !== undefined) return this.#events.refused(watcher, cause);
     // Proxies do this when they lose their own watch.

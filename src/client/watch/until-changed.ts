@@ -1,9 +1,9 @@
 /** Waits for the next change of something that was read. It survives every loss of the connection, and every compaction. */
 import type { Key, Keys } from '../kv/keys.js';
 import type { Namespace } from '../namespace.js';
-import { persistently } from '../persistently.js';
+import { retry } from '../retry.js';
 import type { Change } from './change.js';
-import { WatchCompacted } from './compacted.js';
+import { WatchCompactedError } from './compacted.js';
 import type { WatchOptions } from './watch.js';
 
 /**
@@ -15,24 +15,24 @@ export async function untilChanged(keys: Namespace, what: Keys, options: WatchOp
   try {
     return (await watch.next()).value;
   } catch (cause) {
-    if (cause instanceof WatchCompacted) return undefined;
+    if (cause instanceof WatchCompactedError) return undefined;
     throw cause;
   }
 }
 
 /** A key that existed at `revision`. */
-export interface Seen {
+export interface SeenKey {
   readonly key: Key;
   readonly createRevision: number;
   readonly revision: number;
 }
 
 /** Resolves when a key was deleted that somebody has seen, also if it was created again since. */
-export async function untilDeleted(keys: Namespace, seen: Seen, signal?: AbortSignal): Promise<void> {
+export async function untilDeleted(keys: Namespace, seen: SeenKey, signal?: AbortSignal): Promise<void> {
   const { key, createRevision } = seen;
   for (let { revision } = seen; ; ) {
     if (await untilChanged(keys, key, { revision: revision + 1, only: 'delete', signal })) return;
-    const listing = await persistently(() => keys.list(key, { signal }), signal);
+    const listing = await retry(() => keys.list(key, { signal }), signal);
     if (listing.pairs[0]?.createRevision !== createRevision) return;
     revision = listing.revision;
   }

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { startTestedClient, startTestedMember } from '../../host/tested-member.js';
 import { Channel } from '../channel/channel.js';
-import { type Change, connect, Etcd, EtcdError, type Watch, WatchCompacted } from '../index.js';
+import { type Change, connect, Etcd, EtcdError, type Watch, WatchCompactedError } from '../index.js';
 import { ObservedChannel } from '../testing/observed-channel.js';
 import { Relay } from '../testing/relay.js';
 
@@ -272,7 +272,7 @@ test('a watch that needs compacted changes says from where it could go on', asyn
   await etcd.compact(revision);
   const watch = etcd.watch('old', { revision: 1 });
   await rejects(watch.next(), (cause) => {
-    ok(cause instanceof WatchCompacted);
+    ok(cause instanceof WatchCompactedError);
     equal(cause.revision, revision);
     return cause.is('compacted');
   });

@@ -28,7 +28,7 @@ const filters = { put: [WatchCreateRequestFilterType.NODELETE], delete: [WatchCr
  *     for await (const { type, key, pair } of etcd.watch({ prefix: 'config/' })) console.log(type, key, pair?.text());
  *
  * It goes on by itself after any loss of the connection. It fails if the cluster no longer has the changes that it must
- * report (`WatchCompacted`), or if the user may not read the keys.
+ * report (`WatchCompactedError`), or if the user may not read the keys.
  */
 export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<Value>>, Disposable {
   readonly #hub: WatchHub;

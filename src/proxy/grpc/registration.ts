@@ -11,7 +11,7 @@ import type { Logger } from '../../base/logger.js';
 import type { Pair } from '../../client/kv/pair.js';
 import type { Mirror } from '../../client/mirror.js';
 import type { Namespace } from '../../client/namespace.js';
-import { Backoff } from '../../client/persistently.js';
+import { Backoff } from '../../client/retry.js';
 
 export interface RegistrationOptions {
   /** The proxies with the same prefix know each other. */

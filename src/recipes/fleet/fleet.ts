@@ -6,7 +6,7 @@
  *
  * The report stays, so that everybody can see who is missing.
  */
-import { type Namespace, persistently } from '../../client/index.js';
+import { type Namespace, retry } from '../../client/index.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
 import { FleetView } from './fleet-view.js';
 import { Heartbeat } from './heartbeat.js';
@@ -37,7 +37,7 @@ export class Fleet<State> {
     const presence = await Presence.begin(this.#keys, { ...terms, key: `alive/${id}`, value: '', encode: String });
     const heartbeat = new Heartbeat({ id, reports, presence, everyMs: everySeconds * 1000, state });
     try {
-      await persistently(() => heartbeat.report(), terms.signal);
+      await retry(() => heartbeat.report(), terms.signal);
       terms.signal?.throwIfAborted();
     } catch (cause) {
       heartbeat.leave().catch(() => {});

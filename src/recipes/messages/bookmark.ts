@@ -1,5 +1,5 @@
 /** Remembers in the cluster how far somebody has read. */
-import { type Namespace, persistently } from '../../client/index.js';
+import { type Namespace, retry } from '../../client/index.js';
 
 export class Bookmark {
   readonly #keys: Namespace;
@@ -19,7 +19,7 @@ export class Bookmark {
   /** Returns undefined if nobody has read under this name. */
   async read(): Promise<number | undefined> {
     const signal = this.#signal;
-    const pair = await persistently(() => this.#keys.get(this.#key, { signal }), signal);
+    const pair = await retry(() => this.#keys.get(this.#key, { signal }), signal);
     return pair && Number(pair.text());
   }
 
@@ -43,7 +43,7 @@ export class Bookmark {
     try {
       for (let saved = -1; saved !== this.#position; ) {
         const position = this.#position;
-        await persistently(() => this.#keys.put(this.#key, String(position)), this.#signal);
+        await retry(() => this.#keys.put(this.#key, String(position)), this.#signal);
         saved = position;
       }
     } catch (cause) {

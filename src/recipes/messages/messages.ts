@@ -3,9 +3,9 @@ import {
   type Collection,
   type Namespace,
   type Pair,
-  persistently,
+  retry,
   type Watch,
-  WatchCompacted,
+  WatchCompactedError,
 } from '../../client/index.js';
 
 export class Message<Value> {
@@ -62,7 +62,7 @@ export async function* messagesAfter<Value>(
       return;
     } catch (cause) {
       // The reader was slow or cut off. What it has not read is still kept, or too old.
-      if (!(cause instanceof WatchCompacted)) throw cause;
+      if (!(cause instanceof WatchCompactedError)) throw cause;
     } finally {
       present.close();
     }
@@ -74,7 +74,7 @@ async function* keptMessages<Value>(reading: Reading<Value>, after: number, newe
   const { messages, signal } = reading;
   const between = { minCreateRevision: after + 1, maxCreateRevision: newest } as const;
   const filter = { ...between, sortBy: 'createRevision', keysOnly: true, signal } as const;
-  const { pairs } = await persistently(() => messages.list({ prefix: '' }, filter), signal);
+  const { pairs } = await retry(() => messages.list({ prefix: '' }, filter), signal);
   yield* withValues(reading, pairs);
 }
 
@@ -85,7 +85,7 @@ async function* withValues<Value>(
 ): AsyncGenerator<Pair<Value>, void, undefined> {
   for (let i = 0; i < pairs.length; i += readTogether) {
     const reads = pairs.slice(i, i + readTogether).map(({ keyBytes }) => messages.at(keyBytes).get());
-    const { results } = await persistently(
+    const { results } = await retry(
       () =>
         keys
           .txn()

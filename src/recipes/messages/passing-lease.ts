@@ -3,7 +3,7 @@
  *
  * A lease costs as much as a key. So all keys of a period share one, which is never renewed.
  */
-import { EtcdError, type Leases, persistently } from '../../client/index.js';
+import { EtcdError, type Leases, retry } from '../../client/index.js';
 
 /** The share of a key's time that its period may last. Keys live longer by that much at most. */
 const periodShare = 0.1;
@@ -26,7 +26,7 @@ export class PassingLease {
    */
   async use<Result>(put: (lease: bigint) => Promise<Result>, signal?: AbortSignal): Promise<Result> {
     for (;;) {
-      const id = await persistently(() => this.#present(), signal);
+      const id = await retry(() => this.#present(), signal);
       try {
         return await put(id);
       } catch (cause) {

@@ -7,7 +7,14 @@
  * Nobody has to clean up, because messages end with their leases.
  */
 import { anyOf } from '../../base/any-of.js';
-import { type Collection, Leavable, type Limits, type Namespace, persistently, signalOf } from '../../client/index.js';
+import {
+  AbortableIterator,
+  type Collection,
+  type Limits,
+  type Namespace,
+  retry,
+  signalOf,
+} from '../../client/index.js';
 import { Bookmark } from './bookmark.js';
 import { type Message, messagesAfter, watchFor } from './messages.js';
 import { PassingLease } from './passing-lease.js';
@@ -55,7 +62,7 @@ export class Topic<Value> {
     return this.#lease.use((lease) => {
       // Nobody else has this lease, so nobody else uses this name.
       const key = `${BigInt.asUintN(64, lease).toString(16)}/${this.#named++}`;
-      return persistently(() => this.#put(key, value, { lease, signal }), signal);
+      return retry(() => this.#put(key, value, { lease, signal }), signal);
     }, signal);
   }
 
@@ -84,7 +91,7 @@ export class Topic<Value> {
       // If this process dies before its first message, the next one still begins here.
       bookmark?.reached(after);
       await Promise.all([watch.ready, bookmark?.saved()]);
-      return new Leavable(left, this.#read(messagesAfter(reading, after, watch), bookmark));
+      return new AbortableIterator(left, this.#read(messagesAfter(reading, after, watch), bookmark));
     } catch (cause) {
       watch.close();
       throw cause;

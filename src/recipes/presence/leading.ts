@@ -1,12 +1,12 @@
 /** Work that one of many processes does, for as long as any of them is there. */
 import { anyOf } from '../../base/any-of.js';
 import {
-  HoldingEnded,
   isClientClosed,
   type Leadership,
-  LeaseEnded,
+  LeaseEndedError,
+  LockEndedError,
   type Namespace,
-  persistently,
+  retry,
 } from '../../client/index.js';
 
 export interface LeadingOptions {
@@ -36,12 +36,12 @@ export async function whileLeading(
   while (!signal.aborted) {
     try {
       const campaign = () => etcd.election(election).campaign('', { ttlSeconds, signal });
-      const leadership = await persistently(campaign, signal);
+      const leadership = await retry(campaign, signal);
       await leadOnce(leadership, signal, lead);
     } catch (cause) {
       if (signal.aborted || isClientClosed(cause)) return;
       // A candidate that was cut off has lost its place in the line.
-      if (!(cause instanceof HoldingEnded || cause instanceof LeaseEnded)) throw cause;
+      if (!(cause instanceof LockEndedError || cause instanceof LeaseEndedError)) throw cause;
     }
   }
 }

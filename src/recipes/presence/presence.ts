@@ -10,9 +10,9 @@ import { anyOf } from '../../base/any-of.js';
 import {
   isClientClosed,
   type Lease,
-  LeaseEnded,
+  LeaseEndedError,
   type Namespace,
-  persistently,
+  retry,
   untilDeleted,
 } from '../../client/index.js';
 
@@ -72,7 +72,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     const presence = new Presence(keys, terms);
     const { signal } = terms;
     signal?.throwIfAborted();
-    const first = await persistently(() => presence.#enter(signal), signal);
+    const first = await retry(() => presence.#enter(signal), signal);
     presence.#over = presence.#remain(first);
     // Whoever calls `leave` hears of a failure.
     presence.#over.catch(() => {});
@@ -193,5 +193,5 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
 
 /** Nobody can return with a closed client. */
 function isClosing(cause: unknown): boolean {
-  return isClientClosed(cause) || (cause instanceof LeaseEnded && cause.how === 'closed');
+  return isClientClosed(cause) || (cause instanceof LeaseEndedError && cause.how === 'closed');
 }

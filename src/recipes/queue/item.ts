@@ -1,11 +1,18 @@
 /** What a worker has taken from a queue, as long as nobody else may have it. */
 import { type Bytes, text } from '../../base/bytes.js';
-import { type CallOptions, Holding, HoldingEnded, type Operation, type Pair, type Place } from '../../client/index.js';
+import {
+  type CallOptions,
+  LockEndedError,
+  LockHandle,
+  type Operation,
+  type Pair,
+  type WaitQueueEntry,
+} from '../../client/index.js';
 import { dueAfter } from './delay.js';
 
 /** An item that was taken. */
 export interface Taken {
-  readonly place: Place;
+  readonly place: WaitQueueEntry;
   readonly pair: Pair;
   readonly attempt: number;
 }
@@ -18,7 +25,7 @@ export interface ReleaseOptions extends CallOptions {
   readonly delayMs?: number | undefined;
 }
 
-export class Item extends Holding {
+export class Item extends LockHandle {
   /** The value as it was added. */
   readonly value: Uint8Array;
   /** 1, unless somebody has had the item before and did not finish it. */
@@ -44,7 +51,7 @@ export class Item extends Holding {
   }
 
   /**
-   * Removes the item for good, because its work is done. Rejects with `HoldingEnded` if it was lost before: then somebody
+   * Removes the item for good, because its work is done. Rejects with `LockEndedError` if it was lost before: then somebody
    * else does the work again.
    *
    * Operations that are given happen in the same moment, and only if the item was not lost. So what they write to etcd is
@@ -70,5 +77,5 @@ export class Item extends Holding {
   }
 }
 
-export const itemLost = (key: string): HoldingEnded =>
-  new HoldingEnded('lost', `'${key}' was lost, so somebody else does the work`);
+export const itemLost = (key: string): LockEndedError =>
+  new LockEndedError('lost', `'${key}' was lost, so somebody else does the work`);

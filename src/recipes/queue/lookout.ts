@@ -1,7 +1,7 @@
 /** What a worker sees of a queue: its next items, and whether there is something new. */
 import { check } from '../../base/check.js';
 import { timerMsMax } from '../../base/timer-limit.js';
-import { type Namespace, type Pair, persistently, WatchCompacted } from '../../client/index.js';
+import { type Namespace, type Pair, retry, WatchCompactedError } from '../../client/index.js';
 import { type Shelves, togetherMax } from './shelves.js';
 
 /** The keys of the next items. */
@@ -41,7 +41,7 @@ export class Lookout {
   }
 
   async lookAhead(window: Window, limit: number, signal: AbortSignal): Promise<Look> {
-    const { pairs, revision } = await persistently(() => this.#keys.list(window, { limit, signal }), signal);
+    const { pairs, revision } = await retry(() => this.#keys.list(window, { limit, signal }), signal);
     return { ready: pairs, revision };
   }
 
@@ -57,7 +57,7 @@ export class Lookout {
     const txn = keys
       .txn()
       .then(keys.at(all).list({ limit }), next, due, count(this.#shelves.taken()), count(this.#shelves.worker()));
-    const done = await persistently(() => txn.commit({ signal }), signal);
+    const done = await retry(() => txn.commit({ signal }), signal);
     check(done.succeeded, 'a transaction without conditions succeeds');
     const [first, { pairs }, soon, taken, workers] = done.results;
     const [from, to] = [pairs[0]?.key, end ?? pairs.at(-1)?.key];
@@ -91,7 +91,7 @@ export class Lookout {
         if (type === 'delete' && key === this.#shelves.taken(item)) moved = item;
       }
     } catch (cause) {
-      if (!(cause instanceof WatchCompacted)) throw cause;
+      if (!(cause instanceof WatchCompactedError)) throw cause;
     } finally {
       clearTimeout(timer);
     }
@@ -100,7 +100,7 @@ export class Lookout {
   /** When the next item is due. */
   async #nextDue(signal: AbortSignal): Promise<number> {
     const options = { limit: 1, keysOnly: true, signal };
-    const { pairs } = await persistently(() => this.#keys.list({ prefix: this.#shelves.later() }, options), signal);
+    const { pairs } = await retry(() => this.#keys.list({ prefix: this.#shelves.later() }, options), signal);
     const [dueMs] = pairs[0]?.key.slice(this.#shelves.later().length).split('/') ?? [];
     return dueMs === undefined ? Number.POSITIVE_INFINITY : Number(dueMs);
   }

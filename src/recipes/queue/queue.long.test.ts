@@ -1,7 +1,7 @@
 // Proves: items come out in their order, each once while all workers live, and again when a worker dies.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Etcd, HoldingEnded } from '../../client/index.js';
+import { Etcd, LockEndedError } from '../../client/index.js';
 import { OvertakenChannel } from '../../client/testing/overtaken-channel.js';
 import { startTestedClient } from '../../host/tested-member.js';
 import { queue } from '../index.js';
@@ -63,7 +63,7 @@ test('an item that was not done goes back to its place', async () => {
   equal(again.text(), 'a');
   await again.done(etcd.at('result').put('of a'));
   equal((await etcd.get('result'))?.text(), 'of a');
-  await rejects(again.done(), HoldingEnded);
+  await rejects(again.done(), LockEndedError);
   await etcd.delete({ prefix: 'back/' });
 });
 
@@ -150,7 +150,7 @@ test('an item comes back when its worker dies, to one who waits', async () => {
   const item = await waiting;
   equal(item.text(), 'a');
   await item.done();
-  await rejects(async () => taken[0]?.done(etcd.at('result').put('too late')), HoldingEnded);
+  await rejects(async () => taken[0]?.done(etcd.at('result').put('too late')), LockEndedError);
   equal((await etcd.get('result'))?.text(), 'of a');
   deepEqual(await work(jobs, 1), ['b']);
   equal(await etcd.count({ prefix: 'lost/' }), 0);

@@ -1,12 +1,12 @@
 /** Queues of work that is not lost when a worker dies. */
 import { anyOf } from '../../base/any-of.js';
 import {
+  AbortableIterator,
   type CallOptions,
-  Leavable,
   type Limits,
-  type LineOptions,
+  type LockOptions,
   type Namespace,
-  persistently,
+  retry,
   signalOf,
 } from '../../client/index.js';
 import { explained } from '../explained.js';
@@ -57,7 +57,7 @@ export class Queue {
     const all = [...values];
     const addSome = async (rest: typeof all) => {
       // Whatever was added before has made an earlier revision, so the order needs no clock and no counter.
-      const { revision } = await persistently(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
+      const { revision } = await retry(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
       const count = fitting(rest);
       const items = rest.slice(0, count).map((value, i) => [shelves.itemAt(priority, revision, i), value] as const);
       await shelves.add(new Map(items), dueMs, signal);
@@ -80,7 +80,7 @@ export class Queue {
    * each item is worked on at least once. If it must not be twice at the same time, use `item.signal`, `item.held` and
    * `item.fencingToken`.
    */
-  take(options: LineOptions = {}): Promise<Item> {
+  take(options: LockOptions = {}): Promise<Item> {
     const taken = async () => {
       const worker = await Worker.begin(this.#place, { ...options, signal: signalOf(options) });
       return worker.take().finally(() => worker.leave());
@@ -101,15 +101,15 @@ export class Queue {
    * for the next one instead, nobody gets the item for a second, and longer after each further attempt, up to a minute. Call
    * `release` to choose another time. After `timeoutMs`, the loop ends with an error, like one whose `signal` is aborted.
    */
-  items(options: LineOptions = {}): AsyncGenerator<Item, void, undefined> {
+  items(options: LockOptions = {}): AsyncGenerator<Item, void, undefined> {
     const left = new AbortController();
-    return new Leavable(left, this.#items({ ...options, signal: anyOf(left.signal, signalOf(options)) }));
+    return new AbortableIterator(left, this.#items({ ...options, signal: anyOf(left.signal, signalOf(options)) }));
   }
 
-  async *#items(options: LineOptions): AsyncGenerator<Item, void, undefined> {
+  async *#items(options: LockOptions): AsyncGenerator<Item, void, undefined> {
     const { signal } = options;
     const begin = () => Worker.begin(this.#place, options);
-    for (let worker = await this.#explained(begin()); ; worker = await this.#explained(persistently(begin, signal))) {
+    for (let worker = await this.#explained(begin()); ; worker = await this.#explained(retry(begin, signal))) {
       try {
         yield* this.#itemsOf(worker);
       } catch (cause) {

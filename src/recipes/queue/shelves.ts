@@ -14,7 +14,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { check } from '../../base/check.js';
-import { EtcdError, type Lease, type Namespace, type Pair, Place, persistently } from '../../client/index.js';
+import { EtcdError, type Lease, type Namespace, type Pair, retry, WaitQueueEntry } from '../../client/index.js';
 import { dueAfter, restMs } from './delay.js';
 import { type Ending, itemLost, type Taken } from './item.js';
 
@@ -38,7 +38,7 @@ export function fitting(values: readonly (string | Uint8Array)[]): number {
 const digits = (value: number, length: number) => String(value).padStart(length, '0');
 
 /** The key of a worker. It ends with the lease, which knows that by itself, so nobody has to watch each item. */
-class ItemPlace extends Place {
+class ItemPlace extends WaitQueueEntry {
   override removed(signal: AbortSignal): Promise<void> {
     return new Promise((_, reject) => {
       if (signal.aborted) reject(signal.reason);
@@ -105,7 +105,7 @@ export class Shelves {
       .txn()
       .if(...isNew)
       .then(...puts);
-    await persistently(() => txn.commit({ signal }), signal);
+    await retry(() => txn.commit({ signal }), signal);
   }
 
   /** Resolves to undefined if somebody else was faster. */
@@ -120,7 +120,7 @@ export class Shelves {
       .if(this.#keys.at(pair.key).modRevision.equals(pair.modRevision))
       .then(earlier, worker.put(id, { lease }), ...this.#move(pair, this.taken(item)))
       .else(earlier, worker.get());
-    const done = await persistently(() => txn.commit({ signal }), signal);
+    const done = await retry(() => txn.commit({ signal }), signal);
     // Another attempt may have succeeded whose answer was lost.
     const found = done.succeeded ? undefined : done.results[1];
     if (!done.succeeded && found?.text() !== id) return undefined;
@@ -157,7 +157,7 @@ export class Shelves {
       commits++;
       return txn.commit();
     };
-    const { succeeded } = await persistently(commit, lease.signal);
+    const { succeeded } = await retry(commit, lease.signal);
     if (succeeded) return;
     // While the lease exists, nobody else ends the work. So an attempt has succeeded whose answer was lost.
     const isOurs = commits > 1 && (await this.#exists(lease));
@@ -166,7 +166,7 @@ export class Shelves {
 
   /** Asks the cluster, because our own clock cannot tell whether somebody has revoked the lease. */
   async #exists(lease: Lease): Promise<boolean> {
-    const { remainingSeconds } = await persistently(() => this.#keys.leases.status(lease.id), lease.signal);
+    const { remainingSeconds } = await retry(() => this.#keys.leases.status(lease.id), lease.signal);
     return remainingSeconds !== undefined;
   }
 
@@ -177,7 +177,7 @@ export class Shelves {
       .txn()
       .if(...due.map(({ key, modRevision }) => this.#keys.at(key).modRevision.equals(modRevision)))
       .then(...due.flatMap((pair) => this.#move(pair, this.ready(this.itemOf(pair.key)))));
-    await persistently(() => txn.commit({ signal }), signal);
+    await retry(() => txn.commit({ signal }), signal);
   }
 
   /** Items that have lost their workers are ready again. */
@@ -185,7 +185,7 @@ export class Shelves {
     const keysOnly = { keysOnly: true };
     const both = this.#keys.at({ prefix: this.taken() }).list(keysOnly);
     const txn = this.#keys.txn().then(both, this.#keys.at({ prefix: this.worker() }).list(keysOnly));
-    const done = await persistently(() => txn.commit({ signal }), signal);
+    const done = await retry(() => txn.commit({ signal }), signal);
     check(done.succeeded, 'a transaction without conditions succeeds');
     const [taken, workers] = done.results;
     const tended = new Set(workers.pairs.map(({ key }) => this.itemOf(key)));
@@ -193,14 +193,14 @@ export class Shelves {
   }
 
   async #moveOrphan(key: string, signal: AbortSignal): Promise<void> {
-    const pair = await persistently(() => this.#keys.get(key, { signal }), signal);
+    const pair = await retry(() => this.#keys.get(key, { signal }), signal);
     if (pair === undefined) return;
     const item = this.itemOf(key);
     const txn = this.#keys
       .txn()
       .if(this.#keys.at(key).modRevision.equals(pair.modRevision), this.#keys.at(this.worker(item)).version.equals(0))
       .then(this.#attempts(item).put(''), ...this.#move(pair, this.ready(item)));
-    await persistently(() => txn.commit({ signal }), signal);
+    await retry(() => txn.commit({ signal }), signal);
   }
 
   #move({ key, valueBytes }: Pair, to: string) {

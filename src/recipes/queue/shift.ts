@@ -1,5 +1,5 @@
 /** The lease of a worker. If it serves nothing else, it ends with the last item that was taken with it. */
-import { defaultTtlSeconds, type Lease, type LineOptions, type Namespace } from '../../client/index.js';
+import { defaultTtlSeconds, type Lease, type LockOptions, type Namespace } from '../../client/index.js';
 
 export class Shift {
   readonly lease: Lease;
@@ -11,7 +11,7 @@ export class Shift {
     this.#isOwn = isOwn;
   }
 
-  static async begin(etcd: Namespace, { lease, ttlSeconds, signal }: LineOptions): Promise<Shift> {
+  static async begin(etcd: Namespace, { lease, ttlSeconds, signal }: LockOptions): Promise<Shift> {
     return new Shift(lease ?? (await etcd.lease(ttlSeconds ?? defaultTtlSeconds, { signal })), lease === undefined);
   }
 

@@ -1,5 +1,5 @@
 /** Queues that hold their items back until something has happened. */
-import { type Namespace, persistently } from '../../client/index.js';
+import { type Namespace, retry } from '../../client/index.js';
 
 /**
  * - `'told'`: somebody calls `start()`.
@@ -26,13 +26,13 @@ export class Start {
 
   async has(signal: AbortSignal): Promise<boolean> {
     if (this.#condition === undefined) return true;
-    const count = await persistently(() => this.#keys.count(this.#key, { signal }), signal);
+    const count = await retry(() => this.#keys.count(this.#key, { signal }), signal);
     if (count > 0) this.#condition = undefined;
     return count > 0;
   }
 
   async tell(signal?: AbortSignal): Promise<void> {
-    await persistently(() => this.#keys.put(this.#key, '', { signal }), signal);
+    await retry(() => this.#keys.put(this.#key, '', { signal }), signal);
   }
 
   /** Resolves when the queue has started. One worker waits here for all, and starts it if the condition holds. */

@@ -2,13 +2,13 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { anyOf } from '../../base/any-of.js';
 import {
+  abortable,
   EtcdError,
-  HoldingEnded,
-  Line,
-  type LineOptions,
+  LockEndedError,
+  type LockOptions,
   type Namespace,
   type Pair,
-  whileWanted,
+  WaitQueue,
 } from '../../client/index.js';
 import { Item, type Taken } from './item.js';
 import type { Lookout, Window } from './lookout.js';
@@ -49,7 +49,7 @@ export class Worker {
     this.#ended = anyOf(shift.lease.signal, signal);
   }
 
-  static async begin(place: Workplace, options: LineOptions): Promise<Worker> {
+  static async begin(place: Workplace, options: LockOptions): Promise<Worker> {
     return new Worker(place, await Shift.begin(place.keys, options), options.signal);
   }
 
@@ -57,7 +57,7 @@ export class Worker {
   hasLostLease(cause: unknown): boolean {
     const { signal } = this.#shift.lease;
     if (signal.aborted && cause === signal.reason) return true;
-    return cause instanceof HoldingEnded || (cause instanceof EtcdError && cause.is('leaseNotFound'));
+    return cause instanceof LockEndedError || (cause instanceof EtcdError && cause.is('leaseNotFound'));
   }
 
   /** The lease ends with the last item. */
@@ -78,7 +78,7 @@ export class Worker {
   async #waitInLine(signal: AbortSignal): Promise<Item> {
     const { keys, name, lookout, start } = this.#place;
     const { lease } = this.#shift;
-    const line = new Line(keys, `${name}/idle`, { key: `${name}/idle/${randomUUID()}` });
+    const line = new WaitQueue(keys, `${name}/idle`, { key: `${name}/idle/${randomUUID()}` });
     const turn = await line.wait('', { lease, signal });
     try {
       await start.come(signal);
@@ -131,7 +131,7 @@ export class Worker {
     const shift = this.#shift;
     // The lease may live long, so an item that nobody wants any more is given back.
     const giveBack = (unwanted: Taken | undefined) => unwanted && shelves.settle(unwanted, {});
-    const taken = await whileWanted(shelves.take(pair, shift.lease), signal, giveBack);
+    const taken = await abortable(shelves.take(pair, shift.lease), signal, giveBack);
     this.#choice = taken === undefined ? Math.min(this.#choice * 2, choiceMax) : Math.max(this.#choice - 1, 1);
     if (taken === undefined) return undefined;
     shift.join();

@@ -6,7 +6,7 @@
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { HoldingEnded, type Leadership, type Namespace, persistently } from '../../client/index.js';
+import { type Leadership, LockEndedError, type Namespace, retry } from '../../client/index.js';
 import { whileLeading } from '../presence/leading.js';
 import { Cron } from './cron.js';
 
@@ -102,7 +102,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
 
   /** The latest time that is dealt with. A new schedule begins now. */
   async #last(leadership: Leadership, signal: AbortSignal): Promise<number> {
-    const pair = await persistently(() => this.#keys.get('last', { signal }), signal);
+    const pair = await retry(() => this.#keys.get('last', { signal }), signal);
     if (pair !== undefined) return Date.parse(pair.text());
     const nowMs = Date.now();
     await this.#remember(nowMs, leadership);
@@ -113,9 +113,9 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   async #remember(lastMs: number, { held, key, signal }: Leadership): Promise<void> {
     const put = this.#keys.at('last').put(new Date(lastMs).toISOString());
     const txn = this.#keys.txn().if(held).then(put);
-    const { succeeded } = await persistently(() => txn.commit({ signal }), signal);
+    const { succeeded } = await retry(() => txn.commit({ signal }), signal);
     signal.throwIfAborted();
-    if (!succeeded) throw new HoldingEnded('lost', `'${key}' was deleted`);
+    if (!succeeded) throw new LockEndedError('lost', `'${key}' was deleted`);
   }
 }
 

@@ -1,5 +1,5 @@
 /** Ends tasks, whoever works on them. */
-import { type Namespace, persistently } from '../../client/index.js';
+import { type Namespace, retry } from '../../client/index.js';
 import { endTask, taskSpots } from './task-keys.js';
 
 export interface Ended {
@@ -17,7 +17,7 @@ export async function endForAll(keys: Namespace, ended: Ended, signal: AbortSign
   const { task, claim } = taskSpots(keys, id);
   const look = keys.txn().then(task.get(), claim.get());
   for (;;) {
-    const [pair, claimed] = (await persistently(() => look.commit({ signal }), signal)).results;
+    const [pair, claimed] = (await retry(() => look.commit({ signal }), signal)).results;
     if (pair === undefined || pair.createRevision !== (submitted ?? pair.createRevision)) return;
     // Somebody may begin to work on it, or stop, at the same time.
     const isSame = [
@@ -29,6 +29,6 @@ export async function endForAll(keys: Namespace, ended: Ended, signal: AbortSign
       .txn()
       .if(...isSame)
       .then(...changes);
-    if ((await persistently(() => txn.commit({ signal }), signal)).succeeded) return;
+    if ((await retry(() => txn.commit({ signal }), signal)).succeeded) return;
   }
 }

@@ -10,16 +10,16 @@
  *     reports/ID/result     what came of it                       (with a lease that passes)
  *     dispatcher/...        an election: who gives tasks to workers
  */
-import type { KeySpot, Namespace, Operation, Pair } from '../../client/index.js';
+import type { KeyRef, Namespace, Operation, Pair } from '../../client/index.js';
 
-type Spot = KeySpot<string | Uint8Array, Uint8Array>;
+type Ref = KeyRef<string | Uint8Array, Uint8Array>;
 
 export interface TaskSpots {
-  readonly task: Spot;
-  readonly claim: Spot;
-  readonly tries: Spot;
-  readonly progress: Spot;
-  readonly result: Spot;
+  readonly task: Ref;
+  readonly claim: Ref;
+  readonly tries: Ref;
+  readonly progress: Ref;
+  readonly result: Ref;
 }
 
 export function taskSpots(keys: Namespace, id: string): TaskSpots {

@@ -1,11 +1,11 @@
 /** A task that somebody has submitted. */
-import { type Limits, type Namespace, persistently, signalOf } from '../../client/index.js';
+import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import type { PassingLease } from '../messages/passing-lease.js';
 import { endForAll } from './end-for-all.js';
 import { failure, type Outcome, taskSpots } from './task-keys.js';
 
 /** The work has thrown, or the task was cancelled or given up. */
-export class TaskFailed extends Error {
+export class TaskFailedError extends Error {
   override readonly name = 'TaskFailed';
 
   constructor(
@@ -34,7 +34,7 @@ export class Task<Result, Progress> {
     this.#resultLease = resultLease;
   }
 
-  /** Resolves to what the work has returned. Rejects with `TaskFailed` if it has thrown. */
+  /** Resolves to what the work has returned. Rejects with `TaskFailedError` if it has thrown. */
   async result({ onProgress, ...limits }: ResultOptions<Progress> = {}): Promise<Result> {
     const signal = signalOf(limits);
     await this.#checkKnown(signal);
@@ -48,7 +48,7 @@ export class Task<Result, Progress> {
   }
 
   #resultOf(outcome: Outcome): Result {
-    if ('error' in outcome) throw new TaskFailed(this.id, outcome.error);
+    if ('error' in outcome) throw new TaskFailedError(this.id, outcome.error);
     return outcome.value as Result;
   }
 
@@ -56,9 +56,9 @@ export class Task<Result, Progress> {
   async #checkKnown(signal: AbortSignal | undefined): Promise<void> {
     const { task, result } = taskSpots(this.#keys, this.id);
     const txn = this.#keys.txn().then(task.get(), result.get());
-    const { results } = await persistently(() => txn.commit({ signal }), signal);
+    const { results } = await retry(() => txn.commit({ signal }), signal);
     if (results.every((pair) => pair === undefined))
-      throw new TaskFailed(this.id, 'there is no such task, or its result was kept long enough');
+      throw new TaskFailedError(this.id, 'there is no such task, or its result was kept long enough');
   }
 
   /** Ends the task, whether somebody works on it or not. If it is done already, its result stays. */

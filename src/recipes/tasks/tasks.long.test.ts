@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { connect, type Etcd } from '../../client/index.js';
 import { Relay } from '../../client/testing/relay.js';
 import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
-import { TaskFailed, tasks } from '../index.js';
+import { TaskFailedError, tasks } from '../index.js';
 import { untilThere } from '../testing/until-there.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
@@ -68,7 +68,7 @@ test('a worker reports progress, and what it throws reaches the submitter', asyn
   equal(await task.result({ onProgress: (progress) => seen.push(progress) }), 'GOOD');
   ok(seen.every((progress) => progress === 0.5));
   await rejects((await steps.submit('bad')).result(), (cause) => {
-    return cause instanceof TaskFailed && cause.reason === 'it is bad';
+    return cause instanceof TaskFailedError && cause.reason === 'it is bad';
   });
   // The result can be read again, by anybody who knows the id.
   equal(await steps.task(task.id).result(), 'GOOD');

@@ -1,7 +1,7 @@
 /** Tasks that are given to workers, wherever they run. The tasks of a worker that dies go to others. */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { type Limits, type Namespace, persistently, signalOf } from '../../client/index.js';
+import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import { PassingLease } from '../messages/passing-lease.js';
 import { whileLeading } from '../presence/leading.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
@@ -50,7 +50,7 @@ export class Tasks<Input, Result, Progress> {
       .txn()
       .if(...isNew)
       .then(task.put(encodeInput(input)));
-    await persistently(() => txn.commit({ signal }), signal);
+    await retry(() => txn.commit({ signal }), signal);
     return this.task(id);
   }
 

@@ -1,13 +1,13 @@
 /** Works on the tasks that are given to this process. */
 import { EventEmitter } from 'node:events';
-import { isClientClosed, type Mirror, type Namespace, type Pair, persistently } from '../../client/index.js';
+import { isClientClosed, type Mirror, type Namespace, type Pair, retry } from '../../client/index.js';
 import type { PassingLease } from '../messages/passing-lease.js';
 import type { Presence } from '../presence/presence.js';
 import { endForAll } from './end-for-all.js';
 import { endTask, failure, inputOf, type Outcome, taskSpots } from './task-keys.js';
 
 /** A task, as whoever works on it has it. */
-export interface Assigned<Input, Progress> {
+export interface AssignedTask<Input, Progress> {
   readonly id: string;
   readonly input: Input;
   /** 1, unless earlier workers have died or were cut off. They may have done a part of the work. */
@@ -18,7 +18,7 @@ export interface Assigned<Input, Progress> {
   report(progress: Progress): Promise<void>;
 }
 
-export type Work<Input, Result, Progress> = (task: Assigned<Input, Progress>) => Promise<Result> | Result;
+export type Work<Input, Result, Progress> = (task: AssignedTask<Input, Progress>) => Promise<Result> | Result;
 
 export interface WorkerEvents {
   /** The worker gets no more tasks, for example because its user may no longer read them. */
@@ -131,13 +131,12 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     // We may have done it already, but so slowly that it was given to somebody again.
     await this.#storing.get(id);
     const look = keys.txn().then(task.get(), tries.get());
-    const [pair, { version: attempt } = { version: 1 }] = (await persistently(() => look.commit({ signal }), signal))
-      .results;
+    const [pair, { version: attempt } = { version: 1 }] = (await retry(() => look.commit({ signal }), signal)).results;
     if (pair === undefined) return;
     const report = async (value: Progress) => {
       const txn = keys.txn().if(claim.createRevision.equals(claimed.createRevision));
       const put = progress.put(JSON.stringify(value), { lease: claimed.lease });
-      await persistently(() => txn.then(put).commit({ signal }), signal);
+      await retry(() => txn.then(put).commit({ signal }), signal);
     };
     const made = await this.#make({ id, input: inputOf<Input>(pair), attempt, signal, report });
     if (signal.aborted) return;
@@ -161,12 +160,12 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
         .txn()
         .if(isOurs)
         .then(...endTask(keys, { id, worker }, outcome, lease));
-      const { succeeded } = await persistently(() => txn.commit({ signal }), signal);
+      const { succeeded } = await retry(() => txn.commit({ signal }), signal);
       if (!succeeded && !hasFailed) await endForAll(keys, { id, submitted, outcome, lease }, signal);
     }, signal);
   }
 
-  async #make(task: Assigned<Input, Progress>): Promise<Made> {
+  async #make(task: AssignedTask<Input, Progress>): Promise<Made> {
     const { work, attemptsMax } = this.#parts;
     if (task.attempt > attemptsMax) return failed(`${attemptsMax} workers have died or were cut off while they had it`);
     try {

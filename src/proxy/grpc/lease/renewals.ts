@@ -7,7 +7,7 @@
  */
 import type { Caller, Stream } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
-import { Backoff, isPassing } from '../../../client/persistently.js';
+import { Backoff, isPassing } from '../../../client/retry.js';
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 
 /**

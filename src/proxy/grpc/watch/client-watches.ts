@@ -1,7 +1,7 @@
 /** One watch stream of a client: the watches that it has created, and the responses to its requests, in their order. */
 import type { Bytes } from '../../../base/bytes.js';
 import { EtcdError } from '../../../client/errors.js';
-import { isPassing } from '../../../client/persistently.js';
+import { isPassing } from '../../../client/retry.js';
 import type { ResponseHeader } from '../../../gen/api.js';
 import { errors, statusText } from '../../../wire/errors.js';
 import { type Call, grpcCode } from '../../../wire/grpc/service.js';

@@ -12,8 +12,8 @@
 import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
-import { Backoff, isPassing } from '../../../client/persistently.js';
-import { WatchCompacted } from '../../../client/watch/compacted.js';
+import { Backoff, isPassing } from '../../../client/retry.js';
+import { WatchCompactedError } from '../../../client/watch/compacted.js';
 import { WatchStream } from '../../../client/watch/stream.js';
 import type { ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { statusText } from '../../../wire/errors.js';
@@ -188,9 +188,9 @@ export class JoinedWatches implements FeedEvents, Shared {
     this.#forget(feed);
     for (const watcher of watchers) {
       const isSame = watcher.span.name === feed.span.name;
-      if (cause instanceof WatchCompacted && watcher.next < cause.revision)
+      if (cause instanceof WatchCompactedError && watcher.next < cause.revision)
         watcher.cancel({ compactRevision: cause.revision });
-      else if (cause instanceof WatchCompacted || !isSame) this.add(watcher);
+      else if (cause instanceof WatchCompactedError || !isSame) this.add(watcher);
       else watcher.cancel({ cancelReason: statusText(cause) });
     }
     if (this.#feeds.size === 0) this.#end();

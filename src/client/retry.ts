@@ -38,7 +38,7 @@ export function isPassing(cause: unknown): boolean {
 }
 
 /** Repeats a call until it succeeds or cannot. Rejects with the reason of the signal when that is aborted. */
-export async function persistently<Result>(call: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+export async function retry<Result>(call: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
   const backoff = new Backoff();
   for (;;) {
     try {

@@ -6,28 +6,28 @@
  */
 import { anyOf } from '../../base/any-of.js';
 import type { CallOptions } from '../caller.js';
-import { type Lease, LeaseEnded } from '../lease/lease.js';
+import { type Lease, LeaseEndedError } from '../lease/lease.js';
 import type { Namespace } from '../namespace.js';
-import { persistently } from '../persistently.js';
+import { retry } from '../retry.js';
 import { type Limits, signalOf } from '../time-limit.js';
-import { type Seen, untilDeleted } from '../watch/until-changed.js';
-import { HoldingEnded } from './holding-ended.js';
+import { type SeenKey, untilDeleted } from '../watch/until-changed.js';
 import { leasedKey } from './leased.js';
-import { Place } from './place.js';
+import { LockEndedError } from './lock-ended-error.js';
 import { type Taken, Ticket } from './ticket.js';
+import { WaitQueueEntry } from './wait-queue-entry.js';
 
-export interface LineOptions extends Limits {
+export interface LockOptions extends Limits {
   /**
    * How long the place is kept if this process dies. Default: 15 seconds. A process that stops for longer, for example
    * because the machine sleeps, loses its place too.
    */
   readonly ttlSeconds?: number | undefined;
-  /** Uses this lease instead of a new one. If it ends, so does the wait, with `HoldingEnded`. */
+  /** Uses this lease instead of a new one. If it ends, so does the wait, with `LockEndedError`. */
   readonly lease?: Lease | undefined;
 }
 
 /** Where one stands in a line, and behind whom. */
-export interface Standing {
+export interface WaitOptions {
   /** The key of the place. Default: one for each lease. */
   readonly key?: string;
   /** Older keys with this prefix come first. Default: all in the line. */
@@ -35,17 +35,17 @@ export interface Standing {
 }
 
 /** A place that was reached. A lease that serves nothing else ends when it is left. */
-export interface Won {
-  readonly place: Place;
+export interface Acquired {
+  readonly place: WaitQueueEntry;
   leave(options?: CallOptions): Promise<void>;
 }
 
 /** Resolves when it is the turn of a place. Rejects with the reason of the signal. */
-export type Turn = (place: Place, signal: AbortSignal) => Promise<void>;
+export type WaitCondition = (place: WaitQueueEntry, signal: AbortSignal) => Promise<void>;
 
 export const defaultTtlSeconds = 15;
 
-type Joined<Result> = (won: Won, isFirst: boolean, ended: AbortSignal) => Promise<Result>;
+type Joined<Result> = (won: Acquired, isFirst: boolean, ended: AbortSignal) => Promise<Result>;
 
 /** One attempt to stand in a line. */
 interface Attempt {
@@ -56,13 +56,13 @@ interface Attempt {
   readonly signal: AbortSignal | undefined;
 }
 
-export class Line {
+export class WaitQueue {
   readonly #keys: Namespace;
   readonly #name: string;
   readonly #key: string | undefined;
   readonly #rivals: string;
 
-  constructor(keys: Namespace, name: string, { key, rivals = `${name}/` }: Standing = {}) {
+  constructor(keys: Namespace, name: string, { key, rivals = `${name}/` }: WaitOptions = {}) {
     this.#keys = keys;
     this.#name = name;
     this.#key = key;
@@ -70,7 +70,7 @@ export class Line {
   }
 
   /** Resolves when all that came earlier have left, or when `turn` does. Leaves nothing behind if that fails. */
-  wait(value: string, options: LineOptions, turn?: Turn): Promise<Won> {
+  wait(value: string, options: LockOptions, turn?: WaitCondition): Promise<Acquired> {
     return this.#join(value, options, async (won, isFirst, ended) => {
       if (turn !== undefined) await turn(won.place, ended);
       else if (!isFirst) await this.#becomeFirst(won.place, ended);
@@ -79,7 +79,7 @@ export class Line {
   }
 
   /** Resolves to undefined if somebody else is first. */
-  takeIfFree(value: string, options: LineOptions): Promise<Won | undefined> {
+  takeIfFree(value: string, options: LockOptions): Promise<Acquired | undefined> {
     return this.#join(value, options, async (won, isFirst, ended) => {
       if (isFirst || (await this.#predecessor(won.place, ended)) === undefined) return alive(won);
       await won.leave();
@@ -92,7 +92,7 @@ export class Line {
    * longer than the lease lives. As long as nothing is held, that does no harm, so the wait begins again at the end of the
    * line.
    */
-  async #join<Result>(value: string, options: LineOptions, joined: Joined<Result>): Promise<Result> {
+  async #join<Result>(value: string, options: LockOptions, joined: Joined<Result>): Promise<Result> {
     const { ttlSeconds = defaultTtlSeconds, lease: given } = options;
     const signal = signalOf(options);
     signal?.throwIfAborted();
@@ -103,8 +103,8 @@ export class Line {
         return await this.#stand({ value, lease, ownsLease: true, signal }, joined);
       } catch (cause) {
         const { reason } = lease.signal;
-        if (signal?.aborted || !(reason instanceof LeaseEnded) || reason.how !== 'lost') throw cause;
-        lease = await persistently(() => this.#keys.lease(ttlSeconds, { signal }), signal);
+        if (signal?.aborted || !(reason instanceof LeaseEndedError) || reason.how !== 'lost') throw cause;
+        lease = await retry(() => this.#keys.lease(ttlSeconds, { signal }), signal);
       }
     }
   }
@@ -125,8 +125,8 @@ export class Line {
     }
   }
 
-  #lostPlace(cause: LeaseEnded): Error {
-    return new HoldingEnded('lost', `lost the place in the line for '${this.#name}': ${cause.message}`, { cause });
+  #lostPlace(cause: LeaseEndedError): Error {
+    return new LockEndedError('lost', `lost the place in the line for '${this.#name}': ${cause.message}`, { cause });
   }
 
   /** Joins the line at its end. */
@@ -144,11 +144,11 @@ export class Line {
     const [first] = done.results[1].pairs;
     // Without a rival, nobody can be earlier.
     const isFirst = first === undefined || first.createRevision >= revision;
-    return { place: new Place(keys, key, lease, revision), isFirst };
+    return { place: new WaitQueueEntry(keys, key, lease, revision), isFirst };
   }
 
   /** Resolves when all that came earlier have left. Rejects if the place is lost before. */
-  async #becomeFirst(place: Place, signal: AbortSignal): Promise<void> {
+  async #becomeFirst(place: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     for (;;) {
       const before = await this.#predecessor(place, signal);
       if (before === undefined) return;
@@ -157,24 +157,24 @@ export class Line {
   }
 
   /** The newest of the older rivals, or undefined if there is none. */
-  async #predecessor(place: Place, signal: AbortSignal): Promise<Seen | undefined> {
+  async #predecessor(place: WaitQueueEntry, signal: AbortSignal): Promise<SeenKey | undefined> {
     const newest = { sortBy: 'createRevision', order: 'descending', limit: 1 } as const;
     const earlier = { maxCreateRevision: place.revision - 1 };
     const older = this.#keys.at({ prefix: this.#rivals }).list({ ...newest, ...earlier });
     const txn = this.#keys.txn().if(place.isKept).then(older);
-    const { succeeded, results, revision } = await persistently(() => txn.commit({ signal }), signal);
-    if (!succeeded) throw new HoldingEnded('lost', `'${place.key}' was deleted`);
+    const { succeeded, results, revision } = await retry(() => txn.commit({ signal }), signal);
+    if (!succeeded) throw new LockEndedError('lost', `'${place.key}' was deleted`);
     let [before] = results[0].pairs;
     if (before?.lease === 0n) {
       const find = () => leasedKey(this.#keys, this.#rivals, 'newest', { ...earlier, signal });
-      before = await persistently(find, signal);
+      before = await retry(find, signal);
     }
     return before && { key: before.keyBytes, createRevision: before.createRevision, revision };
   }
 }
 
 /** This process may have been stopped since the cluster has answered. */
-function alive(won: Won): Won {
+function alive(won: Acquired): Acquired {
   won.place.lease.signal.throwIfAborted();
   return won;
 }

@@ -1,19 +1,19 @@
 /** The first place in a line, as long as it is held: what a lock and the leadership of an election have in common. */
 import type { CallOptions } from '../caller.js';
 import type { Comparison } from '../kv/comparison.js';
-import { disposalMsMax, type LeaseEnded } from '../lease/lease.js';
+import { disposalMsMax, type LeaseEndedError } from '../lease/lease.js';
 import { listenForAbort } from '../listen-for-abort.js';
-import { HoldingEnded } from './holding-ended.js';
-import type { Won } from './line.js';
-import type { Place } from './place.js';
+import { LockEndedError } from './lock-ended-error.js';
+import type { Acquired } from './wait-queue.js';
+import type { WaitQueueEntry } from './wait-queue-entry.js';
 
-export class Holding implements AsyncDisposable {
-  protected readonly place: Place;
-  readonly #won: Won;
+export class LockHandle implements AsyncDisposable {
+  protected readonly place: WaitQueueEntry;
+  readonly #won: Acquired;
   readonly #controller = new AbortController();
   #released: Promise<void> | undefined;
 
-  constructor(won: Won) {
+  constructor(won: Acquired) {
     this.#won = won;
     this.place = won.place;
     listenForAbort(won.place.lease.signal, this.#leaseEnded);
@@ -25,10 +25,10 @@ export class Holding implements AsyncDisposable {
 
   readonly #leaseEnded = () => {
     const { reason } = this.place.lease.signal;
-    this.lost((reason as LeaseEnded).message, reason);
+    this.lost((reason as LeaseEndedError).message, reason);
   };
 
-  #end(cause: HoldingEnded): void {
+  #end(cause: LockEndedError): void {
     this.place.lease.signal.removeEventListener('abort', this.#leaseEnded);
     this.#controller.abort(cause);
   }
@@ -47,7 +47,7 @@ export class Holding implements AsyncDisposable {
   }
 
   /**
-   * Aborts when this is no longer held, whether it was lost or released. Its reason is a `HoldingEnded`. Reading this
+   * Aborts when this is no longer held, whether it was lost or released. Its reason is a `LockEndedError`. Reading this
    * property reads the clock, so the signal has aborted even if the process was stopped and no timer has fired yet.
    */
   get signal(): AbortSignal {
@@ -71,7 +71,7 @@ export class Holding implements AsyncDisposable {
 
   protected lost(why: string, cause?: unknown): void {
     if (this.#controller.signal.aborted) return;
-    this.#end(new HoldingEnded('lost', `'${this.key}' is no longer held: ${why}`, { cause }));
+    this.#end(new LockEndedError('lost', `'${this.key}' is no longer held: ${why}`, { cause }));
     // Something may be left in the cluster, but nobody has to wait until it is gone.
     this.#released = Promise.resolve();
     this.#won.leave().catch(() => {});
@@ -84,7 +84,7 @@ export class Holding implements AsyncDisposable {
    */
   release(options?: CallOptions): Promise<void> {
     if (this.#released === undefined) {
-      this.#end(new HoldingEnded('released', `'${this.key}' was released`));
+      this.#end(new LockEndedError('released', `'${this.key}' was released`));
       this.#released = this.#won.leave(options);
     }
     return this.#released;

@@ -5,7 +5,7 @@ import type { Lease } from '../lease/lease.js';
 import type { Namespace } from '../namespace.js';
 import { untilDeleted } from '../watch/until-changed.js';
 
-export class Place {
+export class WaitQueueEntry {
   readonly #keys: Namespace;
   readonly lease: Lease;
   readonly key: string;

@@ -7,7 +7,7 @@ import { listenForAbort } from './listen-for-abort.js';
  * Cancelling a write does not keep the cluster from applying it, even after later ones. So a write can only be undone
  * after its answer has come.
  */
-export function whileWanted<Result>(
+export function abortable<Result>(
   work: Promise<Result>,
   signal: AbortSignal | undefined,
   undo?: (result: Result) => unknown,

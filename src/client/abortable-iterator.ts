@@ -2,9 +2,9 @@
  * An async generator that its reader can leave at any time. A plain one that waits for something would go on waiting.
  *
  *     const left = new AbortController();
- *     return new Leavable(left, generate(left.signal));
+ *     return new AbortableIterator(left, generate(left.signal));
  */
-export class Leavable<Item> implements AsyncGenerator<Item, undefined, undefined> {
+export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, undefined> {
   readonly #generator: AsyncGenerator<Item, void, undefined>;
   readonly #left: AbortController;
   readonly #isQuiet: (cause: unknown) => boolean;

@@ -1,7 +1,7 @@
 /** The end of a lock or a leadership. */
 
 /** Why a lock or a leadership is no longer held. It is the reason of its signal. */
-export class HoldingEnded extends Error {
+export class LockEndedError extends Error {
   override readonly name = 'HoldingEnded';
 
   constructor(

@@ -1,0 +1,20 @@
+/** Names that released versions exported. Programs that use them keep working. */
+import { type BarrierEntry, BarrierFullError } from './double-barrier.js';
+import { TaskFailedError } from './tasks/task.js';
+import type { AssignedTask } from './tasks/worker.js';
+
+/** @deprecated Use `BarrierFullError`. */
+export const BarrierFull = BarrierFullError;
+/** @deprecated Use `BarrierFullError`. */
+export type BarrierFull = BarrierFullError;
+
+/** @deprecated Use `TaskFailedError`. */
+export const TaskFailed = TaskFailedError;
+/** @deprecated Use `TaskFailedError`. */
+export type TaskFailed = TaskFailedError;
+
+/** @deprecated Use `BarrierEntry`. */
+export type Entered = BarrierEntry;
+
+/** @deprecated Use `AssignedTask`. */
+export type Assigned<Input, Progress> = AssignedTask<Input, Progress>;

@@ -124,14 +124,18 @@ const escaped = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]|["\\]/gu;
 
 /** Like Go's `%q`. */
 export function quote(text: string): string {
-  return `"${text.replace(escaped, (char) => escapes[char] ?? codeEscape(char.codePointAt(0) as number))}"`;
+  return `"${text.replace(escaped, escapeOf)}"`;
 }
+
+/** One character as an escape of Go: `\n`, `\x1b`, `\u202e`. */
+export const escapeOf = (char: string): string => escapes[char] ?? codeEscape(char.codePointAt(0) as number);
 
 function codeEscape(code: number): string {
   if (code < 0x80) return byteEscape(code);
-  const hex = code.toString(16);
-  return code > 0xffff ? `\\U${hex.padStart(8, '0')}` : `\\u${hex.padStart(4, '0')}`;
+  return code > 0xffff ? `\\U${code.toString(16).padStart(8, '0')}` : unicodeEscape(code);
 }
+
+export const unicodeEscape = (code: number): string => `\\u${code.toString(16).padStart(4, '0')}`;
 
 const byteEscape = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`;
 
@@ -139,23 +143,33 @@ let strict: InstanceType<typeof TextDecoder> | undefined;
 
 /** Like Go's `%q` for bytes, of which some may not be UTF-8: `"caf\xe9"`. */
 export function quoteBytes(bytes: Uint8Array): string {
-  const whole = decoded(bytes);
-  if (whole !== undefined) return quote(whole);
-  let quoted = '';
-  for (let at = 0; at < bytes.length; ) {
-    const [length, char] = characterAt(bytes, at);
-    quoted += char === undefined ? byteEscape(bytes[at] as number) : quote(char).slice(1, -1);
-    at += length;
-  }
-  return `"${quoted}"`;
+  return `"${withByteEscapes(bytes, (text) => text.replace(escaped, escapeOf))}"`;
 }
 
-function characterAt(bytes: Uint8Array, at: number): readonly [length: number, char: string | undefined] {
-  for (let length = 1; length <= 4 && at + length <= bytes.length; length++) {
-    const char = decoded(bytes.subarray(at, at + length));
-    if (char !== undefined) return [length, char];
+/** Passes what is UTF-8 through `show`, and writes every other byte as `\xe9`. */
+export function withByteEscapes(bytes: Uint8Array, show: (text: string) => string): string {
+  const whole = decoded(bytes);
+  if (whole !== undefined) return show(whole);
+  let shown = '';
+  for (let at = 0; at < bytes.length; ) {
+    const [length, char] = characterAt(bytes, at);
+    shown += char === undefined ? byteEscape(bytes[at] as number) : show(char);
+    at += length;
   }
-  return [1, undefined];
+  return shown;
+}
+
+let lenient: InstanceType<typeof TextDecoder> | undefined;
+
+/** Decodes without exceptions, which would make a binary key of a megabyte take many seconds. */
+function characterAt(bytes: Uint8Array, at: number): readonly [length: number, char: string | undefined] {
+  const first = bytes[at] as number;
+  if (first < 0x80) return [1, String.fromCharCode(first)];
+  const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  lenient ??= new TextDecoder('utf-8', { ignoreBOM: true });
+  const char = lenient.decode(bytes.subarray(at, at + length));
+  const isReplacementItself = first === 0xef && bytes[at + 1] === 0xbf && bytes[at + 2] === 0xbd;
+  return char.startsWith('\ufffd') && !isReplacementItself ? [1, undefined] : [length, char];
 }
 
 /** Returns undefined if the bytes are not UTF-8. */

@@ -1,6 +1,7 @@
 /** `quoratectl diff`: what has changed between two revisions. */
 import { compareBytes, equalBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
+import { visibleText } from '../../../base/visible-text.js';
 import { pagesOf } from '../../../client/kv/pages.js';
 import type { KeyValue, RangeRequest } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
@@ -38,7 +39,7 @@ Like diff, it exits with 1 if there are changes.`,
   }),
 };
 
-const lineOf = ({ key, value }: KeyValue): string => `${briefText(key)}  ${briefText(value)}\n`;
+const lineOf = ({ key, value }: KeyValue): string => `${visibleText(key)}  ${briefText(value)}\n`;
 
 async function* pairsAt(session: Session, request: Init<RangeRequest>): Pairs {
   for await (const { kvs } of pagesOf(await session.channel(), request, {})) yield* kvs;

@@ -3,6 +3,7 @@ import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { decoded } from '../../../base/go-text.js';
 import type { Init } from '../../../base/message-table.js';
+import { visibleText } from '../../../base/visible-text.js';
 import { pagesOf } from '../../../client/kv/pages.js';
 import { CompareCompareTarget, kvService, type RequestOp } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
@@ -71,7 +72,7 @@ async function* pairsIn(session: Session, file: string | undefined, skipped: () 
     if (line === undefined) throw invalidInput(`line ${number} is not UTF-8`);
     const pairs = line.trim() === '' ? [] : readPairs(line);
     if (pairs === undefined)
-      throw invalidInput(`line ${number} is not {"key":"...","value":"..."}: ${line.slice(0, 80)}`);
+      throw invalidInput(`line ${number} is not {"key":"...","value":"..."}: ${visibleText(line.slice(0, 80))}`);
     for (const pair of pairs) {
       if (pair.hasLease && !session.isOn('with-leased')) skipped();
       else yield pair;

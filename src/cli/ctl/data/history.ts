@@ -1,4 +1,5 @@
 /** `quoratectl history`: every change of a key that the cluster still knows. */
+import { visibleText } from '../../../base/visible-text.js';
 import type { Event } from '../../../gen/api.js';
 import { EventEventType } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
@@ -29,7 +30,7 @@ export const historyCommand: Command = {
 
 /** `revision 12  config/a  {"port":1}`. */
 function eventLine({ type, kv }: Event, withKey: boolean): string {
-  const key = kv === undefined || !withKey ? '' : `${briefText(kv.key)}  `;
+  const key = kv === undefined || !withKey ? '' : `${visibleText(kv.key)}  `;
   const value = kv === undefined || type === EventEventType.DELETE ? '(deleted)' : briefText(kv.value);
   return `revision ${kv?.modRevision}  ${key}${value}\n`;
 }

@@ -7,12 +7,14 @@
 import type { Bytes } from '../../../base/bytes.js';
 import { decoded } from '../../../base/go-text.js';
 import { type JsonOut, jsonText } from '../../../base/json.js';
+import { visibleJson } from '../../../base/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
 import { hex16 } from '../fields.js';
 import { base64 } from '../message-json.js';
 
 export function pairLine({ key, value, lease }: KeyValue): string {
-  return `${jsonText({ ...named('key', key), ...named('value', value), ...(lease !== 0n && { lease: hex16(lease) }) })}\n`;
+  const pair = { ...named('key', key), ...named('value', value), ...(lease !== 0n && { lease: hex16(lease) }) };
+  return `${visibleJson(jsonText(pair))}\n`;
 }
 
 function named(name: string, bytes: Bytes): { readonly [name: string]: JsonOut } {

@@ -1,14 +1,17 @@
 /** Values that people can read. */
 import type { Bytes } from '../../../base/bytes.js';
 import { decoded } from '../../../base/go-text.js';
+import { visibleText } from '../../../base/visible-text.js';
 
 const widthMax = 60;
 
 /** A value in a few words on one line: `{"name":"ada","tags":["x",... (2048 bytes)`. */
 export function briefText(bytes: Bytes): string {
   const text = decoded(bytes);
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters would disturb the terminal.
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: a value with these is binary.
   if (text === undefined || /[\u0000-\u0008\u000e-\u001f\u007f]/.test(text)) return `(${bytes.length} bytes)`;
   const line = text.replace(/\s+/g, ' ').trim();
-  return line.length <= widthMax ? line : `${line.slice(0, widthMax)}... (${bytes.length} bytes)`;
+  if (line.length <= widthMax) return visibleText(line);
+  const start = line.slice(0, widthMax).replace(/\p{Cs}$/u, '');
+  return `${visibleText(start)}... (${bytes.length} bytes)`;
 }

@@ -8,6 +8,7 @@ import type { SrvDiscovery } from './discovery/by-srv.js';
 import type { TokenDiscovery } from './discovery/by-token.js';
 import type { Discovery } from './discovery/discovery.js';
 import type { UrlDiscovery } from './discovery/url-registry.js';
+import { warnOfMistakes } from './embed-warnings.js';
 
 export interface EmbedOptions {
   /**
@@ -64,43 +65,60 @@ type Fault = string | undefined;
 /** For each option, a function that returns what is wrong with a value. */
 const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = {
   dir: textFault,
-  listenClientUrls: urlsFault,
+  listenClientUrls: (value) => (value === '' ? mustBe('at least one URL', value) : urlsFault(value)),
   name: textFault,
   listenPeerUrls: urlsFault,
   advertisePeerUrls: urlsFault,
   initialCluster: textFault,
   discovery: discoveryFault,
   initialClusterState: (value) =>
-    value === 'new' || value === 'existing' ? undefined : `${shown(value)} is neither "new" nor "existing"`,
-  initialClusterToken: textFault,
+    value === 'new' || value === 'existing' ? undefined : mustBe('"new" or "existing"', value),
+  initialClusterToken: (value) => (typeof value === 'number' ? undefined : textFault(value)),
   authToken: textFault,
   isBackground: flag,
   tls: tlsFault,
   peerTls: tlsFault,
-  log: objectFault,
+  log: (value) => (typeof value === 'function' ? undefined : objectFault(value)),
   member: objectFault,
 };
 
+/** `false` turns these off, as in `tls: isSecure && { ... }`. */
+const switchable: readonly string[] = ['tls', 'peerTls', 'discovery'];
+
 /**
- * Throws if an option is invalid or unknown. For example, a caller that asks for TLS must not get a member without it.
+ * Returns the options that are set, and throws if one is invalid. `null` counts as not set. Other properties are left
+ * out with a warning, because programs pass objects that also hold settings of their own.
  */
-export function checkOptions(options: EmbedOptions): void {
+export function readOptions(given: EmbedOptions): EmbedOptions {
+  if (objectFault(given) !== undefined) refuse(`cannot use its options: ${objectFault(given)}`);
+  const options = setIn(given, Object.keys(faults), (name, value) => value === false && switchable.includes(name));
   for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(faults, name)) refuse(`has no option ${quote(name)}`);
-    const fault = value === undefined ? undefined : faults[name as keyof EmbedOptions](value);
+    const fault = faults[name as keyof EmbedOptions](value);
     if (fault !== undefined) refuse(`cannot use ${name}: ${fault}`);
   }
-  const unknown = Object.keys(options.member ?? {}).find((name) => !Object.hasOwn(memberDefaults, name));
-  if (unknown !== undefined) refuse(`has no option ${quote(unknown)}`);
+  checkRelations(options);
+  warnOfMistakes(given, Object.keys(faults));
+  return { ...options, member: setIn(options.member ?? {}, Object.keys(memberDefaults)) };
+}
+
+function setIn<Options extends object>(
+  options: Options,
+  names: readonly string[],
+  isOff = (_name: string, _value: unknown) => false,
+): Partial<Options> {
+  const entries = names.map((name) => [name, Reflect.get(options, name)] as const);
+  const set = entries.filter(([name, value]) => value !== undefined && value !== null && !isOff(name, value));
+  return Object.fromEntries(set) as Partial<Options>;
+}
+
+function checkRelations(options: EmbedOptions): void {
   const { initialCluster, discovery, listenPeerUrls = '' } = options;
   checkTls('tls', options.tls, 'listenClientUrls', options.listenClientUrls ?? defaultClientUrls(options));
   checkTls('peerTls', options.peerTls, 'listenPeerUrls', listenPeerUrls);
   if (initialCluster !== undefined && discovery !== undefined)
     refuse('cannot use discovery: initialCluster already names the members');
-  if ((initialCluster?.includes(',') || discovery !== undefined) && listenPeerUrls === '')
-    refuse(
-      `needs listenPeerUrls, because ${discovery ? 'discovery finds' : 'initialCluster names'} other members, which connect there`,
-    );
+  if (discovery !== undefined && listenPeerUrls === '')
+    refuse('needs listenPeerUrls, because discovery finds other members, which connect there');
 }
 
 export const defaultClientUrls = ({ tls }: EmbedOptions): string =>
@@ -120,33 +138,33 @@ function refuse(what: string): never {
 }
 
 function textFault(value: unknown): Fault {
-  return typeof value === 'string' ? undefined : `${shown(value)} is no string`;
+  return typeof value === 'string' ? undefined : mustBe('a string', value);
 }
 
 function urlsFault(value: unknown): Fault {
-  if (typeof value !== 'string') return `${shown(value)} is no string; several URLs are separated by commas`;
+  if (typeof value !== 'string') return mustBe('a string with URLs, separated by commas', value);
   const bad = value.split(',').find((url) => !URL.canParse(url));
-  return bad === undefined || value === '' ? undefined : `${quote(bad)} is no URL such as "http://127.0.0.1:2379"`;
+  return bad === undefined || value === '' ? undefined : mustBe('a URL such as "http://127.0.0.1:2379"', bad);
 }
 
 function flag(value: unknown): Fault {
-  return typeof value === 'boolean' ? undefined : `${shown(value)} is no boolean`;
+  return typeof value === 'boolean' ? undefined : mustBe('a boolean', value);
 }
 
 function objectFault(value: unknown): Fault {
-  return typeof value === 'object' && value !== null ? undefined : `${shown(value)} is no object`;
+  return typeof value === 'object' && value !== null ? undefined : mustBe('an object', value);
 }
 
 const textOrBytes = (value: unknown): Fault =>
-  value instanceof Uint8Array || typeof value === 'string' ? undefined : `${shown(value)} is neither a path nor PEM`;
+  value instanceof Uint8Array || typeof value === 'string' ? undefined : mustBe('a path or PEM', value);
 const numberFault = (value: unknown): Fault =>
-  typeof value === 'number' && value >= 0 ? undefined : `${shown(value)} is no number of milliseconds`;
+  typeof value === 'number' && value >= 0 ? undefined : mustBe('a number of milliseconds', value);
 const listFault = (value: unknown): Fault =>
   Array.isArray(value) && value.every((item) => typeof item === 'string')
     ? undefined
-    : `${shown(value)} is no array of strings`;
+    : mustBe('an array of strings', value);
 const versionFault = (value: unknown): Fault =>
-  value === 'TLSv1.2' || value === 'TLSv1.3' ? undefined : `${shown(value)} is neither "TLSv1.2" nor "TLSv1.3"`;
+  value === 'TLSv1.2' || value === 'TLSv1.3' ? undefined : mustBe('"TLSv1.2" or "TLSv1.3"', value);
 
 const tlsFaults: Readonly<Record<keyof TlsSettings, (value: unknown) => Fault>> = {
   cert: textOrBytes,
@@ -207,4 +225,7 @@ function settingsFault(value: unknown, faultOf: Readonly<Record<string, (value: 
   return undefined;
 }
 
-const shown = (value: unknown): string => JSON.stringify(value) ?? String(value);
+function mustBe(expected: string, value: unknown): string {
+  const shown = typeof value === 'bigint' ? value : (JSON.stringify(value) ?? String(value));
+  return `it must be ${expected}, not ${shown}`;
+}

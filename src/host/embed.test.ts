@@ -1,10 +1,11 @@
 // Proves: an embedded member serves, stops cleanly even if its last commit index is not written yet, and restarts on
-// its data. It refuses options that it cannot follow.
-import { equal, match, rejects } from 'node:assert/strict';
+// its data. It refuses invalid options, and warns of those that it ignores.
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
+import { type Logger, silentLogger } from '../base/logger.js';
 import { authority, certified, get, issued, server, trusting } from '../net/tls-places.js';
 import { startMember } from './embed.js';
 
@@ -28,10 +29,55 @@ test('a start that fails unlocks its directory', async (t) => {
   await (await startMember({ dir })).close();
 });
 
-test('missing features are refused, not ignored', async () => {
-  const refused = (options: object, why: RegExp) => rejects(startMember(options), why);
-  await refused({ certFile: 'a', keyFile: 'b' }, /^Error: startMember has no option "certFile"$/);
-  await refused({ member: { clientCertAuth: true } }, /^Error: startMember has no option "clientCertAuth"$/);
+/** Starts and closes a member, and returns what it has logged and what the process was warned of. */
+async function warningsOf(t: TestContext, options: object) {
+  const emitted = t.mock.method(process, 'emitWarning', () => {});
+  const logged: unknown[] = [];
+  const log: Logger = Object.create(silentLogger);
+  log.warn = (message, fields) => message === 'ignored unknown option' && logged.push(fields?.option);
+  await (await startMember({ ...options, log })).close();
+  emitted.mock.restore();
+  return { logged, emitted: emitted.mock.calls.map((call) => call.arguments[0]) };
+}
+
+test('properties of the program are only logged', async (t) => {
+  const member = { name: 'b', memberId: 5n, clientUrls: [], colour: 'red' };
+  deepEqual(await warningsOf(t, { port: 8080, member }), { logged: ['port', 'member.colour'], emitted: [] });
+});
+
+test('a property that looks like an option causes a warning of the process', async (t) => {
+  const options = { listenClientURLs: 'a', dataDir: 'a', certFile: 'a', electionMs: 1, member: { quotaByte: 1 } };
+  deepEqual((await warningsOf(t, options)).emitted, [
+    'startMember ignores "listenClientURLs". Did you mean "listenClientUrls"?',
+    'startMember ignores "dataDir". Did you mean "dir"?',
+    'startMember ignores "certFile". Did you mean "tls"?',
+    'startMember ignores "electionMs". Did you mean "member.electionMs"?',
+    'startMember ignores "member.quotaByte". Did you mean "member.quotaBytes"?',
+  ]);
+  deepEqual((await warningsOf(t, { dir: 'memory', dataDir: 'a' })).emitted, []);
+});
+
+test('options that earlier releases accepted still start a member', async (t) => {
+  const [one, two] = ['http://127.0.0.1:7001', 'http://127.0.0.1:7002'];
+  for (const options of [
+    { name: 'a', advertisePeerUrls: `${one},${two}`, initialCluster: `a=${one},a=${two}` },
+    { name: 'a', advertisePeerUrls: one, initialCluster: `a=${one},` },
+    { member: null, initialCluster: null, initialClusterState: null, initialClusterToken: null, tls: null },
+    { tls: false, discovery: false, initialClusterToken: 7 },
+  ])
+    deepEqual(await warningsOf(t, options), { logged: [], emitted: [] });
+  await (await startMember({ log: Object.setPrototypeOf(() => {}, silentLogger) })).close();
+});
+
+test('a member of a cluster without listenPeerUrls causes a warning', async (t) => {
+  const dir = mkdtempSync(join(tmpdir(), 'quorate-embed-'));
+  t.after(() => rmSync(dir, { recursive: true }));
+  await (await startMember({ dir })).close();
+  // The data directory says that it is alone, so it starts without the others.
+  const { emitted } = await warningsOf(t, { dir, initialCluster: 'a=http://127.0.0.1:1,b=http://127.0.0.1:2' });
+  deepEqual(emitted, [
+    'startMember has no listenPeerUrls, so the other members in initialCluster cannot connect to it.',
+  ]);
 });
 
 test('a member serves over TLS, and only clients with a certificate if it names their authority', async (t) => {
@@ -52,14 +98,14 @@ test('an invalid option is named in the error', async () => {
   const wrong: [object, string][] = [
     [
       { listenClientUrls: 'nonsense' },
-      'cannot use listenClientUrls: "nonsense" is no URL such as "http://127.0.0.1:2379"',
+      'cannot use listenClientUrls: it must be a URL such as "http://127.0.0.1:2379", not "nonsense"',
     ],
     [
       { listenPeerUrls: ['http://a'] },
-      'cannot use listenPeerUrls: ["http://a"] is no string; several URLs are separated by commas',
+      'cannot use listenPeerUrls: it must be a string with URLs, separated by commas, not ["http://a"]',
     ],
-    [{ initialClusterState: 'old' }, 'cannot use initialClusterState: "old" is neither "new" nor "existing"'],
-    [{ dir: 5 }, 'cannot use dir: 5 is no string'],
+    [{ initialClusterState: 'old' }, 'cannot use initialClusterState: it must be "new" or "existing", not "old"'],
+    [{ dir: 5 }, 'cannot use dir: it must be a string, not 5'],
     [{ listenClientUrls: 'https://127.0.0.1:0' }, 'needs tls.cert and tls.key for https://127.0.0.1:0'],
     [{ listenPeerUrls: 'unixs://sock', peerTls: { cert: 'a' } }, 'needs peerTls.cert and peerTls.key for unixs://sock'],
     [
@@ -67,12 +113,8 @@ test('an invalid option is named in the error', async () => {
       'cannot use tls: no URL in listenClientUrls begins with "https:" or "unixs:"',
     ],
     [{ tls: { certFile: 'a' } }, 'cannot use tls: it has no setting "certFile"'],
-    [{ tls: { cert: 5 } }, 'cannot use tls: cert: 5 is neither a path nor PEM'],
-    [{ tls: { minVersion: 'TLS1.2' } }, 'cannot use tls: minVersion: "TLS1.2" is neither "TLSv1.2" nor "TLSv1.3"'],
-    [
-      { initialCluster: 'a=http://a,b=http://b' },
-      'needs listenPeerUrls, because initialCluster names other members, which connect there',
-    ],
+    [{ tls: { cert: 5 } }, 'cannot use tls: cert: it must be a path or PEM, not 5'],
+    [{ tls: { minVersion: 'TLS1.2' } }, 'cannot use tls: minVersion: it must be "TLSv1.2" or "TLSv1.3", not "TLS1.2"'],
     [{ discovery: { srv: 'a' } }, 'needs listenPeerUrls, because discovery finds other members, which connect there'],
     [
       { discovery: { token: 'a' } },

@@ -12,7 +12,7 @@ import { tokensOf } from './auth-token.js';
 import { bcryptCosts } from './bcrypt-passwords.js';
 import { bootstrapCluster } from './bootstrap.js';
 import type { EmbeddedMember } from './embed.js';
-import { checkOptions, defaultClientUrls, type EmbedOptions } from './embed-options.js';
+import { defaultClientUrls, type EmbedOptions, readOptions } from './embed-options.js';
 import { type Host, startHost } from './host.js';
 
 /** Advertised by a member that runs alone. Nothing listens there. */
@@ -20,9 +20,9 @@ const somePeerUrl = 'http://localhost:2380';
 
 /** `server` is for tests that interfere with the member. */
 export async function startEmbedded(
-  options: EmbedOptions,
+  given: EmbedOptions,
 ): Promise<{ readonly member: EmbeddedMember; readonly server: Server }> {
-  checkOptions(options);
+  const options = readOptions(given);
   const {
     dir = 'memory',
     listenClientUrls = defaultClientUrls(options),

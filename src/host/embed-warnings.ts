@@ -1,0 +1,50 @@
+/**
+ * Warns of options of `startMember` that are probably mistakes, but that released versions accepted.
+ *
+ * An unknown property is logged. If it looks like an option, the process gets a warning too, because a member has no
+ * log by default, and a mistyped `dir` or `tls` would go unnoticed.
+ */
+import { quote } from '../base/go-text.js';
+import { nearest } from '../base/nearest.js';
+import { memberDefaults } from '../member/options.js';
+import type { EmbedOptions } from './embed-options.js';
+
+/** These are part of `MemberOptions`, but the member sets them itself. */
+const derived = ['memberId', 'clusterId', 'name', 'clientUrls'];
+
+/** Names that etcd's flags and other libraries have for our options. */
+const synonyms: readonly (readonly [RegExp, keyof EmbedOptions])[] = [
+  [/^(data[-_]?dir|directory)/i, 'dir'],
+  [/^peer.*(cert|key|ca[-_]?file|tls)/i, 'peerTls'],
+  [/cert|tls|tsl|ssl|(key|ca)[-_]?file/i, 'tls'],
+];
+
+export function warnOfMistakes(options: EmbedOptions, optionNames: readonly string[]): void {
+  const memberNames = Object.keys(memberDefaults);
+  const known = [...optionNames, ...[...memberNames, ...derived].map(inMember)];
+  const given = [...Object.keys(options), ...Object.keys(options.member ?? {}).map(inMember)];
+  for (const path of given.filter((each) => !known.includes(each))) {
+    options.log?.warn('ignored unknown option', { option: path });
+    const name = path.replace(/^member\./, '');
+    const ofMember = nearest(name, memberNames);
+    const meant =
+      nearest(name, optionNames) ??
+      (ofMember && inMember(ofMember)) ??
+      synonyms.find(([pattern]) => pattern.test(name))?.[1];
+    if (meant !== undefined && !given.includes(meant)) warn(`ignores ${quote(path)}. Did you mean ${quote(meant)}?`);
+  }
+  if (!options.listenPeerUrls && memberCount(options.initialCluster ?? '') > 1)
+    warn('has no listenPeerUrls, so the other members in initialCluster cannot connect to it.');
+}
+
+const inMember = (name: string): string => `member.${name}`;
+
+/** A member with several peer URLs appears once for each. */
+function memberCount(initialCluster: string): number {
+  const entries = initialCluster.split(',').filter((entry) => entry !== '');
+  return new Set(entries.map((entry) => entry.split('=')[0])).size;
+}
+
+function warn(text: string): void {
+  process.emitWarning(`startMember ${text}`, { code: 'QUORATE_OPTION' });
+}

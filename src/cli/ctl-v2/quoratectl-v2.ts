@@ -21,7 +21,7 @@ import { globalFlags } from './global-flags.js';
 import type { Program } from './line/command.js';
 import { runLine } from './line/run-line.js';
 
-const program: Program = {
+export const program: Program = {
   name: 'quoratectl',
   about: 'A simple command line client for etcd.',
   version: apiVersion,

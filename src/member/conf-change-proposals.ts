@@ -10,6 +10,12 @@ import type { ProposalWaiter } from './front.js';
 import { Proposals } from './proposals.js';
 import type { RequestIds } from './request-ids.js';
 
+/**
+ * Limits the record of a member, which is mostly its URLs. The records of all members are one message of a snapshot, and
+ * one response to a member that joins.
+ */
+export const memberBytesMax = 64 * 1024;
+
 export class ConfChangeProposals {
   readonly #ids: RequestIds;
   readonly #waiting = new Proposals(Number.POSITIVE_INFINITY);
@@ -25,6 +31,7 @@ export class ConfChangeProposals {
   }
 
   add(change: Omit<ConfChange, 'id'>, waiter: ProposalWaiter, nowMs: number): void {
+    if ((change.context?.length ?? 0) > memberBytesMax) return waiter.failed('requestTooLarge');
     const id = this.#ids.next();
     this.#waiting.wait(id, waiter, nowMs);
     this.#gathered.push({ ...change, id: (BigInt(this.#ids.prefix) << 48n) | BigInt(id) });

@@ -15,6 +15,7 @@ import { utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import type { Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
+import { nameRefusal, permissionGrantRefusal, roleGrantRefusal } from './auth-limits.js';
 import { generatedHeader, type Reply, unguardedMethod, whenApplied, whenConfirmed } from './generated-method.js';
 
 /** Longer passwords cannot be hashed. Source: bcrypt. */
@@ -42,13 +43,14 @@ export function authMethods(parts: AuthParts): [string, Method][] {
       requestField.userGrantRole,
       pb.AuthUserGrantRoleRequestSchema,
       pb.AuthUserGrantRoleResponseSchema,
+      (request) => roleGrantRefusal(parts.book, request),
     ),
     UserRevokeRole: change(
       requestField.userRevokeRole,
       pb.AuthUserRevokeRoleRequestSchema,
       pb.AuthUserRevokeRoleResponseSchema,
     ),
-    RoleAdd: change(requestField.roleAdd, pb.AuthRoleAddRequestSchema, pb.AuthRoleAddResponseSchema),
+    RoleAdd: change(requestField.roleAdd, pb.AuthRoleAddRequestSchema, pb.AuthRoleAddResponseSchema, nameRefusal),
     RoleGet: service.roleGet(),
     RoleList: service.roleList(),
     RoleDelete: change(requestField.roleDelete, pb.AuthRoleDeleteRequestSchema, pb.AuthRoleDeleteResponseSchema),
@@ -56,6 +58,7 @@ export function authMethods(parts: AuthParts): [string, Method][] {
       requestField.roleGrantPermission,
       pb.AuthRoleGrantPermissionRequestSchema,
       pb.AuthRoleGrantPermissionResponseSchema,
+      (request) => permissionGrantRefusal(parts.book, request),
     ),
     RoleRevokePermission: change(
       requestField.roleRevokePermission,
@@ -81,9 +84,14 @@ class AuthService {
     field: RequestField,
     request: Request,
     response: Response,
+    limitRefusal?: (message: MessageShape<Request>) => Refusal,
   ): Method {
     return unguardedMethod(this.#answers, request, response, (message, reply) =>
-      this.#whenRoot(reply, () => this.#propose(field, toBinary(request, message), reply)),
+      this.#whenRoot(reply, () => {
+        const refusal = limitRefusal?.(message);
+        if (refusal === undefined) this.#propose(field, toBinary(request, message), reply);
+        else reply.refuse(refusal);
+      }),
     );
   }
 
@@ -157,7 +165,9 @@ class AuthService {
           const added = { ...request, hashedPassword, password: '' };
           this.#propose(userAdd, toBinary(pb.AuthUserAddRequestSchema, added), reply);
         };
-        if (request.options?.noPassword === true) this.#whenRoot(reply, () => proposeWith(''));
+        const refusal = nameRefusal(request);
+        if (refusal !== undefined) reply.refuse(refusal);
+        else if (request.options?.noPassword === true) this.#whenRoot(reply, () => proposeWith(''));
         else this.#whenHashed(reply, request.password, proposeWith);
       },
     );

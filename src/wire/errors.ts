@@ -86,6 +86,13 @@ export const errors = {
     text: 'auth: authentication failed, password was given for no password user',
   },
   passwordTooLong: { code: unknown, text: 'bcrypt: password length exceeds 72 bytes' },
+  /** Not in etcd: there, such a name stops the server. */
+  nameTooLong: { code: invalidArgument, text: 'etcdserver: user or role name is longer than 32768 bytes' },
+  /** Not in etcd. */
+  tooManyGrants: {
+    code: invalidArgument,
+    text: 'etcdserver: the permissions of a role, or the roles of a user, would exceed 16 MiB',
+  },
   verifyOnlyKey: { code: unknown, text: 'auth: token signing attempted with verify-only key' },
 
   // The member and its leader.

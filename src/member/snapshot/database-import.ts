@@ -13,6 +13,7 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import type { BoltCursor, BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { BoltPage } from '../../wire/bolt/bolt-page.js';
 import { BoltFault } from '../../wire/bolt/format.js';
+import { storeKey } from './long-names.js';
 
 /**
  * The cost of an entry in addition to its bytes. Records cost more, because each is kept as an object until it is
@@ -57,7 +58,8 @@ export class DatabaseImport {
       if (this.#bucket === buckets.key) this.#takeRevision(page, this.#cursor.value());
       else if (recordBuckets.has(this.#bucket)) {
         left -= recordBytes;
-        this.#values.setRecord(this.#bucket, this.#cursor.key(), this.#cursor.value());
+        const value = this.#cursor.value();
+        this.#values.setRecord(this.#bucket, storeKey(this.#bucket, this.#cursor.key(), value), value);
       }
     }
     return false;

@@ -2,6 +2,7 @@
 // generated. A store that imports it has the same contents.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { AuthBook } from '../../auth/book.js';
 import { type Bytes, concatBytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import type { LeaseId, MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
@@ -13,7 +14,7 @@ import { Store } from '../../mvcc/store.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
-import { BoltFault } from '../../wire/bolt/format.js';
+import { BoltFault, keyBytesMax } from '../../wire/bolt/format.js';
 import { DatabaseImport } from './database-import.js';
 import { beginDump } from './dump.js';
 
@@ -126,4 +127,35 @@ test('a database with invalid revisions is rejected', () => {
     new MemoryValues(),
   );
   throws(() => taking.step(1 << 20), BoltFault);
+});
+
+test('users and roles whose names are too long for bbolt survive a dump and an import', () => {
+  const tokens = { revoke() {}, revokeAll() {} };
+  const values = new MemoryValues();
+  const book = new AuthBook(values, tokens);
+  const long = 'n'.repeat(keyBytesMax);
+  const names = ['a', long.slice(1), long, `${long}a`, `${long}b`, 'é'.repeat(500_000), 'z'];
+  for (const name of names) {
+    book.addRole(name);
+    book.addUser(name, utf8('hash'));
+    book.grantRole(name, name);
+  }
+  const dump = beginDump(values, { index: 1, term: 1, confState, revision: 1 });
+  while (!dump.plan(1000));
+  const pieces: Bytes[] = [];
+  for (let piece = dump.next(8192); piece !== undefined; piece = dump.next(8192)) pieces.push(piece);
+  const bytes = concatBytes(pieces);
+  const imported = new MemoryValues();
+  const file = new BoltFile({ sizeBytes: bytes.length, read: (at, length) => bytes.subarray(at, at + length) });
+  const taking = new DatabaseImport(file, imported);
+  while (!taking.step(1 << 20));
+
+  const restored = new AuthBook(imported, tokens);
+  for (const name of names) {
+    equal(restored.user(name)?.roles[0] === name, true, `the user of ${name.length} characters has its role`);
+    equal(restored.deleteUser(name), undefined);
+    equal(restored.deleteRole(name), undefined);
+  }
+  restored.restore();
+  equal(restored.users.length + restored.roles.length, 0);
 });

@@ -31,6 +31,7 @@ import type { AppliedPosition } from '../applier.js';
 import { encodeConfState } from '../conf-state-record.js';
 import { CopiedRecords } from './copied-records.js';
 import type { DatabaseDump } from './database-dump.js';
+import { snapshotKey } from './long-names.js';
 
 /** The cost of visiting an entry, in addition to its bytes. */
 const visitBytes = 200;
@@ -262,7 +263,7 @@ function fewRecords(view: ValuesView, at: DumpPosition): FewRecords {
   for (const bucket of etcdBuckets) {
     if (bucket === buckets.key || bucket === buckets.lease) continue;
     const records: NamedRecord[] = [];
-    view.scanRecords(bucket, (key, value) => records.push([key.slice(), value.slice()]));
+    view.scanRecords(bucket, (key, value) => records.push([snapshotKey(key.slice()), value.slice()]));
     few.set(bucket, records);
   }
   const meta = few.get(buckets.meta) ?? [];

@@ -1,0 +1,29 @@
+/**
+ * Users and roles must fit into a snapshot. These checks run before a change is proposed, and not when it is applied,
+ * because all members must apply an entry alike, whatever their version.
+ */
+import type { AuthBook } from '../auth/book.js';
+import type { Refusal } from '../auth/guard.js';
+import { utf8 } from '../base/bytes.js';
+import type { AuthRoleGrantPermissionRequest, AuthUserGrantRoleRequest } from '../gen/etcdserverpb/rpc_pb.js';
+import { keyBytesMax } from '../wire/bolt/format.js';
+
+/** A user or a role is one record, which is written again with each grant. */
+export const grantedBytesMax = 16 << 20;
+
+/** The name of a user or a role is a key in a bbolt file. */
+export function nameRefusal({ name }: { readonly name: string }): Refusal {
+  return utf8(name).length > keyBytesMax ? 'nameTooLong' : undefined;
+}
+
+export function roleGrantRefusal(book: AuthBook, { user, role }: AuthUserGrantRoleRequest): Refusal {
+  let bytes = utf8(role).length;
+  for (const held of book.user(user)?.roles ?? []) bytes += utf8(held).length;
+  return bytes > grantedBytesMax ? 'tooManyGrants' : undefined;
+}
+
+export function permissionGrantRefusal(book: AuthBook, { name, perm }: AuthRoleGrantPermissionRequest): Refusal {
+  let bytes = perm === undefined ? 0 : perm.key.length + perm.rangeEnd.length;
+  for (const { key, rangeEnd } of book.permissionsOf(name) ?? []) bytes += key.length + rangeEnd.length;
+  return bytes > grantedBytesMax ? 'tooManyGrants' : undefined;
+}

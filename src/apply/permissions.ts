@@ -7,7 +7,7 @@
  */
 import type { Identity } from '../auth/caller.js';
 import type { Guard, Refusal } from '../auth/guard.js';
-import { noBytes } from '../base/bytes.js';
+import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
 import { type Budget, cost, type Work } from '../base/work.js';
 import type { LeaseRevokeRequest } from '../gen/etcdserverpb/rpc_pb.js';
@@ -89,13 +89,10 @@ export function* leaseRevokeRefusal(question: Question, { ID }: LeaseRevokeReque
 export function* leaseRefusal(question: Question, slot: LeaseSlot, access: 'read' | 'write'): Work<Refusal> {
   const { guard, caller, leases, budget } = question;
   if (guard.root(caller) === undefined) return undefined;
-  let refusal: Refusal;
-  yield* leases.eachKey(
-    slot,
-    (key) => {
-      refusal ??= guard[access](caller, key, noBytes);
-    },
-    budget,
-  );
-  return refusal;
+  const check = {
+    name: `${access} ${caller.username}`,
+    revision: guard.revision,
+    refusal: (key: Bytes) => guard[access](caller, key, noBytes),
+  };
+  return yield* leases.keyChecks.run(slot, check, budget);
 }

@@ -28,12 +28,18 @@ export class AttachedKeys {
   #lease = new Int32Array(16).fill(none);
   #next = new Int32Array(16);
   #previous = new Int32Array(16);
+  /** The value of `serial` when the key was attached. A lease's entries are linked from the newest to the oldest. */
+  #serial = new Float64Array(16);
   #used = 0;
   #free = none;
   /** Indexed by lease: its first entry. */
   #first = new Int32Array(16).fill(none);
   /** Indexed by lease: the number of its keys. */
   #count = new Int32Array(16);
+
+  /** Counts how often a key was attached. It never decreases. */
+  serial = 0;
+  #clears = 0;
 
   get size(): number {
     return this.#table.size;
@@ -113,6 +119,36 @@ export class AttachedKeys {
     return (yield* sortedPlaces(entries.length, isInOrder, budget)).map((place) => entries[place] as number);
   }
 
+  /**
+   * Returns an entry of the lease whose key is `wanted`, or -1. Looks only at keys that were attached after the serial
+   * `after`, over as many turns as the budget requires. Anything may change meanwhile; no key that stays is missed.
+   */
+  *findAfter(lease: number, after: number, wanted: (key: Bytes) => boolean, budget: Budget): Work<number> {
+    let entry = this.newestOf(lease);
+    for (let left = chainMax; left > 0; left--, entry = this.#next[entry] as number) {
+      if (entry === none || (this.#serial[entry] as number) <= after) return none;
+      budget.left -= cost.key;
+      if (wanted(this.keyAt(entry))) return entry;
+    }
+    // As in `eachOf`, the links may change between two turns. After `clear`, even the numbers of the entries do.
+    let clears = this.#clears;
+    for (entry = 0; entry < this.#used; entry++) {
+      budget.left -= cost.comparison / 8;
+      if (this.#lease[entry] === lease && (this.#serial[entry] as number) > after) {
+        budget.left -= cost.key;
+        if (wanted(this.keyAt(entry))) return entry;
+      }
+      if (budget.left <= 0) yield;
+      if (clears !== this.#clears) [clears, entry] = [this.#clears, -1];
+    }
+    return none;
+  }
+
+  /** The entry of the key that was attached last, or -1. */
+  newestOf(lease: number): number {
+    return this.#first[lease] ?? none;
+  }
+
   /** The lease that the entry's key is attached to, or -1. */
   leaseAt(entry: number): number {
     return this.#lease[entry] as number;
@@ -135,11 +171,13 @@ export class AttachedKeys {
   }
 
   clear(): void {
+    this.#clears++;
     this.#table.clear();
     this.#arenaEnd = 0;
     this.#deadBytes = 0;
     this.#used = 0;
     this.#free = none;
+    this.#lease.fill(none);
     this.#first.fill(none);
     this.#count.fill(0);
   }
@@ -173,6 +211,7 @@ export class AttachedKeys {
     if (lease >= this.#first.length) this.#growLeases(lease);
     const first = this.#first[lease] as number;
     this.#lease[entry] = lease;
+    this.#serial[entry] = ++this.serial;
     this.#next[entry] = first;
     this.#previous[entry] = none;
     if (first !== none) this.#previous[first] = entry;
@@ -207,6 +246,7 @@ export class AttachedKeys {
     this.#hash = grown(this.#hash, new Int32Array(capacity));
     this.#lease = grown(this.#lease, new Int32Array(capacity).fill(none));
     this.#next = grown(this.#next, new Int32Array(capacity));
+    this.#serial = grown(this.#serial, new Float64Array(capacity));
     this.#previous = grown(this.#previous, new Int32Array(capacity));
   }
 
@@ -247,7 +287,7 @@ export class AttachedKeys {
   }
 }
 
-function grown<T extends Int32Array | Uint32Array>(from: T, into: T): T {
+function grown<T extends Int32Array | Uint32Array | Float64Array>(from: T, into: T): T {
   into.set(from);
   return into;
 }

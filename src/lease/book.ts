@@ -22,6 +22,7 @@ import type { ValueStore } from '../mvcc/value-store.js';
 import { writeLeaseKey } from '../wire/messages/lease-time-to-live.js';
 import { Writer } from '../wire/proto/writer.js';
 import { AttachedKeys } from './attached-keys.js';
+import { KeyChecks } from './key-checks.js';
 import { decodeLease, encodeLease, leaseKey } from './record.js';
 
 /** About 285 years. Source: etcd `MaxLeaseTTL`. */
@@ -59,6 +60,7 @@ export class LeaseBook implements LeaseAttachments {
   readonly #values: ValueStore;
   readonly #ttlSecondsMin: number;
   readonly #keys = new AttachedKeys();
+  readonly keyChecks = new KeyChecks(this.#keys);
   readonly #table = new SlotTable();
   #ids = new BigInt64Array(16);
   #ttlSeconds = new Float64Array(16);

@@ -22,10 +22,10 @@ export function applyV2(request: V2Request, parts: MachineParts): Outcome | Work
   if (request.isForeign) return passOver(request, store.revision);
   const refusal = v2.state === 'lost' ? lostStore : (writeRefusal(parts) ?? faultOf(request));
   if (refusal !== undefined) return outcomeOf(store.revision, { error: 'raftInternal', cause: refusal, index: 0 });
-  return v2.listings.isIdle ? applyNow(request, parts) : afterListings(request, parts);
+  return applyValid(request, parts);
 }
 
-function applyNow(request: V2Request, { v2, kv, store }: MachineParts): Outcome | Work<Outcome> {
+function applyValid(request: V2Request, { v2, kv, store }: MachineParts): Outcome | Work<Outcome> {
   if (request.method === 'SYNC')
     return after(v2.expire(millisecondsOf(request.time), kv.budget), outcomeOf(store.revision));
   const outcome = outcomeOf(store.revision, write(v2, request));
@@ -34,13 +34,6 @@ function applyNow(request: V2Request, { v2, kv, store }: MachineParts): Outcome 
 }
 
 const outcomeOf = (revision: number, answer?: Answer): Outcome => ({ kind: 'v2', revision, answer });
-
-/** As in etcd, a write waits for those who are reading. */
-function* afterListings(request: V2Request, parts: MachineParts): Work<Outcome> {
-  yield* parts.v2.listings.rest(parts.kv.budget);
-  const applied = applyNow(request, parts);
-  return 'kind' in applied ? applied : yield* applied;
-}
 
 /** An old etcd has its members in the same store, below `/0`, and the keys of its clients below `/1`. */
 function passOver({ method, path }: V2Request, revision: number): Outcome {

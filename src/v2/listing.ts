@@ -1,9 +1,10 @@
-/** The response to a read, written in slices. Between them, nothing may change in the store. */
-import type { Bytes } from '../base/bytes.js';
+/** The response to a read, written in pieces. If the store may change between them, it must be open in `Listings`. */
+import { type Bytes, noBytes } from '../base/bytes.js';
 import { Phrase, writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
-import { byPath, type Node } from './node.js';
-import { writeHead, writeNode, writeTail } from './node-json.js';
+import type { Listings } from './listings.js';
+import type { Content, Node } from './node.js';
+import { writeAfterValue, writeBeforeValue, writeHead, writeNode, writeTail } from './node-json.js';
 
 /** How much of a directory is listed. */
 export interface Scope {
@@ -12,72 +13,108 @@ export interface Scope {
   readonly sorted: boolean;
 }
 
+/** The moment that a listing shows. */
+export interface Moment {
+  readonly listings: Listings;
+  readonly index: number;
+  readonly nowMs: number;
+}
+
 /** A directory whose children are being written. */
 interface Open {
-  readonly node: Node;
+  readonly content: Content;
   readonly children: readonly Node[];
   next: number;
 }
 
-const usualNodeBytes = 500;
+const usualNodeBytes = 128;
 const out = new Writer();
 const beforeNode = new Phrase('{"action":"get","node":');
 
 export class Listing {
+  readonly path: string;
   readonly #scope: Scope;
-  readonly #nowMs: number;
+  readonly #moment: Moment;
   readonly #open: Open[] = [];
   /** The node that was asked for, until it is begun. */
   #top: Node | undefined;
+  /** The file whose value is too long for one piece, and the part of the value that is left. */
+  #file: Content | undefined;
+  #rest = noBytes;
 
-  constructor(node: Node, scope: Scope, nowMs: number) {
+  constructor(node: Node, scope: Scope, moment: Moment) {
+    this.path = node.path;
     this.#scope = scope;
-    this.#nowMs = nowMs;
+    this.#moment = moment;
     this.#top = node;
   }
 
+  get index(): number {
+    return this.#moment.index;
+  }
+
   get isWhole(): boolean {
-    return this.#top === undefined && this.#open.length === 0;
+    return this.#top === undefined && this.#file === undefined && this.#open.length === 0;
   }
 
   /** Writes up to `max` more nodes, or fewer if they are large. The next call of any listing reuses the memory. */
   take(max: number): Bytes {
+    const bytesMax = max * usualNodeBytes;
     out.reset();
     if (this.#top !== undefined) {
       beforeNode.writeTo(out);
-      this.#begin(this.#top, true);
+      this.#begin(this.#top, true, bytesMax);
       this.#top = undefined;
     }
-    for (let left = max; left > 0 && out.at < max * usualNodeBytes; left--) {
+    for (let left = max; left > 0 && out.at < bytesMax; left--) {
+      if (this.#file !== undefined) {
+        this.#continueValue(this.#file, bytesMax - out.at);
+        continue;
+      }
       const last = this.#open.at(-1);
       if (last === undefined) break;
       const child = last.children[last.next];
       if (child === undefined) this.#end(last);
       else {
         if (last.next++ > 0) writeAscii(out, ',');
-        this.#begin(child, this.#scope.recursive);
+        this.#begin(child, this.#scope.recursive, bytesMax);
       }
     }
     if (this.isWhole) writeAscii(out, '}\n');
     return out.bytes.subarray(0, out.at);
   }
 
-  #begin(node: Node, isListed: boolean): void {
-    const children = isListed && node.children !== undefined ? shownIn(node.children, this.#scope.sorted) : [];
-    if (children.length === 0) return writeNode(out, node, node.content, this.#nowMs);
-    writeHead(out, node, node.content, this.#nowMs);
+  #begin(node: Node, isListed: boolean, bytesMax: number): void {
+    const { listings, index, nowMs } = this.#moment;
+    const content = listings.contentAt(node, index);
+    const { bytes, start, end } = content.value;
+    if (end - start > bytesMax) {
+      writeBeforeValue(out, node);
+      this.#file = content;
+      this.#rest = bytes.subarray(start, end);
+      return;
+    }
+    const hasChildren = isListed && node.children !== undefined;
+    const children = hasChildren ? listings.childrenAt(node, index).list(this.#scope.sorted) : [];
+    if (children.length === 0) return writeNode(out, node, content, nowMs);
+    writeHead(out, node, content, nowMs);
     writeAscii(out, ',"nodes":[');
-    this.#open.push({ node, children, next: 0 });
+    this.#open.push({ content, children, next: 0 });
   }
 
-  #end({ node }: Open): void {
+  #continueValue(file: Content, room: number): void {
+    const length = Math.min(room, this.#rest.length);
+    out.raw(this.#rest, 0, length);
+    this.#rest = length === this.#rest.length ? noBytes : this.#rest.subarray(length);
+    if (this.#rest.length > 0) return;
+    writeAfterValue(out, file, this.#moment.nowMs);
+    writeTail(out, file);
+    this.#file = undefined;
+  }
+
+  #end({ content }: Open): void {
     writeAscii(out, ']');
-    writeTail(out, node.content);
+    writeTail(out, content);
     this.#open.pop();
   }
-}
-
-function shownIn(children: ReadonlyMap<string, Node>, sorted: boolean): readonly Node[] {
-  const shown = [...children.values()].filter(({ isHidden }) => !isHidden);
-  return sorted ? shown.sort(byPath) : shown;
 }

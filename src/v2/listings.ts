@@ -1,37 +1,158 @@
 /**
- * Makes large listings and writes take turns. A write waits until the listings in progress are complete, and new ones
- * wait until it is applied. So a listing shows the store at one moment, and neither side waits forever.
+ * Lets a listing show the store as it was when it began, for as long as its client takes to read it. Writes never wait.
+ * Before a node changes that an open listing contains, its old version is kept here, once for all listings.
+ *
+ *     listings at index    10        20   25          oldest first
+ *     versions of a node   ──── a ──────┤── b ──┤     `a` is kept for 10 and 20, and `b` for 25
+ *
+ * A version belongs to the newest listing that may need it. When that one ends, the next older one inherits it.
  */
-import { check } from '../base/check.js';
-import type { Budget, Work } from '../base/work.js';
+import { emptyString } from './json-bytes.js';
+import { byPath, type Content, type Node } from './node.js';
+
+/** If old versions take more memory than this, listings whose clients have stopped reading are cut off. */
+export const keptBytesHigh = 32 << 20;
+/** If they take more than this, the oldest listings are cut off, whatever their clients do. */
+export const keptBytesMax = 128 << 20;
+/** A place in each of the two arrays of `Children`. */
+const childBytes = 16;
+/** Listings share the children of directories that have more than this. */
+const sharedChildrenMin = 100;
+
+/** The children of a directory that a listing shows, at one moment. */
+export class Children {
+  readonly #all: readonly Node[];
+  #sorted: readonly Node[] | undefined;
+
+  constructor({ children }: Node) {
+    this.#all = [...(children?.values() ?? [])].filter(({ isHidden }) => !isHidden);
+  }
+
+  list(sorted: boolean): readonly Node[] {
+    if (!sorted) return this.#all;
+    this.#sorted ??= this.#all.toSorted(byPath);
+    return this.#sorted;
+  }
+}
+
+/** A node as the listings see it whose index is from `since` to `until`. */
+interface Version {
+  readonly node: Node;
+  readonly since: number;
+  readonly until: number;
+  readonly content: Content;
+  readonly children: Children | undefined;
+  readonly bytes: number;
+}
+
+/** A listing that takes more than one turn. */
+export interface OpenListing {
+  /** The index of the store when it began. */
+  readonly index: number;
+  readonly path: string;
+  /** It cannot be completed, and was closed. */
+  cutOff(): void;
+}
 
 export class Listings {
-  #running = 0;
-  #isAwaited = false;
+  /** Oldest first, each with the versions that belong to it. */
+  readonly #open: { readonly listing: OpenListing; readonly versions: Version[] }[] = [];
+  /** For each node, oldest first. */
+  readonly #versions = new Map<Node, Version[]>();
+  /** Large directories that have not changed since a listing entered them. */
+  readonly #shared = new Map<Node, Children>();
+  /** The memory of all versions, roughly. */
+  keptBytes = 0;
 
-  get isIdle(): boolean {
-    return this.#running === 0;
+  /** The store must not have changed since the listing began. */
+  open(listing: OpenListing): void {
+    this.#open.push({ listing, versions: [] });
   }
 
-  /** Returns false if a write is waiting. Try again in the next turn. */
-  begin(): boolean {
-    if (this.#isAwaited) return false;
-    this.#running++;
-    return true;
-  }
-
-  end(): void {
-    check(this.#running > 0, 'a listing ends once');
-    this.#running--;
-  }
-
-  /** Waits until no listing is in progress. With an unlimited budget, the member stops, and nobody reads any more. */
-  *rest(budget: Budget): Work<void> {
-    this.#isAwaited = true;
-    while (this.#running > 0 && budget.left !== Number.POSITIVE_INFINITY) {
-      budget.left = 0;
-      yield;
+  /** Does nothing if the listing is closed already. */
+  close(listing: OpenListing): void {
+    const at = this.#open.findIndex((open) => open.listing === listing);
+    if (at < 0) return;
+    const [closed] = this.#open.splice(at, 1);
+    const heir = this.#open[at - 1];
+    for (const version of closed?.versions ?? []) {
+      if (heir !== undefined && heir.listing.index >= version.since) heir.versions.push(version);
+      else this.#forget(version);
     }
-    this.#isAwaited = false;
+    if (this.#open.length === 0) this.#shared.clear();
   }
+
+  /** The store is replaced. */
+  cutOffAll(): void {
+    while (this.#open.length > 0) this.#cutOffOldest();
+  }
+
+  contentAt(node: Node, index: number): Content {
+    return this.#versionAt(node, index)?.content ?? node.content;
+  }
+
+  childrenAt(directory: Node, index: number): Children {
+    const known = this.#versionAt(directory, index)?.children ?? this.#shared.get(directory);
+    if (known !== undefined) return known;
+    const children = new Children(directory);
+    const isShared = this.#open.length > 0 && (directory.children?.size ?? 0) > sharedChildrenMin;
+    if (isShared) this.#shared.set(directory, children);
+    return children;
+  }
+
+  /** Must be called before the content or the children of a node change. */
+  beforeChange(node: Node): void {
+    const newest = this.#open.at(-1);
+    if (newest === undefined) return;
+    const shared = this.#shared.get(node);
+    this.#shared.delete(node);
+    const versions = this.#versions.get(node) ?? [];
+    const since = Math.max(node.created, (versions.at(-1)?.until ?? -1) + 1);
+    const until = newest.listing.index;
+    if (since > until || !this.#isListed(node, since)) return;
+    const children = node.children && (shared ?? new Children(node));
+    const bytes = node.bytes + childBytes * (node.children?.size ?? 0);
+    const version = { node, since, until, content: copyOf(node.content), children, bytes };
+    versions.push(version);
+    this.#versions.set(node, versions);
+    newest.versions.push(version);
+    this.keptBytes += bytes;
+    while (this.keptBytes > keptBytesMax) this.#cutOffOldest();
+  }
+
+  /** Must be called when a node leaves the tree. Listings may still refer to it, so it lets go of its value. */
+  removed(node: Node): void {
+    if (this.#open.length === 0) return;
+    this.beforeChange(node);
+    node.assign({ ...node.content, value: emptyString });
+  }
+
+  #isListed({ path }: Node, since: number): boolean {
+    const contains = (top: string) => path.startsWith(top) && (path[top.length] ?? '/') === '/';
+    return this.#open.some(({ listing }) => listing.index >= since && contains(listing.path));
+  }
+
+  #versionAt(node: Node, index: number): Version | undefined {
+    return this.#versions.size === 0 ? undefined : this.#versions.get(node)?.find(({ until }) => until >= index);
+  }
+
+  #forget(version: Version): void {
+    const others = this.#versions.get(version.node)?.filter((other) => other !== version) ?? [];
+    if (others.length === 0) this.#versions.delete(version.node);
+    else this.#versions.set(version.node, others);
+    this.keptBytes -= version.bytes;
+  }
+
+  #cutOffOldest(): void {
+    const oldest = this.#open[0]?.listing;
+    if (oldest === undefined) return;
+    this.close(oldest);
+    oldest.cutOff();
+  }
+}
+
+/** A value is part of a page of the journal. A reference to it would keep the whole page in memory. */
+function copyOf(content: Content): Content {
+  const { bytes, start, end } = content.value;
+  return { ...content, value: { bytes: bytes.slice(start, end), start: 0, end: end - start } };
 }

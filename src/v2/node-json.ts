@@ -25,14 +25,31 @@ export function writeGoneNode(out: Writer, node: Node, content: Content): void {
 }
 
 /** The first half of a node, before its children. */
-export function writeHead(out: Writer, node: Node, { value, expiresMs }: Content, nowMs: number): void {
+export function writeHead(out: Writer, node: Node, content: Content, nowMs: number): void {
   if (node.path === '') return writeAscii(out, '{"dir":true');
-  writeKey(out, node);
   if (node.children === undefined) {
-    beforeValue.writeTo(out);
+    const { value } = content;
+    writeBeforeValue(out, node);
     out.raw(value.bytes, value.start, value.end);
-    writeAscii(out, '"');
+    writeAfterValue(out, content, nowMs);
+  } else {
+    writeKey(out, node);
+    writeExpiry(out, content, nowMs);
   }
+}
+
+/** The first half of a file is this, its value, and `writeAfterValue`. */
+export function writeBeforeValue(out: Writer, file: Node): void {
+  writeKey(out, file);
+  beforeValue.writeTo(out);
+}
+
+export function writeAfterValue(out: Writer, content: Content, nowMs: number): void {
+  writeAscii(out, '"');
+  writeExpiry(out, content, nowMs);
+}
+
+function writeExpiry(out: Writer, { expiresMs }: Content, nowMs: number): void {
   if (expiresMs === permanent) return;
   writeAscii(out, `,"expiration":"${timeText(expiresMs)}"`);
   writeUnlessZero(out, beforeTtl, Math.ceil((expiresMs - nowMs) / 1000));

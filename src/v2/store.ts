@@ -14,7 +14,7 @@ import { type EventFacts, eventOf } from './event.js';
 import { firstIndex, History } from './history.js';
 import { type Escaped, emptyString, escaped, lengthOf } from './json-bytes.js';
 import { Listing, type Scope } from './listing.js';
-import { Listings } from './listings.js';
+import type { Listings } from './listings.js';
 import { type Content, expiryAtCreation, Node, nodeBytes, privateName } from './node.js';
 import type { Change } from './page-rows.js';
 import { Records } from './records.js';
@@ -57,7 +57,7 @@ export class V2Store {
   readonly #tree: Tree;
   readonly #history = new History();
   readonly watchers = new Watchers();
-  readonly listings = new Listings();
+  readonly listings: Listings;
   readonly stats = new StoreStats();
   state: StoreState = 'closed';
   index = firstIndex;
@@ -66,6 +66,7 @@ export class V2Store {
     this.#bytesMax = bytesMax;
     this.#records = new Records(values);
     this.#tree = new Tree(this.#records.journal);
+    this.listings = this.#tree.listings;
   }
 
   /** The time at which the next node expires; `Infinity` if none does. */
@@ -122,10 +123,10 @@ export class V2Store {
     this.#records.write(this.#history, this.#tree.bytes);
   }
 
-  /** Begins to read a node with its children. If that takes several turns, `listings` must hold back writes. */
+  /** Begins to read a node with its children. If that takes several turns, it must be opened in `listings`. */
   read(path: string, scope: Scope, nowMs: number): Listing | Fault {
     const node = this.#tree.find(path, this.index);
-    return isFault(node) ? node : new Listing(node, scope, nowMs);
+    return isFault(node) ? node : new Listing(node, scope, { listings: this.listings, index: this.index, nowMs });
   }
 
   /** Whether a user or a role was ever made, or their use turned on. */

@@ -5,12 +5,14 @@ import type { Fault } from './errors.js';
 import { Expiries } from './expiries.js';
 import type { Journal } from './journal.js';
 import { emptyString, lengthOf } from './json-bytes.js';
+import { Listings } from './listings.js';
 import { type Content, Node, noPage, parentOf, permanent } from './node.js';
 import type { Change } from './page-rows.js';
 
 export class Tree {
   readonly #journal: Journal;
   readonly expiries = new Expiries();
+  readonly listings = new Listings();
   root = plainDirectory('', 0);
   /** The memory of all nodes, roughly. It is the same on all members. */
   bytes = 0;
@@ -22,6 +24,7 @@ export class Tree {
   }
 
   clear(): void {
+    this.listings.cutOffAll();
     this.root = plainDirectory('', 0);
     this.expiries.clear();
     this.bytes = 0;
@@ -87,6 +90,7 @@ export class Tree {
     const start = parent.path.length + 1;
     const end = nameEnd(node.path, start);
     const child = end === node.path.length ? node : plainDirectory(node.path.slice(0, end), node.created);
+    this.listings.beforeChange(parent);
     parent.children.set(node.path.slice(start, end), child);
     this.bytes += child.bytes;
     if (child.expiresMs !== permanent) this.expiries.add(child);
@@ -94,6 +98,7 @@ export class Tree {
   }
 
   #assign(node: Node, content: Content): void {
+    this.listings.beforeChange(node);
     this.bytes += lengthOf(content.value) - node.valueBytes;
     this.expiries.remove(node);
     node.assign(content);
@@ -101,7 +106,9 @@ export class Tree {
   }
 
   #detach(node: Node): void {
-    this.nearest(parentOf(node.path)).children?.delete(node.name);
+    const parent = this.nearest(parentOf(node.path));
+    this.listings.beforeChange(parent);
+    parent.children?.delete(node.name);
     this.#drop(node);
   }
 
@@ -109,6 +116,7 @@ export class Tree {
     node.page = noPage;
     this.expiries.remove(node);
     this.bytes -= node.bytes;
+    this.listings.removed(node);
     if (node.children !== undefined && node.children.size > 0) this.#removed.push(node);
   }
 

@@ -25,6 +25,7 @@ export class KeyCall extends WholeBody implements Write {
   readonly #keys: Keys;
   #asked: KeyRequest | undefined;
   #beganMs = 0;
+  #rest: LargeListing | undefined;
   caller: Caller = thisMember;
   request: V2Request = plainV2Request;
 
@@ -75,14 +76,20 @@ export class KeyCall extends WholeBody implements Write {
 
   #list(asked: KeyRequest): void {
     const { v2, wallMs, chores } = this.#keys.parts;
-    const read = () => v2.read(asked.path, asked, wallMs());
     if (asked.recursive) v2.stats.recursiveReads++;
-    const listing = v2.stats.counted('gets', read());
+    const listing = v2.stats.counted('gets', v2.read(asked.path, asked, wallMs()));
     if (isFault(listing)) return this.#answer(faultResponse(listing));
     const body = listing.take(nodesPerSlice);
     if (listing.isWhole) return this.#reply(200, body);
-    const headers = () => this.#keys.headers();
-    chores.wake(new LargeListing(this.exchange, v2, { read, headers, ended: (status) => this.#ended(status) }));
+    const { exchange } = this;
+    if (exchange.ended) return this.#ended(200);
+    exchange.begin(200, this.#keys.headers());
+    exchange.write(body.slice());
+    this.#rest = new LargeListing(exchange, listing, { listings: v2.listings, chores, ended: () => this.#ended(200) });
+  }
+
+  drained(): void {
+    this.#rest?.wake();
   }
 
   /** The write was applied or refused. */

@@ -1,14 +1,17 @@
-// Proves: a large listing is written in slices, and shows the store at one moment. Writes wait for it, and later listings
-// wait for the write.
+// Proves: a large listing is written in slices, as fast as its client reads, and shows the store at one moment. No write
+// waits for it, and what is kept for it is limited.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { type Bytes, concatBytes, text } from '../../base/bytes.js';
 import { Chores } from '../../base/chores.js';
 import { FewMembers } from '../../testing/few-members.js';
 import { askV2, serveV2 } from '../../testing/v2-member.js';
+import { keptBytesHigh } from '../../v2/listings.js';
+import { Exchange, type Serve } from '../exchange.js';
 
 const count = 5000;
 
-test('listings and writes take turns', () => {
+test('a write does not wait for a listing, and is not in it', () => {
   const few = new FewMembers(1, { servesV2: true });
   const member = few.untilLed();
   const chores = new Chores();
@@ -34,8 +37,8 @@ test('listings and writes take turns', () => {
   let turns = 0;
   for (; order.length < 4 && turns < 100; turns++) turn();
 
-  deepEqual(order, ['small', 'first', 'write', 'second']);
-  ok(turns > 5, `${turns} turns`);
+  deepEqual(order, ['write', 'small', 'first', 'second']);
+  ok(turns > 2, `${turns} turns`);
   equal(JSON.parse(askV2(serve, 'GET', '/stats/store').body).getsSuccess, 3, 'each is counted once');
   const keysIn = (body: string) => JSON.parse(body).node.nodes.map(({ key }: { key: string }) => key);
   const directories = ['/d0', '/d1', '/d2', '/d3', '/d4', '/d5', '/d6'];
@@ -58,14 +61,84 @@ test('a few large values are listed in slices, too', () => {
   equal(JSON.parse(listing.body).node.nodes.length, writes.length);
 });
 
-test('a member that stops does not wait for a listing', () => {
+/** A client that has room for one piece, and then only when the test says so. */
+class SlowClient extends Exchange {
+  readonly pieces: Bytes[] = [];
+  readonly #receiver;
+  ended = false;
+  writable = true;
+  isCutOff = false;
+
+  constructor(serve: Serve, path: string) {
+    super({ method: 'GET', path, query: '', headers: {}, host: '', secure: false }, 0);
+    this.#receiver = serve(this);
+    this.#receiver.received?.();
+  }
+
+  read(): void {
+    this.writable = true;
+    this.#receiver.drained?.();
+  }
+
+  write(bytes: Bytes): void {
+    this.pieces.push(bytes);
+    this.writable = false;
+  }
+
+  end(): void {
+    this.ended = true;
+  }
+
+  abort(): void {
+    this.ended = this.isCutOff = true;
+  }
+
+  protected writeHead(): void {}
+  pause(): void {}
+  resume(): void {}
+}
+
+function slowlyListed() {
   const few = new FewMembers(1, { servesV2: true });
   const member = few.untilLed();
-  few.until(() => member.parts.v2.state === 'open', 'the store');
-  ok(member.parts.v2.listings.begin());
-  askV2(serveV2(member), 'PUT', '/keys/a');
-  few.pass(100);
-  ok(member.parts.member.isApplying);
-  member.parts.member.stop();
-  ok(!member.parts.member.isApplying);
+  const chores = new Chores();
+  const serve = serveV2(member, chores);
+  const send = (method: string, target: string) => {
+    const answer = askV2(serve, method, `/keys${target}`);
+    few.until(() => answer.status !== 0, 'the answer');
+  };
+  for (let i = 0; i < 3; i++) send('PUT', `/d/${i}?value=${String(i).repeat(300_000)}`);
+  return { client: new SlowClient(serve, '/v2/keys/d'), chores, send, listings: member.parts.v2.listings };
+}
+
+test('a client that does not read gets one piece, and later the rest as it was', () => {
+  const { client, chores, send, listings } = slowlyListed();
+  for (let second = 0; second < 10; second++) chores.run(1000 * second);
+  equal(client.pieces.length, 1);
+  ok(concatBytes(client.pieces).length < 200_000);
+  send('PUT', '/d/1?value=new');
+  send('DELETE', '/d?recursive=true');
+  while (!client.ended) {
+    client.read();
+    chores.run(10_000);
+  }
+  const { nodes } = JSON.parse(text(concatBytes(client.pieces))).node;
+  ok(['0', '1', '2'].every((digit, at) => nodes[at].value === digit.repeat(300_000)));
+  equal(listings.keptBytes, 0);
+  ok(!chores.busy);
+});
+
+test('a client that has stopped reading is cut off when much is kept, and one that has left is forgotten', () => {
+  for (const hasLeft of [false, true]) {
+    const { client, chores, send, listings } = slowlyListed();
+    send('PUT', '/d/2?value=new');
+    client.ended = hasLeft;
+    listings.keptBytes += keptBytesHigh;
+    chores.run(0);
+    equal(client.isCutOff, false);
+    chores.run(1000);
+    equal(client.isCutOff, !hasLeft);
+    equal(listings.keptBytes, keptBytesHigh);
+    ok(!chores.busy);
+  }
 });

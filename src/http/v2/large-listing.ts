@@ -1,61 +1,78 @@
-/** A listing that takes several turns. Its parts are sent as they are written. */
-import type { Chore } from '../../base/chores.js';
-import type { Fault } from '../../v2/errors.js';
+/** A listing that takes several turns. It is written piece by piece, as fast as its client reads. */
+import type { Chore, Chores } from '../../base/chores.js';
 import type { Listing } from '../../v2/listing.js';
-import { isFault, type V2Store } from '../../v2/store.js';
-import type { Exchange, ResponseHeaders } from '../exchange.js';
-import { faultResponse } from './responses.js';
+import { keptBytesHigh, type Listings, type OpenListing } from '../../v2/listings.js';
+import type { Exchange } from '../exchange.js';
 
 /** Writing this many nodes takes about 2 ms. */
 export const nodesPerSlice = 1000;
+/** A client that takes nothing for this long has stopped reading. */
+const stalledMs = 1000;
 
-export class LargeListing implements Chore {
+interface LargeListingParts {
+  readonly listings: Listings;
+  readonly chores: Chores;
+  /** Called once, when the response is complete or cut off. */
+  ended(): void;
+}
+
+export class LargeListing implements Chore, OpenListing {
+  readonly index: number;
+  readonly path: string;
   readonly #exchange: Exchange;
-  readonly #store: V2Store;
-  readonly #read: () => Listing | Fault;
-  readonly #headers: () => ResponseHeaders;
-  readonly #ended: (status: number) => void;
-  #listing: Listing | undefined;
+  readonly #listing: Listing;
+  readonly #parts: LargeListingParts;
+  /** Since when the client has had no room; undefined while it has some. */
+  #waitingSinceMs: number | undefined;
+  #hasEnded = false;
 
-  /** `read` begins the listing, as soon as no write is waiting. `ended` is called with the status of the response. */
-  constructor(
-    exchange: Exchange,
-    store: V2Store,
-    { read, headers, ended }: { read(): Listing | Fault; headers(): ResponseHeaders; ended(status: number): void },
-  ) {
+  /** Sends the rest of a listing that has begun in this turn. */
+  constructor(exchange: Exchange, listing: Listing, parts: LargeListingParts) {
+    this.index = listing.index;
+    this.path = listing.path;
     this.#exchange = exchange;
-    this.#store = store;
-    this.#read = read;
-    this.#headers = headers;
-    this.#ended = ended;
-  }
-
-  step(): number {
-    const listing = this.#listing ?? this.#begin();
-    if (listing === 'later') return 0;
-    if (listing === undefined) return Number.POSITIVE_INFINITY;
-    const exchange = this.#exchange;
-    if (!exchange.ended) exchange.write(listing.take(nodesPerSlice).slice());
-    if (!exchange.ended && !listing.isWhole) return 0;
-    this.#store.listings.end();
-    exchange.end();
-    this.#ended(200);
-    return Number.POSITIVE_INFINITY;
-  }
-
-  #begin(): Listing | 'later' | undefined {
-    if (this.#exchange.ended) return undefined;
-    if (!this.#store.listings.begin()) return 'later';
-    const listing = this.#read();
-    if (isFault(listing)) {
-      this.#store.listings.end();
-      const response = faultResponse(listing);
-      this.#exchange.answer(response);
-      this.#ended(response.status);
-      return undefined;
-    }
-    this.#exchange.begin(200, this.#headers());
     this.#listing = listing;
-    return listing;
+    this.#parts = parts;
+    parts.listings.open(this);
+    this.wake();
+  }
+
+  /** The client has read something. */
+  wake(): void {
+    if (!this.#hasEnded) this.#parts.chores.wake(this);
+  }
+
+  step(nowMs: number): number {
+    const exchange = this.#exchange;
+    if (exchange.ended) this.#end();
+    else if (exchange.writable) this.#write();
+    else {
+      this.#waitingSinceMs ??= nowMs;
+      const isStalled = nowMs - this.#waitingSinceMs >= stalledMs;
+      if (!isStalled || this.#parts.listings.keptBytes <= keptBytesHigh) return stalledMs;
+      this.cutOff();
+    }
+    return this.#hasEnded ? Number.POSITIVE_INFINITY : 0;
+  }
+
+  /** The client sees that the response is incomplete. */
+  cutOff(): void {
+    this.#end();
+    if (!this.#exchange.ended) this.#exchange.abort();
+  }
+
+  #write(): void {
+    this.#waitingSinceMs = undefined;
+    this.#exchange.write(this.#listing.take(nodesPerSlice).slice());
+    if (!this.#listing.isWhole) return;
+    this.#end();
+    this.#exchange.end();
+  }
+
+  #end(): void {
+    this.#hasEnded = true;
+    this.#parts.chores.remove(this);
+    this.#parts.listings.close(this);
+    this.#parts.ended();
   }
 }

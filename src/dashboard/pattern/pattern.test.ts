@@ -1,5 +1,5 @@
 // Proves: patterns find what JavaScript's expressions find, and take no longer for those that stop JavaScript.
-import { equal, match } from 'node:assert/strict';
+import { equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
@@ -23,21 +23,23 @@ test('any pattern finds the same as in JavaScript', () => {
     if (!found.ok) return equal(found.fault, 'it is too long');
     const theirs = new RegExp(text, 'u');
     for (let i = 0; i < 20; i++) {
-      const key = Array.from({ length: random.below(7) }, () => random.pick(['a', 'b', '/', 'é', '1'])).join('');
+      const key = Array.from({ length: random.below(7) }, () => random.pick([...'aabb/é1-€😀\n\x05'])).join('');
       equal(found.pattern.isIn(utf8(key), noPause), theirs.test(key), `/${text}/ in '${key}'`);
     }
   });
 });
 
+const choices = ['[\\x00-\\x1f]', '[^\\x00-/]', '[^é]', '[à-€]', '[^à-€]', '[\\D]', '[^\\W]', '[a-]', '\\S'];
+
 function somePattern(random: Random, depth: number): string {
   const part = () => {
     if (depth > 0 && random.below(3) === 0) return `(${somePattern(random, depth - 1)})`;
-    return random.pick(['a', 'b', '/', 'é', '.', '[ab]', '[^a/]', '[é1]', '\\d', '\\D', '\\w', '\\/']);
+    return random.pick(['a', 'b', '/', 'é', '.', '[ab]', '[^a/]', '[é1]', '\\d', '\\D', '\\w', '\\/', ...choices]);
   };
   const row = () => {
     const parts = Array.from(
       { length: random.below(4) },
-      () => part() + random.pick(['', '', '*', '+', '?', '{2}', '{0,2}']),
+      () => part() + random.pick(['', '', '*', '+', '?', '{2}', '{0,2}', '*?', '+?', '??', '{2}?', '{1,}?']),
     );
     return `${random.pick(['', '', '', '^'])}${parts.join('')}${random.pick(['', '', '', '$'])}`;
   };
@@ -73,6 +75,36 @@ test('keys that are not text can be searched', () => {
   equal(found.ok && found.pattern.isIn(Uint8Array.of(1, 0xff, 2), noPause), false);
 });
 
+test('a byte that is no part of a letter counts as one letter, and ranges of bytes are bytes', () => {
+  const cases: readonly (readonly [string, string, boolean])[] = [
+    ['^a.z$', '61ff7a', true],
+    ['^a..z$', '61e2827a', true],
+    ['^[^/]+$', 'c361', true],
+    ['..', 'e282ac', false],
+    ['^...$', 'eda080', true],
+    ['[\\x80-\\xff]', 'c3a9', true],
+    ['[\\x80-\\xff]', '2d', false],
+    ['^[\\x70-\\x90]+$', '707f8090', true],
+    ['[^\\x00-\\x7f]', '61ff', true],
+    ['[^\\x80-\\xff]', 'c3a9ff', false],
+    ['^[^\\xff]+$', '61fec3a9', true],
+    ['[^\\xff]', 'ff', false],
+    ['^[[:upper:][:digit:]]+$', '4131', true],
+    ['[[:^alpha:]]', '41', false],
+    ['\\012', '0a', true],
+  ];
+  for (const [text, hex, wanted] of cases)
+    equal(compiled(text).isIn(Uint8Array.from(Buffer.from(hex, 'hex')), noPause), wanted, `/${text}/ in ${hex}`);
+});
+
+test('a long key is read in several turns, even if it leads to no new state', () => {
+  const [pattern, key] = [compiled('€b$'), utf8(`${'€'.repeat(100_000)}b`)];
+  let turns = 1;
+  while (pattern.isIn(key, { left: 500 }) === undefined) turns++;
+  ok(turns > 5, `${turns} turns`);
+  equal(pattern.isIn(key, noPause), true);
+});
+
 test('a pattern that is not understood says why', () => {
   const faults: readonly (readonly [string, RegExp])[] = [
     ['(a', /without its \)/],
@@ -85,6 +117,15 @@ test('a pattern that is not understood says why', () => {
     ['(?=a)', /only understood as \(\?:/],
     ['a{3,2}', /ends before it begins/],
     ['[z-a]', /z-a is not a range/],
+    ['a**', /nothing before \*/],
+    ['a++', /nothing before \+/],
+    ['{2}', /nothing before \{2\}/],
+    ['[a-\\d]', /is not a range/],
+    ['[\\x80-é]', /is not a range/],
+    ['[[:letter:]]', /is not understood/],
+    ['a{10000}', /too long/],
+    [`a{1,${'9'.repeat(400)}}`, /too long/],
+    ['('.repeat(100_000), /groups inside each other/],
     ['\\xzz', /not a byte/],
     ['((a{999}){999}){999}', /too long/],
   ];

@@ -7,6 +7,7 @@
  * and each may take 0.1 ms. So a search has an `Effort`, and can pause in the middle of a key.
  */
 import { type Bytes, equalBytes } from '../../base/bytes.js';
+import { letterBytes, strayOffset, symbolCount } from './letters.js';
 import { foundStep, type Program, programOf, type Step } from './program.js';
 import { literal, readPattern } from './syntax.js';
 
@@ -21,7 +22,10 @@ interface State {
 /** A few patterns have a great many states. They are forgotten then, and worked out again. */
 const statesMax = 500;
 
-/** What a search may spend on new states before it pauses, in steps of the program. 1,000 steps take up to 0.4 ms. */
+/** Reading this many bytes through known states costs as much as one step. */
+const bytesPerStep = 64;
+
+/** What a search may spend before it pauses, in steps of the program. 1,000 steps take up to 0.4 ms. */
 export interface Effort {
   left: number;
 }
@@ -30,6 +34,8 @@ export interface Effort {
 interface Place {
   readonly key: Bytes;
   readonly at: number;
+  /** Where the last letter with several bytes ends. */
+  readonly letterEnd: number;
   readonly state: State;
 }
 
@@ -71,20 +77,25 @@ class Pattern {
     this.#paused = undefined;
     const isSame = paused !== undefined && equalBytes(paused.key, key);
     let state = isSame ? paused.state : this.#begin;
+    let letterEnd = isSame ? paused.letterEnd : 0;
     for (let at = isSame ? paused.at : 0; at < key.length && !state.isFound; at++) {
       const byte = key[at] as number;
-      const next = state.next[byte];
-      if (next === undefined && effort.left <= 0) {
-        this.#paused = { key: isSame ? paused.key : key.slice(), at, state };
-        return undefined;
+      if (byte >= 0x80 && at >= letterEnd) letterEnd = at + letterBytes(key, at);
+      const symbol = byte >= 0x80 && at >= letterEnd ? byte + strayOffset : byte;
+      const next = state.next[symbol];
+      if (next === undefined || at % bytesPerStep === bytesPerStep - 1) {
+        if (effort.left <= 0) {
+          this.#paused = { key: isSame ? paused.key : key.slice(), at, letterEnd, state };
+          return undefined;
+        }
+        effort.left -= next === undefined ? this.#program.steps.length : 1;
       }
-      if (next === undefined) effort.left -= this.#program.steps.length;
-      state = next ?? this.#after(state, byte);
+      state = next ?? this.#after(state, symbol);
     }
     return state.isFound || state.isFoundAtEnd;
   }
 
-  #after(state: State, byte: number): State {
+  #after(state: State, symbol: number): State {
     if (this.#states.size >= statesMax) {
       this.#states.clear();
       this.#begin = this.#beginning();
@@ -94,13 +105,13 @@ class Pattern {
     const entered = [first];
     for (const at of state.steps) {
       const step = steps[at];
-      if (step?.kind === 'bytes' && step.set[byte] === 1) entered.push(step.next);
+      if (step?.kind === 'bytes' && step.set[symbol] === 1) entered.push(step.next);
     }
     const reached = this.#reached(entered, []);
     const name = reached.join();
     const next = this.#states.get(name) ?? stateOf(reached, this.#reached(reached, ['end']));
     this.#states.set(name, next);
-    state.next[byte] = next;
+    state.next[symbol] = next;
     return next;
   }
 
@@ -128,7 +139,7 @@ class Pattern {
 
 const stateOf = (steps: readonly number[], atEnd: readonly number[]): State => ({
   steps,
-  next: new Array<State | undefined>(256).fill(undefined),
+  next: new Array<State | undefined>(symbolCount).fill(undefined),
   isFound: steps.includes(foundStep),
   isFoundAtEnd: atEnd.includes(foundStep),
 });

@@ -1,15 +1,16 @@
 /**
- * Reads a regular expression for keys. A key is bytes, so each letter becomes the bytes of its UTF-8.
+ * Reads a regular expression for keys. It is a part of Go's syntax, and means the same, with one exception: `\x80` to
+ * `\xff` are bytes, so that keys can be searched that are not text. Anything else is refused.
  *
- *     .  [a-z]  [^/]  \d  \w  \s  \xff     a letter, a digit, a space, a byte
- *     *  +  ?  {2}  {2,}  {2,5}            how often
- *     a|b  (ab)  ^  $                      one of both, a group, the beginning and the end of the key
- *
- * What would need to go back in the key is missing: references to groups, and looking ahead or behind.
+ *     .  [a-z]  [^/]  [[:alpha:]]          a letter; `.` is any but a line feed
+ *     \d  \w  \s  \D  \W  \S  \n  \xff     a digit, a letter of a word, a space; any other letter; one byte
+ *     *  +  ?  {2}  {2,}  {2,5}            how often; a `?` after these does not change which keys are found
+ *     a|b  (ab)  (?:ab)  ^  $              one of both, a group, the beginning and the end of the key
  */
 import { type Bytes, utf8 } from '../../base/bytes.js';
+import { encodingsOf, otherLetters, type Range, strayOffset, symbolCount } from './letters.js';
 
-/** Which of the 256 bytes. */
+/** 1 for each symbol in the set. */
 export type ByteSet = Uint8Array;
 
 export type Node =
@@ -23,30 +24,86 @@ export type Read = { readonly ok: true; readonly node: Node } | { readonly ok: f
 const row = (parts: readonly Node[]): Node => ({ kind: 'row', parts });
 const either = (parts: readonly Node[]): Node => ({ kind: 'either', parts });
 
-/** The bytes of the ranges: `setOf([0x30, 0x39])` are the digits. */
-function setOf(...ranges: readonly (readonly [first: number, last: number])[]): ByteSet {
-  const set = new Uint8Array(256);
+function symbols(ranges: readonly Range[]): Node {
+  const set = new Uint8Array(symbolCount);
   for (const [first, last] of ranges) set.fill(1, first, last + 1);
-  return set;
+  return { kind: 'bytes', set };
 }
-const bytes = (set: ByteSet): Node => ({ kind: 'bytes', set });
-export const literal = (text: Bytes): Node => row(Array.from(text, (byte) => bytes(setOf([byte, byte]))));
 
-const ascii = setOf([0, 0x7f]);
-const further = bytes(setOf([0x80, 0xbf]));
-/** A letter that has several bytes in UTF-8. */
-const wide = [
-  row([bytes(setOf([0xc0, 0xdf])), further]),
-  row([bytes(setOf([0xe0, 0xef])), further, further]),
-  row([bytes(setOf([0xf0, 0xff])), further, further, further]),
+/** The symbols of bytes from 0x80 on, whether they are part of a letter or not. */
+const anywhere = (bytes: Range): Range[] => [bytes, [bytes[0] + strayOffset, bytes[1] + strayOffset]];
+const strays: Range = [0x80 + strayOffset, symbolCount - 1];
+
+export const literal = (text: Bytes): Node =>
+  row(Array.from(text, (byte) => symbols(byte < 0x80 ? [[byte, byte]] : anywhere([byte, byte]))));
+
+/** What an escape or a pair of brackets stands for. */
+interface Class {
+  /** Code points. */
+  readonly letters: readonly Range[];
+  /** Symbols from 0x80 on. */
+  readonly bytes: readonly Range[];
+}
+
+const allBut = (letters: readonly Range[]): Class => ({ letters: otherLetters(letters), bytes: [strays] });
+
+function nodeOf({ letters, bytes }: Class): Node {
+  const encodings = letters.flatMap(encodingsOf);
+  const single = symbols([...encodings.filter(({ length }) => length === 1).flat(), ...bytes]);
+  const longer = encodings.filter(({ length }) => length > 1).map((each) => row(each.map((one) => symbols([one]))));
+  // A search tells stray bytes from letters, so "any letter beyond ASCII" need not list the valid encodings.
+  const isAnyLonger = letters.some(([first, last]) => first <= 0x80 && last === 0x10ffff);
+  return longer.length === 0 ? single : either([single, ...(isAnyLonger ? anyLonger : longer)]);
+}
+
+const further = symbols([[0x80, 0xbf]]);
+const anyLonger = [
+  row([symbols([[0xc0, 0xdf]]), further]),
+  row([symbols([[0xe0, 0xef]]), further, further]),
+  row([symbols([[0xf0, 0xff]]), further, further, further]),
 ];
-const without = (set: ByteSet): ByteSet => ascii.map((isIn, byte) => (isIn === 1 && set[byte] === 0 ? 1 : 0));
 
-const digits = setOf([0x30, 0x39]);
-const words = setOf([0x30, 0x39], [0x41, 0x5a], [0x5f, 0x5f], [0x61, 0x7a]);
-const spaces = setOf([0x09, 0x0d], [0x20, 0x20]);
-const classes: Readonly<Record<string, ByteSet>> = { d: digits, w: words, s: spaces };
-const controls: Readonly<Record<string, number>> = { t: 0x09, n: 0x0a, r: 0x0d, 0: 0 };
+/** Each two characters are the ends of a range. */
+const rangesIn = (ends: string): Range[] =>
+  Array.from({ length: ends.length / 2 }, (_, i) => [ends.charCodeAt(2 * i), ends.charCodeAt(2 * i + 1)]);
+
+const shortClasses = new Map(Object.entries({ d: '09', w: '09AZ__az', s: '\t\n\f\r  ' }));
+const namedClasses = new Map(
+  Object.entries({
+    alnum: '09AZaz',
+    alpha: 'AZaz',
+    ascii: '\x00\x7f',
+    blank: '\t\t  ',
+    cntrl: '\x00\x1f\x7f\x7f',
+    digit: '09',
+    graph: '!~',
+    lower: 'az',
+    print: ' ~',
+    punct: '!/:@[`{~',
+    space: '\t\r  ',
+    upper: 'AZ',
+    word: '09AZ__az',
+    xdigit: '09AFaf',
+  }),
+);
+const controls = new Map(Object.entries({ t: 0x09, n: 0x0a, v: 0x0b, f: 0x0c, r: 0x0d, 0: 0 }));
+
+function classOf(ends: string, isNot: boolean): Class {
+  return isNot ? allBut(rangesIn(ends)) : { letters: rangesIn(ends), bytes: [] };
+}
+
+/** A letter, or a byte from 0x80 on. Either may be the end of a range. */
+interface Single {
+  readonly code: number;
+  readonly isByte: boolean;
+}
+
+const singleOf = (letter: string): Single => ({ code: letter.codePointAt(0) ?? 0, isByte: false });
+
+/** Groups are read by recursion, so their depth must be limited. */
+const groupDepthMax = 100;
+/** Source: Go. */
+const countMax = 1000;
 
 /** Thrown and caught in this file. */
 class Fault extends Error {}
@@ -62,12 +119,12 @@ export function readPattern(text: string): Read {
 }
 
 class PatternReader {
-  /** Letters, not UTF-16 units. */
-  readonly #letters: readonly string[];
+  readonly #text: string;
   #at = 0;
+  #depth = 0;
 
   constructor(text: string) {
-    this.#letters = [...text];
+    this.#text = text;
   }
 
   whole(): Node {
@@ -76,7 +133,7 @@ class PatternReader {
     return node;
   }
 
-  #next = (): string | undefined => this.#letters[this.#at];
+  #next = (): string | undefined => this.#text[this.#at];
 
   #took(letter: string): boolean {
     if (this.#next() !== letter) return false;
@@ -84,8 +141,16 @@ class PatternReader {
     return true;
   }
 
+  /** Takes what a sticky expression finds at this place. */
+  #tookAll(expression: RegExp): RegExpExecArray | undefined {
+    expression.lastIndex = this.#at;
+    const found = expression.exec(this.#text) ?? undefined;
+    this.#at += found?.[0].length ?? 0;
+    return found;
+  }
+
   #take(wanted: string): string {
-    const letter = this.#letters[this.#at++];
+    const letter = this.#tookAll(/./suy)?.[0];
     if (letter === undefined) throw new Fault(`it ends where ${wanted} should follow`);
     return letter;
   }
@@ -98,8 +163,14 @@ class PatternReader {
 
   #row(): Node {
     const parts: Node[] = [];
-    for (let next = this.#next(); next !== undefined && next !== '|' && next !== ')'; next = this.#next())
-      parts.push(this.#repeated(this.#one()));
+    for (let next = this.#next(); next !== undefined && next !== '|' && next !== ')'; next = this.#next()) {
+      const start = this.#at;
+      if (this.#count() !== undefined)
+        throw new Fault(`there is nothing before ${this.#text.slice(start, this.#at)} that it could repeat`);
+      const part = this.#one();
+      const count = this.#count();
+      parts.push(count === undefined ? part : { kind: 'repeat', part, ...count });
+    }
     return row(parts);
   }
 
@@ -109,21 +180,17 @@ class PatternReader {
       case '(':
         return this.#group();
       case '[':
-        return this.#choice();
+        return nodeOf(this.#choice());
       case '.':
-        return either([bytes(ascii), ...wide]);
+        return nodeOf(classOf('\n\n', true));
       case '^':
         return { kind: 'start' };
       case '$':
         return { kind: 'end' };
       case '\\': {
         const escaped = this.#escaped();
-        return typeof escaped === 'string' ? literal(utf8(escaped)) : escaped;
+        return nodeOf('code' in escaped ? rangeOf(escaped, escaped, '') : escaped);
       }
-      case '*':
-      case '+':
-      case '?':
-        throw new Fault(`there is nothing before ${letter} that it could repeat`);
       default:
         return literal(utf8(letter));
     }
@@ -131,75 +198,88 @@ class PatternReader {
 
   #group(): Node {
     if (this.#took('?') && !this.#took(':')) throw new Fault('(? is only understood as (?:');
+    if (++this.#depth > groupDepthMax) throw new Fault(`it has more than ${groupDepthMax} groups inside each other`);
     const inside = this.#alternatives();
     if (!this.#took(')')) throw new Fault('there is a ( without its )');
+    this.#depth--;
     return inside;
   }
 
-  /** A letter, or the bytes of a class. */
-  #escaped(): string | Node {
+  #escaped(): Single | Class {
     const letter = this.#take('a letter after \\');
-    const set = classes[letter.toLowerCase()];
-    if (set !== undefined) return letter in classes ? bytes(set) : either([bytes(without(set)), ...wide]);
+    const ends = shortClasses.get(letter.toLowerCase());
+    if (ends !== undefined) return classOf(ends, !shortClasses.has(letter));
     if (letter === 'x') {
       const hex = this.#take('a hexadecimal digit') + this.#take('a hexadecimal digit');
       if (!/^[\da-f]{2}$/i.test(hex)) throw new Fault(`\\x${hex} is not a byte`);
-      const byte = Number.parseInt(hex, 16);
-      return bytes(setOf([byte, byte]));
+      const code = Number.parseInt(hex, 16);
+      return { code, isByte: code >= 0x80 };
     }
-    const control = controls[letter];
-    if (control !== undefined) return String.fromCharCode(control);
+    const octal = letter === '0' ? this.#tookAll(/[0-7]{1,2}/y)?.[0] : undefined;
+    const code = octal === undefined ? controls.get(letter) : Number.parseInt(octal, 8);
+    if (code !== undefined) return { code, isByte: false };
     if (/[a-z\d]/i.test(letter)) throw new Fault(`\\${letter} is not understood`);
-    return letter;
+    return singleOf(letter);
   }
 
   /** `[a-z_]` or `[^/]`. */
-  #choice(): Node {
+  #choice(): Class {
     const isNot = this.#took('^');
-    const set = new Uint8Array(256);
-    const others: Node[] = [];
-    for (let isFirst = true; isFirst || this.#next() !== ']'; isFirst = false) {
-      const first = this.#chosen();
-      if (typeof first !== 'string') {
-        if (first.kind !== 'bytes') throw new Fault('\\D, \\W and \\S do not go into [ ]');
-        for (const [byte, isIn] of first.set.entries()) if (isIn === 1) set[byte] = 1;
-        continue;
-      }
-      const isRange = this.#next() === '-' && this.#letters[this.#at + 1] !== ']';
-      if (isRange) this.#at++;
-      const last = isRange ? this.#chosen() : first;
-      const [from, to] = [utf8(first), typeof last === 'string' ? utf8(last) : utf8('')];
-      const [low, high] = [from[0] ?? 0, to[0] ?? 0];
-      if (from.length === 1 && to.length === 1 && low <= high) set.fill(1, low, high + 1);
-      else if (!isRange && !isNot) others.push(literal(from));
-      else
-        throw new Fault(isRange ? `${first}-${String(last)} is not a range of ASCII` : `[^${first}] is only for ASCII`);
-    }
-    this.#at++;
-    if (isNot) return either([bytes(without(set)), ...wide]);
-    return others.length === 0 ? bytes(set) : either([bytes(set), ...others]);
+    const parts = [this.#chosen()];
+    while (!this.#took(']')) parts.push(this.#chosen());
+    const [letters, bytes] = [parts.flatMap((part) => part.letters), parts.flatMap((part) => part.bytes)];
+    if (!isNot) return { letters, bytes };
+    if (bytes.length === 0) return allBut(letters);
+    const others = otherLetters(letters);
+    if (bytes.every((range) => range === strays)) return { letters: others, bytes: [] };
+    // With bytes in it, the choice is among single bytes.
+    if (letters.some(([, last]) => last >= 0x80))
+      throw new Fault('[^ ] cannot have both bytes and letters beyond ASCII');
+    const otherAscii = others.map(([first, last]): Range => [first, Math.min(last, 0x7f)]);
+    const otherBytes = otherLetters([[0, 0x7f], ...bytes, [symbolCount, 0x10ffff]]);
+    return { letters: otherAscii, bytes: otherBytes };
   }
 
-  #chosen(): string | Node {
+  /** One letter, range or class between brackets. */
+  #chosen(): Class {
+    const start = this.#at;
+    const [whole, not, name = ''] = this.#tookAll(/\[:(\^?)(.*?):\]/sy) ?? [];
+    if (whole !== undefined) {
+      const ends = namedClasses.get(name);
+      if (ends === undefined) throw new Fault(`${whole} is not understood`);
+      return classOf(ends, not === '^');
+    }
+    const first = this.#rangeEnd();
+    if (!('code' in first)) return first;
+    const last = this.#tookAll(/-(?!\])/y) === undefined ? first : this.#rangeEnd();
+    return rangeOf(first, last, this.#text.slice(start, this.#at));
+  }
+
+  #rangeEnd(): Single | Class {
     const letter = this.#take(']');
-    return letter === '\\' ? this.#escaped() : letter;
+    return letter === '\\' ? this.#escaped() : singleOf(letter);
   }
 
-  #repeated(part: Node): Node {
-    let node = part;
-    for (;;) {
-      if (this.#took('*')) node = { kind: 'repeat', part: node, least: 0, most: Number.POSITIVE_INFINITY };
-      else if (this.#took('+')) node = { kind: 'repeat', part: node, least: 1, most: Number.POSITIVE_INFINITY };
-      else if (this.#took('?')) node = { kind: 'repeat', part: node, least: 0, most: 1 };
-      else {
-        const [whole = '', least = '', comma, most = ''] =
-          /^\{(\d{1,4})(,(\d{0,4}))?\}/.exec(this.#letters.slice(this.#at, this.#at + 12).join('')) ?? [];
-        if (whole === '') return node;
-        this.#at += whole.length;
-        const upTo = comma === undefined ? Number(least) : most === '' ? Number.POSITIVE_INFINITY : Number(most);
-        if (upTo < Number(least)) throw new Fault(`${whole} ends before it begins`);
-        node = { kind: 'repeat', part: node, least: Number(least), most: upTo };
-      }
-    }
+  /** Takes `*`, `+`, `?` or a count in braces. As in Go, other braces are plain letters. */
+  #count(): { readonly least: number; readonly most: number } | undefined {
+    const [whole, sign, from, comma, to] = this.#tookAll(/(?:([*+?])|\{(0|[1-9]\d*)(,(0|[1-9]\d*)?)?\})\??/y) ?? [];
+    if (whole === undefined) return undefined;
+    if (sign !== undefined) return { least: sign === '+' ? 1 : 0, most: sign === '?' ? 1 : Number.POSITIVE_INFINITY };
+    const least = Number(from);
+    if (Math.max(least, Number(to ?? 0)) > countMax) throw new Fault('it is too long');
+    const most = comma === undefined ? least : Number(to ?? Number.POSITIVE_INFINITY);
+    if (most < least) throw new Fault(`${whole} ends before it begins`);
+    return { least, most };
   }
+}
+
+/** `written` is the range as the pattern has it. */
+function rangeOf(first: Single, last: Single | Class, written: string): Class {
+  if (!('code' in last) || last.code < first.code || (first.code >= 0x80 && first.isByte !== last.isByte))
+    throw new Fault(`${written} is not a range`);
+  if (!last.isByte) return { letters: [[first.code, last.code]], bytes: [] };
+  return {
+    letters: first.isByte ? [] : [[first.code, 0x7f]],
+    bytes: anywhere([Math.max(first.code, 0x80), last.code]),
+  };
 }

@@ -6,53 +6,82 @@
  *     │   ├── host  10.0.0.1
  *     │   └── port  5432
  *     └── name  ada
+ *
+ * A key may have a million slashes, so nothing here recurses or makes an object for each of them.
  */
-import { text } from '../../../base/bytes.js';
+import { type Bytes, noBytes } from '../../../base/bytes.js';
+import { visibleText } from '../../../base/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
 import { briefText } from './plain-text.js';
 
-interface Folder {
-  readonly folders: Map<string, Folder>;
-  readonly leaves: Map<string, string>;
+const slash = 0x2f;
+
+/** A key, or a folder with the keys in it. Its name is the bytes of their keys from `start` to `end`. */
+interface Item {
+  readonly pairs: KeyValue[];
+  readonly isFolder: boolean;
+  readonly start: number;
+  readonly end: number;
 }
 
-const emptyFolder = (): Folder => ({ folders: new Map(), leaves: new Map() });
+/** A folder that is being printed. */
+interface Level {
+  readonly items: readonly Item[];
+  readonly indent: string;
+  next: number;
+}
 
-/** The pairs are in the order of their keys. */
+/** Within a folder, keys come before folders, and both keep the order of the pairs. */
 export function treeText(pairs: readonly KeyValue[], withValues: boolean): string {
-  const root = emptyFolder();
-  for (const { key, value } of pairs) {
-    const names = text(key).split(/(?<=\/)/);
-    const leaf = names.at(-1)?.endsWith('/') ? '' : (names.pop() ?? '');
-    let folder = root;
-    for (const name of names) {
-      const next = folder.folders.get(name) ?? emptyFolder();
-      folder.folders.set(name, next);
-      folder = next;
+  const lines: string[] = [];
+  const levels: Level[] = [{ items: itemsOf(pairs, 0), indent: '', next: 0 }];
+  for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
+    const item = level.items[level.next++];
+    if (item === undefined) {
+      levels.pop();
+      continue;
     }
-    folder.leaves.set(leaf, withValues ? briefText(value) : '');
+    const isLast = level.next === level.items.length;
+    const [branch, trunk] = levels.length === 1 ? ['', ''] : isLast ? ['└── ', '    '] : ['├── ', '│   '];
+    lines.push(`${level.indent}${branch}${labelOf(item, withValues)}\n`);
+    if (item.isFolder) levels.push({ items: itemsOf(item.pairs, item.end), indent: level.indent + trunk, next: 0 });
   }
-  return linesOf(root, '', true).join('');
+  return lines.join('');
 }
 
-function linesOf(folder: Folder, indent: string, isTop: boolean): string[] {
-  const { folders, leaves } = folder;
-  const items: (readonly [name: string, below: Folder | undefined])[] = [
-    ...Array.from(leaves, ([name, value]) => [value === '' ? name : `${name}  ${value}`, undefined] as const),
-    ...Array.from(folders, ([name, below]) => joined(name, below)),
-  ];
-  return items.flatMap(([name, below], i) => {
-    const isLast = i === items.length - 1;
-    const line = `${indent}${isTop ? '' : isLast ? '└── ' : '├── '}${name}\n`;
-    if (below === undefined) return [line];
-    return [line, ...linesOf(below, isTop ? '' : `${indent}${isLast ? '    ' : '│   '}`, false)];
-  });
+function labelOf({ pairs: [first], isFolder, start, end }: Item, withValues: boolean): string {
+  const name = visibleText(first?.key.subarray(start, end) ?? noBytes);
+  const value = withValues && !isFolder ? briefText(first?.value ?? noBytes) : '';
+  return value === '' ? name : `${name}  ${value}`;
 }
 
-/** A folder that only contains another one shares its line. */
-function joined(name: string, folder: Folder): readonly [string, Folder] {
-  const [only] = folder.folders;
-  return folder.folders.size === 1 && folder.leaves.size === 0 && only !== undefined
-    ? joined(name + only[0], only[1])
-    : [name, folder];
+/** The contents of the folder that the first `start` bytes of all keys name. */
+function itemsOf(pairs: readonly KeyValue[], start: number): Item[] {
+  const items: Item[] = [];
+  const folders = new Map<string, KeyValue[]>();
+  for (const pair of pairs) {
+    const { key } = pair;
+    const end = key.indexOf(slash, start);
+    if (end < 0) {
+      items.push({ pairs: [pair], isFolder: false, start, end: key.length });
+      continue;
+    }
+    // Latin-1 keeps names apart that are not UTF-8.
+    const name = Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1', start, end);
+    const inside = folders.get(name);
+    if (inside === undefined) folders.set(name, [pair]);
+    else inside.push(pair);
+  }
+  for (const inside of folders.values())
+    items.push({ pairs: inside, isFolder: true, start, end: sharedEnd(inside, start) });
+  return items;
+}
+
+/** The offset after the last slash that all keys share. A folder that only contains another one shares its line. */
+function sharedEnd(pairs: readonly KeyValue[], start: number): number {
+  const first: Bytes = pairs[0]?.key ?? noBytes;
+  let end = start;
+  for (let at = start; at < first.length && pairs.every(({ key }) => key[at] === first[at]); at++)
+    if (first[at] === slash) end = at + 1;
+  return end;
 }

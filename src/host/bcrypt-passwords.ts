@@ -8,6 +8,7 @@
  */
 import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
+import { nativeFault } from '../disk/native-packages.js';
 import type { PasswordTask, Priority } from './password-worker.js';
 
 /** Source: bcrypt in Go. A cost of 10 takes some 50 ms. */
@@ -36,7 +37,10 @@ export class BcryptPasswords implements Passwords {
   /** The hash of no password, for users who do not exist or have no valid hash. */
   readonly #decoy: string;
 
+  /** Throws if bcrypt cannot be loaded. Otherwise its thread would fail at the first password, and end the member. */
   constructor(cost: number, onResult: () => void) {
+    const fault = nativeFault('@node-rs/bcrypt');
+    if (fault !== undefined) throw new Error(fault);
     this.#cost = cost;
     this.#decoy = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
     this.#onResult = onResult;

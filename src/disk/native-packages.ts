@@ -1,0 +1,33 @@
+/**
+ * Packages with a native binary. npm installs the binary as an optional package for one platform, so it is missing
+ * after `--omit=optional`, and when `node_modules` was copied from another platform.
+ */
+import { createRequire } from 'node:module';
+
+const purposes = {
+  lmdb: 'stores the data',
+  '@node-rs/bcrypt': 'hashes passwords',
+  '@node-rs/crc32': 'computes checksums',
+  'fs-native-extensions': 'locks the data directory',
+} as const;
+
+export type NativePackage = keyof typeof purposes;
+
+/** Returns undefined if the package can be loaded, or else what is missing and how to get it. */
+export function nativeFault(name: NativePackage): string | undefined {
+  try {
+    createRequire(import.meta.url)(name);
+    return undefined;
+  } catch (cause) {
+    const [reason] = (cause instanceof Error ? cause.message : String(cause)).split(/\n|\. /);
+    return (
+      `the package ${name}, which ${purposes[name]}, cannot load its binary for ${process.platform}-${process.arch} (${reason}). ` +
+      'Install Quorate again on this machine, without --omit=optional'
+    );
+  }
+}
+
+/** The faults of all packages that cannot be loaded. */
+export function nativeFaults(): string[] {
+  return (Object.keys(purposes) as NativePackage[]).flatMap((name) => nativeFault(name) ?? []);
+}

@@ -1,7 +1,9 @@
 /** What one member tells about itself, as JSON. Members exchange it, so that each of them can show all. */
+
 import { idToHex, noMember } from '../base/ids.js';
 import { productVersion } from '../base/version.js';
 import type { Assembled } from '../member/assembly.js';
+import { keeperLease, storeLease } from '../v2/keeping.js';
 import { minutesKept, type Recorder, secondsKept } from './recorder.js';
 import type { SampleSeries } from './samples.js';
 import { type Follower, longPeriods, type Row, type Series, type View } from './views.js';
@@ -25,8 +27,9 @@ export function wantedOf(query: string): Wanted {
 }
 
 export function memberView(assembled: Assembled, recorder: Recorder, wanted: Wanted): View {
-  const { member, store, hub, leases, options } = assembled;
+  const { member, store, hub, leases, members, options } = assembled;
   const { quotaBytes } = options;
+  const internal = [storeLease, ...members.list().map(({ id }) => keeperLease(id))];
   const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === wanted.period);
   return {
     program: `quorate ${productVersion}`,
@@ -36,7 +39,7 @@ export function memberView(assembled: Assembled, recorder: Recorder, wanted: Wan
     applied: member.applied,
     revision: store.revision,
     keys: store.index.liveKeys,
-    leases: leases.size,
+    leases: leases.size - internal.filter((id) => leases.has(id)).length,
     watchers: hub.watchers,
     sizeBytes: store.values.sizeBytes(),
     inUseBytes: store.values.sizeInUseBytes(),

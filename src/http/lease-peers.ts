@@ -2,6 +2,7 @@
  * `/leases` and `/leases/internal` on the peer port: followers renew leases here and ask for their time to live.
  * Requests and responses are those of etcd's `leasehttp`, so that Go members and ours can ask each other.
  */
+
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
@@ -10,6 +11,7 @@ import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
 import type { Lessor } from '../lease/lessor.js';
 import type { ReadWaiter } from '../member/front.js';
 import { leaseBodyType, leasesInternalPath, leasesPath } from '../member/peer-lessor.js';
+import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { writeInternalTimeToLive } from '../wire/messages/lease-time-to-live.js';
@@ -28,6 +30,8 @@ const notAppliedInTime = errorResponse(408, 'waiting for node to catch up its ap
 export interface LeasePeerParts {
   readonly lessor: Pick<Lessor, 'renewHere' | 'timeToLiveHere'>;
   readonly catchUp: { whenApplied(waiter: ReadWaiter): void };
+  /** A Go member passes on what its clients ask about any lease. */
+  readonly internal?: InternalLeases;
 }
 
 export function leasePeerRoutes(parts: LeasePeerParts): readonly (readonly [path: string, handler: Handler])[] {
@@ -45,13 +49,17 @@ function posted(handle: (body: Uint8Array, respond: Respond) => void): Handler {
   };
 }
 
-function renew({ lessor, catchUp }: LeasePeerParts, body: Uint8Array, respond: Respond): void {
+function renew(
+  { lessor, catchUp, internal = noInternalLeases }: LeasePeerParts,
+  body: Uint8Array,
+  respond: Respond,
+): void {
   const decoded = decodeGenerated(LeaseKeepAliveRequestSchema, body, 0, body.length);
   if (!decoded.ok) return respond(malformed);
   const id = decoded.message.ID as LeaseId;
   catchUp.whenApplied({
     confirmed: () =>
-      lessor.renewHere(id, {
+      lessor.renewHere(internal.visible(id), {
         renewed: (ttlSeconds) => {
           if (ttlSeconds === 0) respond(noSuchLease);
           else {
@@ -65,12 +73,12 @@ function renew({ lessor, catchUp }: LeasePeerParts, body: Uint8Array, respond: R
   });
 }
 
-function timeToLive({ lessor }: LeasePeerParts, body: Uint8Array, respond: Respond): void {
+function timeToLive({ lessor, internal = noInternalLeases }: LeasePeerParts, body: Uint8Array, respond: Respond): void {
   const decoded = decodeGenerated(LeaseInternalRequestSchema, body, 0, body.length);
   // etcd's handler panics if the inner request is missing.
   const question = decoded.ok ? decoded.message.LeaseTimeToLiveRequest : undefined;
   if (question === undefined) return respond(malformed);
-  lessor.timeToLiveHere(question.ID as LeaseId, question.keys, {
+  lessor.timeToLiveHere(internal.visible(question.ID as LeaseId), question.keys, {
     answered(found) {
       if (found.grantedSeconds === 0) return respond(noSuchLease);
       const writer = new Writer(found.keys.length + 64);

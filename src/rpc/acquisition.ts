@@ -132,6 +132,7 @@ export class Acquisition {
 
   /** Gives the lease to use: the caller's, or a new one if the caller named none. */
   lease(given: LeaseId, step: Step<LeaseId>): void {
+    if (this.parts.answers.internalLeases.has(given)) return step.failed('leaseNotFound');
     if (given !== noLease) {
       step.done(given);
       return;

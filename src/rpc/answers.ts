@@ -4,6 +4,7 @@
  *
  * The buffer holds one response at a time. The transport copies it before the next one is encoded.
  */
+
 import { answerBytesMax } from '../apply/outcome.js';
 import type { Caller, Identity } from '../auth/caller.js';
 import { type Demand, methodDemands } from '../auth/demands.js';
@@ -12,6 +13,7 @@ import { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import { noMember } from '../base/ids.js';
 import type { MemberFront } from '../member/front.js';
+import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { type Call, grpcCode } from '../wire/grpc/service.js';
 import { ResponseHeader } from '../wire/messages/response-header.js';
@@ -26,12 +28,14 @@ const keptBytesMax = 1 << 20;
 export class Answers {
   readonly front: MemberFront;
   readonly guard: Guard;
+  readonly internalLeases: InternalLeases;
   readonly header: ResponseHeader;
   #writer = new Writer(4096);
 
-  constructor(front: MemberFront, guard: Guard = openGuard) {
+  constructor(front: MemberFront, guard: Guard = openGuard, internalLeases = noInternalLeases) {
     this.front = front;
     this.guard = guard;
+    this.internalLeases = internalLeases;
     this.header = new ResponseHeader(front.clusterId, front.memberId);
   }
 

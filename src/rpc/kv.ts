@@ -4,6 +4,7 @@
  * A write is proposed as the client's own bytes, so it is decoded here only to be checked. A read is answered within
  * the call if the member can serve it right away. Otherwise its bytes are kept until the read index is confirmed.
  */
+
 import type { Outcome } from '../apply/outcome.js';
 import { txnRefusal } from '../apply/permissions.js';
 import { putCost, txnCost } from '../apply/quota.js';
@@ -14,10 +15,12 @@ import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import { Budget, finish } from '../base/work.js';
 import type { LeaseBook } from '../lease/book.js';
+import type { InternalLeases } from '../v2/internal-leases.js';
+import { markBits } from '../v2/keeping.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
-import { TxnRequest } from '../wire/messages/txn-request.js';
+import { type RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import type { DecodeFailure } from '../wire/proto/failure.js';
 import { refuse } from './answers.js';
 import { LaterRead } from './later-read.js';
@@ -51,6 +54,19 @@ export function kvMethods(parts: KvParts): [string, Method][] {
   ];
 }
 
+/** No key may be attached to an internal lease, in whichever branch of a transaction. */
+function leaseFault(request: RequestOp, internal: InternalLeases): ErrorName | undefined {
+  return namesInternalLease(request, internal) ? 'leaseNotFound' : undefined;
+}
+
+function namesInternalLease(op: RequestOp, internal: InternalLeases): boolean {
+  if (op.kind === 'put') return op.leaseHi >>> 16 === markBits && internal.has(op.lease);
+  if (op.kind !== 'txn') return false;
+  for (const inner of op.success) if (namesInternalLease(inner, internal)) return true;
+  for (const inner of op.failure) if (namesInternalLease(inner, internal)) return true;
+  return false;
+}
+
 class PutMethod extends WriteMethod {
   protected readonly field = requestField.put;
   readonly #request = new PutRequest();
@@ -60,7 +76,7 @@ class PutMethod extends WriteMethod {
   }
 
   protected validate(): ErrorName | undefined {
-    return validatePut(this.#request);
+    return validatePut(this.#request) ?? leaseFault(this.#request, this.answers.internalLeases);
   }
 
   protected override cost(): number {
@@ -122,7 +138,7 @@ class TxnMethod extends WriteMethod {
   }
 
   protected validate(): ErrorName | undefined {
-    return validateTxn(this.#request, this.#maxTxnOps);
+    return validateTxn(this.#request, this.#maxTxnOps) ?? leaseFault(this.#request, this.answers.internalLeases);
   }
 
   protected override cost(): number {

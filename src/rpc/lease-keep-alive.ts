@@ -46,7 +46,7 @@ class KeepAliveStream implements RenewWaiter {
     this.id = id;
     this.revision = this.parts.answers.front.revision;
     this.isWaiting = true;
-    this.parts.lessor.renew(id, this);
+    this.parts.lessor.renew(this.parts.answers.internalLeases.visible(id), this);
     // The next request is read only after this one is answered and the client has room for more.
     if (this.isWaiting || !this.call.writable) this.call.pause();
   }

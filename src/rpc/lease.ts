@@ -66,6 +66,7 @@ function grantMethod(parts: LeaseParts): Method {
       return;
     }
     if (reply.admitted() === undefined) return;
+    if (answers.internalLeases.isReserved(request.ID as LeaseId, request.TTL)) return reply.refuse('leaseExists');
     if (request.ID === noLease) request.ID = parts.nextLeaseId();
     const bytes = toBinary(LeaseGrantRequestSchema, request);
     const answer = whenApplied(reply, (outcome) => {
@@ -78,6 +79,11 @@ function grantMethod(parts: LeaseParts): Method {
 
 function revokeMethod({ answers }: LeaseParts): Method {
   return generatedMethod(answers, LeaseRevokeRequestSchema, LeaseRevokeResponseSchema, (request, reply) => {
+    const id = request.ID as LeaseId;
+    if (answers.internalLeases.has(id)) {
+      if (!answers.internalLeases.isAbandoned(id)) return reply.refuse('leaseNotFound');
+      if (reply.admitted('root') === undefined) return;
+    }
     const bytes = toBinary(LeaseRevokeRequestSchema, request);
     const answer = whenApplied(reply, (outcome) =>
       reply.answer({ header: generatedHeader(answers, outcome.revision) }),
@@ -95,9 +101,10 @@ function timeToLiveMethod(parts: LeaseParts): Method {
     LeaseTimeToLiveResponseSchema,
     (request, reply, caller) => {
       const id = request.ID as LeaseId;
+      const sought = answers.internalLeases.visible(id);
       const { revision } = guard;
       const ask = () =>
-        lessor.timeToLive(id, request.keys, {
+        lessor.timeToLive(sought, request.keys, {
           answered(found) {
             // Permissions may have changed while the leader was asked.
             if (request.keys && !guard.isOpen && guard.revision !== revision) return reply.refuse('authOldRevision');
@@ -109,7 +116,7 @@ function timeToLiveMethod(parts: LeaseParts): Method {
           failed: (error) => reply.refuse(error),
         });
       if (!request.keys) return ask();
-      judgeLease(parts, caller, { id, access: 'read' }, (refusal) => {
+      judgeLease(parts, caller, { id: sought, access: 'read' }, (refusal) => {
         if (refusal === undefined) ask();
         else reply.refuse(refusal);
       });
@@ -124,6 +131,7 @@ function leasesMethod({ answers, book, deadlines, chores }: LeaseParts): Method 
     function* list(budget: Budget): Work<Writer | ErrorName> {
       const writer = new Writer();
       for (const slot of yield* deadlines.inOrder(budget)) {
+        if (answers.internalLeases.has(book.idOf(slot))) continue;
         const refusal = guard.isOpen
           ? undefined
           : yield* leaseRefusal({ guard, caller, leases: book, budget }, slot, 'read');

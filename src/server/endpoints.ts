@@ -27,6 +27,7 @@ import { KeyRequests, keyRequestFamilies, storeFamilies } from '../http/v2/metri
 import { v2Routes } from '../http/v2/routes.js';
 import type { Assembled } from '../member/assembly.js';
 import { hashKvPath } from '../member/duties/peer-hashes.js';
+import { internalLeases } from '../v2/internal-leases.js';
 import { readFigures } from './member-figures.js';
 import { MemberProbe } from './member-probe.js';
 import type { MemberServices } from './services.js';
@@ -131,7 +132,7 @@ export function endpointsOf(
       'peer',
       wholeRoutes([
         versionRoute(port),
-        ...leasePeerRoutes({ lessor, catchUp: member }),
+        ...leasePeerRoutes({ lessor, catchUp: member, internal: internalLeases(assembled) }),
         ...peerViewRoutes(assembled, instruments),
         [hashKvPath, hashKvHandler({ clusterId: member.clusterId, hashing, log })] as const,
         ...peerRoutes({

@@ -29,6 +29,7 @@ import { maintenanceMethods, type StoreMaintenance } from '../rpc/maintenance.js
 import { ServedMethod, Waiting } from '../rpc/served-method.js';
 import { snapshotMethods } from '../rpc/snapshot.js';
 import { WatchMethod, watchMethods } from '../rpc/watch.js';
+import { internalLeases } from '../v2/internal-leases.js';
 import type { Services } from '../wire/grpc/service.js';
 
 export interface ServiceOptions {
@@ -61,7 +62,7 @@ export function memberServices(
     assembled;
   const { maxRequestBytes } = assembled.options;
   const { log, reconfiguration, transfer, downgrades } = assembled;
-  const answers = new Answers(member, guard);
+  const answers = new Answers(member, guard, internalLeases(assembled));
   const { maxTxnOps, progressNotifyMs, random, passwords } = options;
   const watch = new WatchMethod(
     { answers, hub, counters: counters.server, random },

@@ -2,6 +2,7 @@
  * Checks a restarted member: reads everything that it holds through its services, at every revision that is left. The
  * judge compares the answers with the model.
  */
+
 import {
   create,
   type DescMessage,
@@ -25,6 +26,7 @@ import {
 import { checkIndex } from '../mvcc/index/check-index.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { keyText } from '../testing/key-text.js';
+import { markBits } from '../v2/keeping.js';
 import { errors } from '../wire/errors.js';
 import type { SimHost } from './host.js';
 import { type Judge, rule, same } from './judge.js';
@@ -127,8 +129,16 @@ export class Inspection {
     const listed = this.#ask('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
     if (typeof listed === 'string') return rule(false, () => listed);
     const ids = listed.leases.map(({ ID }) => String(ID)).sort();
-    same('leases', ids.join(' '), [...model.leases.keys()].map(String).sort().join(' '));
-    for (const [ID, seconds] of model.leases) this.#lease(ID, seconds);
+    const ofClients = [...model.leases].filter(([ID]) => ID >> 48n !== BigInt(markBits));
+    same(
+      'leases',
+      ids.join(' '),
+      ofClients
+        .map(([ID]) => String(ID))
+        .sort()
+        .join(' '),
+    );
+    for (const [ID, seconds] of ofClients) this.#lease(ID, seconds);
   }
 
   #lease(ID: bigint, seconds: number): void {

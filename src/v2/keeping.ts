@@ -11,8 +11,9 @@ import { idToHex, type LeaseId, type MemberId } from '../base/ids.js';
 import type { MembershipBook } from '../cluster/book.js';
 import type { LeaseBook } from '../lease/book.js';
 
-/** No other lease has these bits, because they begin with the letters "v2" where others have the id of a member. */
-const mark = 0x7632n << 48n;
+/** The ids of these leases begin with the letters "v2", where others have the id of a member. */
+export const markBits = 0x7632;
+const mark = BigInt(markBits) << 48n;
 
 /** The lease that says that the cluster has a v2 store. */
 export const storeLease = mark as LeaseId;

@@ -1,0 +1,110 @@
+// Proves: the leases that stand for the v2 store do not exist for any client, not even for root, while all other ids
+// work as in etcd.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { utf8 } from '../base/bytes.js';
+import { Cluster, KV, Lease, LeaseKeepAliveRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
+import { Election } from '../gen/v3electionpb/v3election_pb.js';
+import { Lock } from '../gen/v3lockpb/v3lock_pb.js';
+import { leasePeerRoutes } from '../http/lease-peers.js';
+import { ttlSecondsMax } from '../lease/book.js';
+import { buckets } from '../mvcc/buckets.js';
+import { FewServers } from '../testing/few-servers.js';
+import { askV2, serveV2 } from '../testing/v2-member.js';
+import { internalLeases } from '../v2/internal-leases.js';
+import { keeperLease, storeLease } from '../v2/keeping.js';
+
+const { leaseGrant, leaseRevoke, leaseKeepAlive, leaseTimeToLive, leaseLeases } = Lease.method;
+const notFound = 'etcdserver: requested lease not found';
+const exists = 'etcdserver: lease already exists';
+const key = utf8('a');
+
+function withV2Key(count: number): FewServers {
+  const servers = new FewServers(count, { servesV2: true, strictReconfigCheck: false });
+  const put = askV2(serveV2(servers.member(1)), 'PUT', '/keys/a?value=1');
+  servers.until(() => put.status === 201, 'the v2 key');
+  servers.settle();
+  return servers;
+}
+
+test('no request reaches an internal lease', () => {
+  const servers = withV2Key(1);
+  const { id, parts } = servers.member(1);
+  deepEqual(servers.request(1, leaseLeases, {}).answers[0]?.leases, []);
+  for (const ID of [storeLease, keeperLease(id)]) {
+    const put = { request: { case: 'requestPut', value: { key, lease: ID } } } as const;
+    const nested = { request: { case: 'requestTxn' as const, value: { success: [put] } } };
+    const refusals = [
+      servers.request(1, leaseRevoke, { ID }),
+      servers.request(1, KV.method.put, { key, lease: ID }),
+      servers.request(1, KV.method.txn, { success: [nested] }),
+      servers.request(1, Lock.method.lock, { name: key, lease: ID }),
+      servers.request(1, Election.method.campaign, { name: key, lease: ID }),
+      servers.request(1, Election.method.proclaim, { leader: { name: key, key, lease: ID } }),
+    ];
+    deepEqual(new Set(refusals.map(({ refusal }) => refusal)), new Set([notFound]));
+    const [life] = servers.request(1, leaseTimeToLive, { ID, keys: true }).answers;
+    deepEqual([life?.ID, life?.TTL, life?.grantedTTL], [ID, -1n, 0n]);
+    const renewal = servers.call(1, leaseKeepAlive, { ID });
+    servers.until(() => renewal.answers.length > 0, 'the renewal');
+    deepEqual([renewal.answers[0]?.ID, renewal.answers[0]?.TTL], [ID, 0n]);
+    ok(parts.leases.has(ID));
+  }
+  deepEqual([parts.v2.state, parts.store.revision], ['open', 1]);
+});
+
+test('a Go member that asks on the peer port does not find it either', () => {
+  const { parts } = withV2Key(1).member(1);
+  const sought: bigint[] = [];
+  const lessor = { renewHere: (id: bigint) => sought.push(id), timeToLiveHere: (id: bigint) => sought.push(id) };
+  const routes = leasePeerRoutes({ lessor, catchUp: parts.member, internal: internalLeases(parts) });
+  const bodies = [
+    toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: storeLease })),
+    toBinary(
+      LeaseInternalRequestSchema,
+      create(LeaseInternalRequestSchema, { LeaseTimeToLiveRequest: { ID: storeLease } }),
+    ),
+  ];
+  for (const [i, [path, handle]] of routes.entries())
+    handle({ method: 'POST', path, query: '', host: '', headers: {}, body: bodies[i] ?? key, secure: false }, () => {});
+  deepEqual(sought, [0n, 0n]);
+});
+
+test('no client can grant one, also where v2 is not used, but similar ids are free', () => {
+  const servers = new FewServers(1);
+  const similar = storeLease + 77n;
+  equal(servers.request(1, leaseGrant, { ID: storeLease, TTL: 60n }).refusal, exists);
+  equal(servers.request(1, leaseGrant, { ID: keeperLease(servers.member(1).id), TTL: 60n }).refusal, exists);
+  equal(servers.request(1, leaseGrant, { ID: similar, TTL: BigInt(ttlSecondsMax) }).refusal, exists);
+  equal(servers.request(1, leaseGrant, { ID: similar, TTL: 60n }).refusal, '');
+  equal(servers.request(1, KV.method.put, { key, lease: similar }).refusal, '');
+  equal(servers.request(1, leaseLeases, {}).answers[0]?.leases.length, 1);
+  equal(servers.request(1, leaseRevoke, { ID: similar }).refusal, '');
+});
+
+test('the lease of a removed member stays hidden', () => {
+  const servers = withV2Key(3);
+  const leader = Number(servers.leader?.id);
+  const ID = servers.member((leader % 3) + 1).id;
+  equal(servers.request(leader, Cluster.method.memberRemove, { ID }).refusal, '');
+  deepEqual(servers.request(leader, leaseLeases, {}).answers[0]?.leases, []);
+});
+
+test('root can give up a store that every member has lost', () => {
+  const servers = withV2Key(1);
+  servers.enableAuth('ada');
+  const member = servers.member(1);
+  equal(servers.request(1, leaseRevoke, { ID: storeLease }, servers.login(1, 'root')).refusal, notFound);
+  member.crash();
+  const keys: Uint8Array[] = [];
+  member.values.scanRecords(buckets.v2, (each) => keys.push(each.slice()));
+  for (const each of keys) member.values.deleteRecord(buckets.v2, each);
+  member.restart();
+  servers.until(() => !member.parts.leases.has(keeperLease(member.id)), 'the report of the loss');
+  const revoke = (user: string) => servers.request(1, leaseRevoke, { ID: storeLease }, servers.login(1, user)).refusal;
+  equal(revoke('ada'), 'etcdserver: permission denied');
+  equal(revoke('root'), '');
+  servers.until(() => member.parts.v2.state === 'open', 'an empty store');
+});

@@ -1,0 +1,51 @@
+/**
+ * Hides the leases of `keeping.ts` from clients, for whom they do not exist. Revoking one would delete the v2 store.
+ *
+ * Requests are checked before they are proposed, never when they are applied: a Go member applies every entry, and all
+ * members must agree. Only the exact ids are reserved, because clients may choose any other id.
+ */
+import { type LeaseId, noLease } from '../base/ids.js';
+import type { MembershipBook } from '../cluster/book.js';
+import { type LeaseBook, ttlSecondsMax } from '../lease/book.js';
+import { keeperLease, storeLease } from './keeping.js';
+import type { V2Store } from './store.js';
+
+export interface InternalLeases {
+  has(id: LeaseId): boolean;
+  /** The id to look up for a client. For an internal lease, it is one that no lease has. */
+  visible(id: LeaseId): LeaseId;
+  /** Whether a grant would create a lease that counts as internal. */
+  isReserved(id: LeaseId, ttlSeconds: bigint): boolean;
+  /** Whether this is the lease of a v2 store that no member has any more. Revoking it lets them begin again. */
+  isAbandoned(id: LeaseId): boolean;
+}
+
+export const noInternalLeases: InternalLeases = {
+  has: () => false,
+  visible: (id) => id,
+  isReserved: () => false,
+  isAbandoned: () => false,
+};
+
+interface Books {
+  readonly members: Pick<MembershipBook, 'list'>;
+  readonly leases: LeaseBook;
+  readonly v2: Pick<V2Store, 'state'>;
+}
+
+const lastMarked = storeLease + (1n << 48n) - 1n;
+const isMarked = (id: LeaseId): boolean => id >= storeLease && id <= lastMarked;
+
+export function internalLeases({ members, leases, v2 }: Books): InternalLeases {
+  const isNamed = (id: LeaseId) => id === storeLease || members.list().some((each) => keeperLease(each.id) === id);
+  // The lease of a removed member stays. Only its mark and its lifetime tell what it is.
+  const isEndless = (id: LeaseId) => leases.has(id) && leases.ttlSecondsOf(leases.slotOf(id)) === ttlSecondsMax;
+  const isKept = () => members.list().some(({ id }) => leases.has(keeperLease(id)));
+  const has = (id: LeaseId) => isMarked(id) && (isNamed(id) || isEndless(id));
+  return {
+    has,
+    visible: (id) => (has(id) ? noLease : id),
+    isReserved: (id, ttlSeconds) => isMarked(id) && (isNamed(id) || ttlSeconds === BigInt(ttlSecondsMax)),
+    isAbandoned: (id) => id === storeLease && v2.state === 'lost' && !isKept(),
+  };
+}

@@ -1,4 +1,7 @@
 #!/usr/bin/env node
+// Without a listener, Node answers this signal by opening its debugger, which has no login. etcd ignores it.
+process.on('SIGUSR1', () => {});
+
 const { existsSync } = require('node:fs');
 
 const load = (name) => require('./load.js').load(name);

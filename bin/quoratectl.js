@@ -3,6 +3,9 @@
  * People run this again and again in scripts, so it starts as quickly as Node can: from one bundled file, and without the
  * loader of ECMAScript modules, which takes 10 ms. After `tsc -b` alone, there is no current bundle.
  */
+// Without a listener, Node answers this signal by opening its debugger, which has no login. etcd ignores it.
+process.on('SIGUSR1', () => {});
+
 const { openBundle } = bundled();
 const argv = process.argv.slice(2);
 const program = openBundle(process.env.ETCDCTL_API === '2' ? 'quoratectl-v2' : 'quoratectl');

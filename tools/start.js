@@ -6,6 +6,8 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { build, install, root } from './run.js';
 
+// Otherwise Node would open its debugger.
+process.on('SIGUSR1', () => {});
 install();
 build();
 const member = spawn(process.execPath, [join(root, 'bin', 'quorate.js'), ...process.argv.slice(2)], {

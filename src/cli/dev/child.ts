@@ -6,6 +6,8 @@
  */
 import { quorate } from '../programs.js';
 
+// Otherwise Node would open its debugger.
+process.on('SIGUSR1', () => {});
 process.on('disconnect', () => process.kill(process.pid, 'SIGTERM'));
 // The parent may have ended while the modules were loading, before this process listened for the disconnect.
 if (process.connected) await quorate(['quorate', ...process.argv.slice(2)]);

@@ -6,6 +6,8 @@
  */
 const pid = Number(process.argv[2]);
 
+// Otherwise Node would open its debugger.
+process.on('SIGUSR1', () => {});
 process.on('disconnect', wake);
 // The parent may have ended before this process could listen.
 if (!process.connected) wake();

@@ -18,10 +18,10 @@ const serve = router(
   ),
 );
 
-function get(path: string, encodings = ''): HttpResponse & { readonly shown: string } {
+function get(path: string, encodings = '', method = 'GET'): HttpResponse & { readonly shown: string } {
   let found: HttpResponse | undefined;
   const headers = { 'accept-encoding': encodings };
-  ask(serve, { method: 'GET', path, query: '', host: '', headers, body: noBytes, secure: false }, (response) => {
+  ask(serve, { method, path, query: '', host: '', headers, body: noBytes, secure: false }, (response) => {
     found = response;
   });
   const response = found as unknown as HttpResponse;
@@ -58,4 +58,8 @@ test('no other page may frame it, and it may load nothing from elsewhere', () =>
 test('without its slash, the address leads to the page, also below the path of a proxy', () => {
   const { status, headers } = get('/ui');
   deepEqual([status, headers.Location], [308, 'ui/']);
+});
+
+test('a monitor may ask with HEAD', () => {
+  deepEqual([get('/ui/', '', 'HEAD').status, get('/ui/', '', 'POST').status], [200, 405]);
 });

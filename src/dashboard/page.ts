@@ -9,7 +9,6 @@ import { jsonText } from '../base/json.js';
 import { bodiless, type Serve } from '../http/exchange.js';
 import { errorResponse, type Handler, notFound } from '../http/message.js';
 import { acceptedOf } from '../http/negotiation.js';
-import { onlyGet } from '../http/router.js';
 
 export interface PageFile {
   readonly type: string;
@@ -52,12 +51,13 @@ export function pageRoutes(page: Page): readonly (readonly [path: string, serve:
   return [
     // A proxy may have removed the beginning of the path, so the redirect is relative.
     ['/ui', bodiless((_, respond) => respond({ status: 308, headers: { ...pageHeaders, Location: 'ui/' }, body: '' }))],
-    [pagePath, bodiless(onlyGet(pageHandler(page)))],
+    [pagePath, bodiless(pageHandler(page))],
   ];
 }
 
 function pageHandler(page: Page): Handler {
-  return ({ path, headers }, respond) => {
+  return ({ method, path, headers }, respond) => {
+    if (method !== 'GET' && method !== 'HEAD') return respond(wrongMethod);
     const name = path.slice(pagePath.length) || 'index.html';
     if (name === 'settings.json') {
       const body = jsonText({ canChange: page.canChange });
@@ -87,4 +87,5 @@ const headersOf = (type: string, isLasting: boolean) => ({
   'Cache-Control': isLasting ? 'public, max-age=31536000, immutable' : 'no-cache',
 });
 
+const wrongMethod = errorResponse(405, 'Method Not Allowed', { Allow: 'GET, HEAD' });
 const notBuilt = errorResponse(404, 'the dashboard is not built: run `npm run build`');

@@ -153,9 +153,11 @@ export const routeDemands = {
     '/downgrade/enabled': 'nothing',
     '/leases': 'nothing',
     '/leases/internal': 'nothing',
+    // Figures like those of /metrics. It names no keys, users or paths.
     '/quorate/member': 'nothing',
-    '/quorate/member/slow': 'nothing',
-    '/quorate/member/configuration': 'nothing',
+    // These come with the token of the user who asked the other member.
+    '/quorate/member/slow': 'root',
+    '/quorate/member/configuration': 'root',
     '/raft': 'nothing',
     '/raft/probing': 'nothing',
     '/raft/snapshot': 'nothing',

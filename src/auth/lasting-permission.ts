@@ -17,7 +17,8 @@ export class LastingPermission {
     this.#guard = guard;
     this.#caller = caller;
     this.#judge = judge;
-    this.#judgedRevision = judgedRevision;
+    // Enabling auth does not change the revision, and an open guard has judged nothing.
+    this.#judgedRevision = guard.isOpen ? -1 : judgedRevision;
   }
 
   /** Why the call may not go on; undefined if it may. */

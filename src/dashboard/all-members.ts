@@ -20,13 +20,20 @@ export interface Answered {
   readonly json: string;
 }
 
+export interface Question {
+  readonly path: string;
+  /** Of the user for whom the others are asked. */
+  readonly token?: string | undefined;
+}
+
 /** `own` is the answer of this member. Calls `done` when all have answered or timed out. */
 export function askAll(
   { member, members, peers }: Pick<Assembled, 'member' | 'members' | 'peers'>,
-  path: string,
+  { path, token }: Question,
   own: string,
   done: (answers: readonly Answered[]) => void,
 ): void {
+  const request = { ...getRequest(path, answerMs), headers: token === undefined ? {} : { Authorization: token } };
   const listed = members.list();
   const answers = new Map<MemberId, { readonly state: Member['state']; readonly json: string }>();
   const answered = (of: MemberId, state: Member['state'], json = 'null') => {
@@ -46,7 +53,7 @@ export function askAll(
     if (id === member.memberId) answered(id, 'answers', own);
     else if (peers.activeSinceMs(id) === undefined) answered(id, 'silent');
     else {
-      peers.ask(id, getRequest(path, answerMs), (answer) => {
+      peers.ask(id, request, (answer) => {
         const json = jsonIn(answer);
         answered(id, answer === undefined ? 'silent' : json === undefined ? 'withoutFigures' : 'answers', json);
       });

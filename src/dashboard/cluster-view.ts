@@ -56,7 +56,7 @@ function clusterView(
   const { member, alarms, guard } = assembled;
   comparison.refresh();
   const path = `${memberPath}?seconds=${wanted.seconds}&minutes=${wanted.minutes}&period=${wanted.period}`;
-  askAll(assembled, path, jsonText(memberView(assembled, recorder, wanted)), (answers) => {
+  askAll(assembled, { path }, jsonText(memberView(assembled, recorder, wanted)), (answers) => {
     const about: Omit<Cluster, 'members'> = {
       clusterId: idToHex(member.clusterId),
       seenFrom: idToHex(member.memberId),

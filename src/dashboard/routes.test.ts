@@ -49,8 +49,9 @@ function served(count: number) {
     if (serve === undefined) throw new Error(`there is no member ${id}`);
     return serve;
   };
-  servers.answer = ({ id }, { path, method, body: asked }, answered) => {
-    ask(serveOf(id), requestOf(path, { method, body: asked }), ({ status, body }) =>
+  servers.answer = ({ id }, { path, method, headers, body: asked }, answered) => {
+    const token = headers.Authorization === undefined ? {} : { authorization: headers.Authorization };
+    ask(serveOf(id), requestOf(path, { method, headers: token, body: asked }), ({ status, body }) =>
       answered({ status, body: typeof body === 'string' ? utf8(body) : body }),
     );
   };
@@ -191,7 +192,12 @@ test('slow requests and the configuration of all members are for root alone', ()
   for (const path of ['/quorate/slow', '/quorate/configuration']) {
     equal(get(1, path).status, 401);
     equal(get(1, path, as('ada')).status, 403);
-    equal(told(path, as('root')).length, 2);
+    deepEqual(told(path, as('root')).map(Array.isArray), [true, true]);
+    const onPeerPort = path.replace('/quorate', '/quorate/member');
+    deepEqual(
+      [{}, as('ada'), as('root')].map((who) => get(2, onPeerPort, who).status),
+      [401, 403, 200],
+    );
     equal(get(1, path, { headers: { ...as('root').headers, 'sec-fetch-site': 'cross-site' } }).status, 403);
   }
 });

@@ -39,15 +39,19 @@ const told: Readonly<Record<string, (instruments: Instruments) => JsonOut>> = {
 
 const keyViews = { keys: folderView, size: sizeView, history: historyView, locks: locksView };
 
+const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
+
 /** For other members. */
 export function peerViewRoutes(assembled: Assembled, instruments: Instruments): readonly HttpRoute[] {
+  const { guard } = assembled;
+  const forRoot = forUsers(assembled, peerRules, (caller) => guard.root(caller) ?? []);
   const view = (query: string) => jsonText(memberView(assembled, instruments.recorder, wantedOf(query)));
   return [
     [memberPath, onlyGet(({ query }, respond) => respond(jsonResponse(view(query))))],
     ...Object.entries(told).map(
       ([name, own]): HttpRoute => [
         `${memberPath}/${name}`,
-        onlyGet((_, respond) => respond(jsonResponse(jsonText(own(instruments))))),
+        forRoot((_, respond) => respond(jsonResponse(jsonText(own(instruments))))),
       ],
     ),
   ];
@@ -86,9 +90,12 @@ export function viewRoutes(assembled: Assembled, instruments: Instruments, rules
     ...Object.entries(told).map(
       ([name, own]): HttpRoute => [
         `/quorate/${name}`,
-        forRoot((_, respond) =>
-          askAll(assembled, `${memberPath}/${name}`, jsonText(own(instruments)), (answers) =>
-            respond(viewResponse(`{"members":${membersJson(answers, 'told')}}`)),
+        forRoot(({ headers }, respond) =>
+          askAll(
+            assembled,
+            { path: `${memberPath}/${name}`, token: headers.authorization },
+            jsonText(own(instruments)),
+            (answers) => respond(viewResponse(`{"members":${membersJson(answers, 'told')}}`)),
           ),
         ),
       ],
@@ -104,7 +111,7 @@ type Allow = (caller: Caller) => readonly KeyRange[] | ErrorName;
 function forUsers({ guard, member, members }: Assembled, rules: AccessRules, allow: Allow) {
   return (handle: UserHandler): Handler =>
     onlyGet((request, respond) => {
-      const clientUrls = members.list().flatMap((each) => each.clientUrls);
+      const clientUrls = members.list().flatMap((each) => (rules === peerRules ? each.peerUrls : each.clientUrls));
       const foreign = foreignPage(request, { rules, hasUsers: !guard.isOpen, clientUrls });
       if (foreign !== undefined) return respond(errorResponse(403, foreign));
       // A browser presents its certificate whichever page asks, so it names no user here, nor in the JSON gateway.
@@ -112,8 +119,11 @@ function forUsers({ guard, member, members }: Assembled, rules: AccessRules, all
       const answer = () => {
         const caller = guard.identify(credentials);
         const readable = typeof caller === 'string' ? caller : allow(caller);
-        if (typeof readable === 'string') respond(refusalOf(readable));
-        else handle(request, respond, readable);
+        if (typeof readable === 'string') return respond(refusalOf(readable));
+        const { isOpen, revision } = guard;
+        // A search takes many turns. If permissions have changed meanwhile, it begins again with the new ones.
+        const isCurrent = () => guard.isOpen || (!isOpen && guard.revision === revision);
+        handle(request, (response) => (isCurrent() ? respond(response) : answer()), readable);
       };
       // This member may not have applied the user's login yet.
       if (guard.loginEntry(credentials) <= member.applied) answer();

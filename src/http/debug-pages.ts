@@ -2,14 +2,16 @@
  * `/debug/pprof/`: what this member spends its time and memory on. `profile` and `heap` are for `go tool pprof`, under
  * the same paths as in etcd. Paths with an extension are for Chrome's developer tools.
  */
+
 import type { Guard } from '../auth/guard.js';
+import { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import { errors } from '../wire/errors.js';
 import { bodiless, type Receiver, type Serve } from './exchange.js';
 import { errorResponse, type Handler, type HttpResponse, methodNotAllowed, type Respond, textType } from './message.js';
 import { cpuPprof, heapPprof } from './pprof-file.js';
 import type { CpuProfile, Profiler } from './profiler.js';
-import { rootRefusal } from './root-refusal.js';
+import { rootCaller } from './root-refusal.js';
 import { onlyGet, type Routes } from './router.js';
 import type { Gzip } from './scrape.js';
 
@@ -20,6 +22,8 @@ export interface DebugParts {
   readonly guard: Guard;
   /** Calls `ready` when the cluster can do without this member for a few seconds. */
   beforeStandstill(ready: () => void): void;
+  /** For a proxy, which knows no users: tells why the cluster does not take this token for one of root. */
+  readonly askCluster?: (token: string | undefined, answered: (refusal: string | undefined) => void) => void;
 }
 
 const prefix = '/debug/pprof/';
@@ -98,22 +102,35 @@ function secondsOf(query: string): number {
 }
 
 /** A snapshot contains all text in memory, such as tokens and passwords. So it is only for root, if there are users. */
-function snapshotServe({ profiler, guard, beforeStandstill }: DebugParts): Serve {
+function snapshotServe({ profiler, guard, beforeStandstill, askCluster }: DebugParts): Serve {
   return (exchange) => {
     let sending: Receiver = {};
+    let permission: LastingPermission | undefined;
+    const refuse = (text: string) => exchange.answer(errorResponse(403, text));
     const send = () => {
       if (exchange.ended) return;
+      if (permission?.refusal !== undefined) return refuse(errors[permission.refusal].text);
       exchange.begin(200, fileResponse('heap.heapsnapshot', '').headers);
       sending = profiler.sendHeapSnapshot(exchange);
     };
     return {
       received() {
-        if (exchange.head.method !== 'GET') return exchange.answer(methodNotAllowed);
-        const refusal = rootRefusal(guard, exchange.head);
-        if (refusal === undefined) beforeStandstill(send);
-        else exchange.answer(errorResponse(403, errors[refusal].text));
+        const { head } = exchange;
+        if (head.method !== 'GET') return exchange.answer(methodNotAllowed);
+        if (askCluster !== undefined)
+          return askCluster(head.headers.authorization, (refusal) =>
+            refusal === undefined ? send() : refuse(refusal),
+          );
+        const caller = rootCaller(guard, head);
+        if (typeof caller === 'string') return refuse(errors[caller].text);
+        permission = new LastingPermission(guard, caller, (present) => guard.root(present));
+        beforeStandstill(send);
       },
-      drained: () => sending.drained?.(),
+      drained() {
+        if (permission?.refusal === undefined) return sending.drained?.();
+        sending.gone?.();
+        exchange.abort();
+      },
       gone: () => sending.gone?.(),
     };
   };

@@ -131,8 +131,8 @@ function interrupted<Method extends DescMethod>(
   fill(servers, root);
   const begin = (name: string) => {
     const call = servers.call(1, method, fields, tokens[name]);
-    servers.turn();
-    servers.turn();
+    // The answer to a transaction is complete before it is sent, which then takes few turns.
+    for (let turns = method.name === 'Txn' ? 0 : 2; turns > 0; turns--) servers.turn();
     call.writable = false;
     return call;
   };
@@ -151,10 +151,32 @@ test('a range or snapshot that is being sent stops when its user loses the permi
   for (const [method, fields] of [
     [KV.method.range, range],
     [KV.method.rangeStream, range],
+    [KV.method.txn, { success: [{ request: { case: 'requestRange', value: range } }] }],
     [Maintenance.method.snapshot, {}],
   ] as const) {
     const [ada, bob] = interrupted<DescMethod>(method, fields);
     deepEqual([ada.refusal, bob.refusal], [denied, ''], method.name);
+  }
+});
+
+test('a range or snapshot that began without users stops when auth is enabled', () => {
+  for (const [method, fields] of [
+    [KV.method.range, range],
+    [KV.method.rangeStream, range],
+    [Maintenance.method.snapshot, {}],
+  ] as const) {
+    const servers = new FewServers(1);
+    servers.request(1, userAdd, { name: 'root', password: 'root' });
+    servers.request(1, userGrantRole, { user: 'root', role: 'root' });
+    fill(servers, '');
+    const call = servers.call<DescMethod>(1, method, fields);
+    servers.turn();
+    servers.turn();
+    call.writable = false;
+    servers.request(1, Auth.method.authEnable, {});
+    call.drain();
+    servers.until(() => call.ended, 'the end of the call');
+    equal(call.refusal, 'etcdserver: user name is empty', method.name);
   }
 });
 

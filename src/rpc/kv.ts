@@ -10,6 +10,9 @@ import { txnRefusal } from '../apply/permissions.js';
 import { putCost, txnCost } from '../apply/quota.js';
 import { requestField } from '../apply/request-field.js';
 import { beginRequest } from '../apply/request-span.js';
+import type { Caller } from '../auth/caller.js';
+import type { Refusal } from '../auth/guard.js';
+import type { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
@@ -115,6 +118,8 @@ class CompactMethod extends WriteMethod {
   }
 }
 
+const isLarge = (outcome: Outcome): boolean => outcome.kind === 'txn' && outcome.body.length > 1;
+
 class TxnMethod extends WriteMethod {
   #seconds: Histogram | undefined;
   protected readonly field = requestField.txn;
@@ -153,19 +158,20 @@ class TxnMethod extends WriteMethod {
     const isNow = isSerializable(this.#request) || front.readsNow;
     if (isNow && this.#isForbidden(call, this.#request)) return;
     const outcome = isNow ? this.#reads.runNow(this.#request) : undefined;
-    if (outcome !== undefined) return this.#answer(call, outcome, beganMs);
+    if (outcome !== undefined && !isLarge(outcome)) return this.#answer(call, outcome, beganMs);
     // The transport reuses its buffer.
     const kept = bytes.slice(start, end);
     call.state = kept;
     const request = new TxnRequest();
     request.decode(kept, 0, kept.length);
+    if (outcome !== undefined) return this.#answerLasting(call, request, outcome, beganMs);
     if (isNow) return this.#answerLater(call, request, beganMs);
     front.readIndex(
       new LaterRead(call, () => {
         if (this.#isForbidden(call, request)) return;
         const found = this.#reads.runNow(request);
         if (found === undefined) this.#answerLater(call, request, beganMs);
-        else this.#answer(call, found, beganMs);
+        else this.#answerLasting(call, request, found, beganMs);
       }),
     );
   }
@@ -179,11 +185,15 @@ class TxnMethod extends WriteMethod {
     if (guard.isOpen) return false;
     const caller = this.answers.callerOf(call);
     if (caller === undefined) return true;
-    const { leases } = this.#kvParts;
-    const refusal =
-      finish(txnRefusal({ guard, caller, leases, budget: new Budget() }, request)) ?? this.answers.outdated(caller);
+    const refusal = this.#refusal(caller, request) ?? this.answers.outdated(caller);
     if (refusal !== undefined) refuse(call, refusal);
     return refusal !== undefined;
+  }
+
+  #refusal(caller: Caller, request: TxnRequest): Refusal {
+    const { guard } = this.answers;
+    if (guard.isOpen) return undefined;
+    return finish(txnRefusal({ guard, caller, leases: this.#kvParts.leases, budget: new Budget() }, request));
   }
 
   /**
@@ -199,12 +209,19 @@ class TxnMethod extends WriteMethod {
   #answerLater(call: Call, request: TxnRequest, beganMs: number): void {
     this.#reads.runLater(call, request, (outcome) => {
       // Permissions may have changed since the transaction began.
-      if (!this.#isForbidden(call, request)) this.#answer(call, outcome, beganMs);
+      if (!this.#isForbidden(call, request)) this.#answerLasting(call, request, outcome, beganMs);
     });
   }
 
-  #answer(call: Call, outcome: Outcome, beganMs: number): void {
-    new WriteReply(this.parts, call, false).applied(outcome);
+  /** A large answer stops if its caller loses the permission while it is sent. */
+  #answerLasting(call: Call, request: TxnRequest, outcome: Outcome, beganMs: number): void {
+    if (!isLarge(outcome)) return this.#answer(call, outcome, beganMs);
+    const permission = this.answers.lasting(call, (caller) => this.#refusal(caller, request));
+    if (permission !== undefined) this.#answer(call, outcome, beganMs, permission);
+  }
+
+  #answer(call: Call, outcome: Outcome, beganMs: number, permission?: LastingPermission): void {
+    new WriteReply(this.parts, call, false).applied(outcome, permission);
     this.#seconds ??= this.#counters.requestSeconds.of('ReadonlyTxn true');
     const tookMs = this.answers.front.nowMs() - beganMs;
     this.#seconds.observe(tookMs / 1000);

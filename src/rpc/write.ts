@@ -2,10 +2,12 @@
  * What the write methods of `etcdserverpb.KV` share: they check the space and the request, propose the client's own
  * bytes, and answer with the outcome of the log entry.
  */
+
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { RequestField } from '../apply/request-field.js';
 import type { Caller } from '../auth/caller.js';
+import type { LastingPermission } from '../auth/lasting-permission.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { Chores } from '../base/chores.js';
 import type { MemberFront, ProposalWaiter } from '../member/front.js';
@@ -41,7 +43,8 @@ export class WriteReply implements ProposalWaiter {
     return this.call.span;
   }
 
-  applied(outcome: Outcome): void {
+  /** `permission` is that of a transaction that only reads. */
+  applied(outcome: Outcome, permission?: LastingPermission): void {
     const { call } = this;
     const { answers, store } = this.parts;
     switch (outcome.kind) {
@@ -55,7 +58,8 @@ export class WriteReply implements ProposalWaiter {
         const writer = answers.begin(outcome.revision);
         answers.header.write(writer);
         const [body = noBytes, ...rest] = outcome.body;
-        if (rest.length > 0) return LargeAnswer.send(call, [writer.copy(), body, ...rest], this.parts.chores);
+        if (rest.length > 0)
+          return LargeAnswer.send(call, [writer.copy(), body, ...rest], this.parts.chores, permission);
         writer.raw(body, 0, body.length);
         return call.reply(writer.bytes, 0, writer.at);
       }

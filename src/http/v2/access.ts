@@ -3,7 +3,7 @@
  * users: then only their root may use it.
  */
 import { base64Decode } from '@bufbuild/protobuf/wire';
-import type { Caller } from '../../auth/caller.js';
+import { Caller } from '../../auth/caller.js';
 import type { PasswordCall, Passwords } from '../../auth/passwords.js';
 import { text } from '../../base/bytes.js';
 import { guestName, type KeyUse, permits, rootName, type User } from '../../v2/users.js';
@@ -20,8 +20,11 @@ export interface AccessParts extends Pick<V2Parts, 'guard'> {
   readonly usersByCertificate: boolean;
 }
 
-/** Gets the caller for the log, or undefined if the request is refused. */
-type Decided = (caller: Caller | undefined) => void;
+/**
+ * Gets the caller for the log, or undefined if the request is refused. An answer that takes long asks `isAllowed` before
+ * each of its parts.
+ */
+type Decided = (caller: Caller | undefined, isAllowed: () => boolean) => void;
 
 /** Only whole groups of letters can be decoded. */
 const basic = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
@@ -34,18 +37,47 @@ export class Access {
   }
 
   toKey(exchange: Exchange, use: KeyUse, decided: Decided): void {
-    const { book } = this.#parts;
-    if (!book.isEnabled) return decided(this.#openCaller(exchange));
+    const { book, guard } = this.#parts;
+    if (!book.isEnabled) {
+      const caller = this.#openCaller(exchange);
+      return decided(caller, () => this.#isStillAllowed(exchange, use, caller));
+    }
     this.#identify(exchange, (user) => {
-      const names = user === 'guest' ? [guestName] : (user?.roles ?? []);
-      // The rule for recursive requests does not concern guests.
-      const asked = user === 'guest' ? { ...use, recursive: false } : use;
-      const may = names.some((name) => {
-        const role = book.role(name);
-        return role !== undefined && permits(role, asked);
-      });
-      decided(may ? this.#parts.guard.self : undefined);
+      const isAllowed = () => this.#isStillAllowed(exchange, use, user);
+      decided(user !== undefined && this.#permits(user, use) ? guard.self : undefined, isAllowed);
     });
+  }
+
+  #permits(user: User | 'guest', use: KeyUse): boolean {
+    const names = user === 'guest' ? [guestName] : (user.roles ?? []);
+    // The rule for recursive requests does not concern guests.
+    const asked = user === 'guest' ? { ...use, recursive: false } : use;
+    return names.some((name) => {
+      const role = this.#parts.book.role(name);
+      return role !== undefined && permits(role, asked);
+    });
+  }
+
+  /**
+   * Judges a request again, by the users and roles of now. `before` is who it was admitted as. Passwords take long to
+   * check, so a login counts as long as its user has the same hash.
+   */
+  #isStillAllowed(exchange: Exchange, use: KeyUse, before: Caller | User | 'guest' | undefined): boolean {
+    const { book, guard } = this.#parts;
+    if (!book.isEnabled) {
+      if (guard.isOpen) return true;
+      const caller = before instanceof Caller ? guard.present(before) : this.#openCaller(exchange);
+      return typeof caller === 'object' && guard.root(caller) === undefined;
+    }
+    if (typeof before !== 'object' || before instanceof Caller)
+      return this.#permits(this.#withoutPassword(exchange), use);
+    const user = book.user(before.user);
+    return user !== undefined && user.password === before.password && this.#permits(user, use);
+  }
+
+  #withoutPassword({ head: { commonName } }: Exchange): User | 'guest' {
+    const { book, usersByCertificate } = this.#parts;
+    return (usersByCertificate && commonName !== undefined ? book.user(commonName) : undefined) ?? 'guest';
   }
 
   /** Serves a request that is not for keys, or refuses it. Only root may make it, unless etcd answers everybody. */
@@ -64,17 +96,18 @@ export class Access {
 
   /** Passes on undefined for wrong credentials. */
   #identify(exchange: Exchange, identified: (user: User | 'guest' | undefined) => void): void {
-    const { book, passwords, usersByCertificate } = this.#parts;
-    const { headers, commonName } = exchange.head;
-    if (!headers.authorization) {
-      const user = usersByCertificate && commonName !== undefined ? book.user(commonName) : undefined;
-      return identified(user ?? 'guest');
-    }
+    const { book, passwords } = this.#parts;
+    const { headers } = exchange.head;
+    if (!headers.authorization) return identified(this.#withoutPassword(exchange));
     const [, given] = basic.exec(headers.authorization) ?? [];
     const [, name, password] = /^([^:]*):(.*)$/s.exec(given === undefined ? '' : text(base64Decode(given))) ?? [];
     if (name === undefined || password === undefined) return identified(undefined);
     const user = book.user(name);
-    const checked = (isRight?: boolean) => identified(isRight === true ? user : undefined);
+    const checked = (isRight?: boolean) => {
+      // The user may have changed while the password was checked.
+      const present = book.user(name);
+      identified(isRight === true && present?.password === user?.password ? present : undefined);
+    };
     passwords.check(passwordCall(exchange), password, user?.password, checked);
   }
 }

@@ -67,16 +67,21 @@ export class Keys {
     return requestFault('invalidForm', `a key has at most ${levelsMax} levels`);
   }
 
-  whenAllowed(exchange: Exchange, { path, recursive }: KeyRequest, then: (caller: Caller) => void): void {
+  whenAllowed(
+    exchange: Exchange,
+    { path, recursive }: KeyRequest,
+    then: (caller: Caller, isAllowed: () => boolean) => void,
+  ): void {
     const { method } = exchange.head;
     const writes = method !== 'GET' && method !== 'HEAD';
     const refuse = (fault: Fault) => exchange.answer(faultResponse(fault));
     if (this.parts.isRestoring()) return refuse(internalFault('etcdserver: this member is receiving a snapshot'));
     if (this.parts.v2.state === 'lost') return refuse(internalFault(lostStore));
-    this.#access.toKey(exchange, { path: exchange.head.path.slice(prefix.length), recursive, writes }, (caller) => {
+    const use = { path: exchange.head.path.slice(prefix.length), recursive, writes };
+    this.#access.toKey(exchange, use, (caller, isAllowed) => {
       if (caller === undefined) refuse(insufficient);
       else if (isPrivate(path)) refuse({ error: 'keyNotFound', cause: path, index: this.parts.v2.index });
-      else then(caller);
+      else then(caller, isAllowed);
     });
   }
 
@@ -102,7 +107,8 @@ export class Keys {
 
   #watch(exchange: Exchange, asked: KeyRequest): Receiver {
     const poll = new Poll(exchange, this.parts.v2.watchers, asked);
-    this.whenAllowed(exchange, asked, () => {
+    this.whenAllowed(exchange, asked, (_, isAllowed) => {
+      poll.isAllowed = isAllowed;
       if (!exchange.ended) this.#begin(exchange, poll, asked.waitIndex);
     });
     return poll;

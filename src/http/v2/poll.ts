@@ -12,6 +12,8 @@ const unreadMax = 100;
 
 type Watched = Pick<Watcher, 'path' | 'recursive' | 'stream'>;
 
+const notAdmitted = () => false;
+
 export class Poll implements Receiver, Watcher {
   readonly lasts = true;
   readonly #exchange: Exchange;
@@ -21,6 +23,8 @@ export class Poll implements Receiver, Watcher {
   readonly stream: boolean;
   /** Set before it is added to the watchers. */
   since = 0;
+  /** Set when the request is admitted. */
+  isAllowed: () => boolean = notAdmitted;
   #unread: Bytes[] | undefined;
 
   constructor(exchange: Exchange, watchers: Watchers, { path, recursive, stream }: Watched) {
@@ -33,6 +37,8 @@ export class Poll implements Receiver, Watcher {
 
   notify({ line }: EventFacts): void {
     const exchange = this.#exchange;
+    // The head has been sent already. The client learns the reason when it asks again.
+    if (!this.isAllowed()) return this.cleared();
     if (!this.stream) return exchange.end(line);
     if (exchange.writable && this.#unread === undefined) return exchange.write(line);
     this.#unread ??= [];

@@ -210,7 +210,7 @@ function dutiesOf(
   const checkpointMs = options.leaseCheckpointMs;
   const leaseDuties = new LeaseDuties({ guard, member, log, leases, deadlines, times: options, checkpointMs });
   const reconfiguration = new Reconfiguration(
-    { member, world, log, members, counters: counters.server },
+    { guard, member, world, log, members, counters: counters.server },
     options.strictReconfigCheck,
   );
   const transfer = new LeaderTransfer({ member, members, peers: world.peers, log });

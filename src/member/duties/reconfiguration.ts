@@ -3,8 +3,11 @@
  * through raft. The book checks it again when it is applied, because other changes may have come first.
  *
  * Only the leader knows how much of the log a learner has. So the leader decides on promotions, and other members ask
- * it over its peer port.
+ * it over its peer port. But the leader knows a user only by a token, which a user with a certificate lacks. Then the
+ * member that has admitted the user asks how far the learner is, and proposes the promotion itself.
  */
+
+import type { Guard } from '../../auth/guard.js';
 import { noBytes, text } from '../../base/bytes.js';
 import type { ServerCounters } from '../../base/counters.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
@@ -20,6 +23,7 @@ import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire
 import type { PeerAnswer } from '../peers.js';
 import type { Replica } from '../replica.js';
 import type { World } from '../world.js';
+import { askLearnerIndex } from './learner-progress.js';
 
 export interface ChangeWaiter {
   /** The members after the change. */
@@ -35,6 +39,7 @@ const healthyMs = 5000;
 const learnerReadyShare = 0.9;
 
 export interface ReconfigurationParts {
+  readonly guard: Pick<Guard, 'isOpen'>;
   readonly member: Replica;
   readonly world: World;
   readonly log: Logger;
@@ -95,7 +100,7 @@ export class Reconfiguration {
     this.#propose({ type: confChangeType.updateNode, nodeId: id, context }, waiter);
   }
 
-  /** `token` is the client's auth token, which the leader checks. */
+  /** The caller must have the role root. `token` is its auth token, which the leader checks again. */
   promote(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void {
     const { member } = this.#parts;
     if (!member.isLeader) {
@@ -103,8 +108,17 @@ export class Reconfiguration {
       this.#forwarded.push({ id, token, waiter, untilMs, asking: false });
       return this.tick(member.nowMs());
     }
+    const { progress } = member.node.status();
+    const matchOf = (of: MemberId) => progress.find((each) => each.id === of)?.match;
+    const match = matchOf(id);
+    if (match === undefined) return this.#counted(waiter).failed('memberNotFound');
+    this.#decidePromotion(id, match / (matchOf(member.memberId) ?? member.committed), waiter);
+  }
+
+  /** `share` is how much of the log the learner has. */
+  #decidePromotion(id: MemberId, share: number, waiter: ChangeWaiter): void {
     const counted = this.#counted(waiter);
-    const refusal = this.#refusalToPromote(id);
+    const refusal = this.#refusalToPromote(id, share);
     if (refusal !== undefined) return counted.failed(refusal);
     const promoted = { id, peerUrls: [], isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member: promoted, isPromote: true });
@@ -148,10 +162,13 @@ export class Reconfiguration {
       return this.promote(id, token, waiter);
     }
     forwarded.asking = true;
+    if (token === undefined && !this.#parts.guard.isOpen) return this.#promoteHere(forwarded);
     const headers: Record<string, string> = token === undefined ? {} : { Authorization: token };
     const path = `/members/promote/${id}`;
     const request = { method: 'POST', path, headers, body: noBytes, timeoutMs: untilMs - nowMs } as const;
     world.peers.ask(member.leader, request, (answer) => {
+      // A leader that has restarted has forgotten the token, and does not tell that this is the reason.
+      if (token !== undefined && answer?.status === 500) return this.#promoteHere(forwarded);
       forwarded.asking = false;
       const heard = promotionAnswer(answer);
       if (heard.kind === 'again') return;
@@ -159,6 +176,26 @@ export class Reconfiguration {
       this.#forget(forwarded);
       waiter.changed(heard.members);
     });
+  }
+
+  #promoteHere(forwarded: Forwarded): void {
+    const { member, members, world } = this.#parts;
+    const { id, token, waiter } = forwarded;
+    const later = () => {
+      forwarded.asking = false;
+    };
+    const confirmed = () => {
+      const { leader, committed } = member;
+      const learner = members.member(id);
+      if (learner?.isLearner !== true) return this.#end(forwarded, learner ? 'memberNotLearner' : 'memberNotFound');
+      if (leader === noMember || member.isLeader) return later();
+      askLearnerIndex(world.peers, { leader, learner: id }, (index) => {
+        if (index === undefined) return token === undefined ? this.#end(forwarded, 'notLeader') : later();
+        this.#forget(forwarded);
+        this.#decidePromotion(id, index / committed, waiter);
+      });
+    };
+    member.readIndex({ confirmed, failed: later });
   }
 
   #end(forwarded: Forwarded, error: ErrorName): void {
@@ -227,13 +264,8 @@ export class Reconfiguration {
     return this.#reject(why, { ...asked, 'active-peers': active }, 'unhealthy');
   }
 
-  #refusalToPromote(id: MemberId): ErrorName | undefined {
-    const { member, members, log } = this.#parts;
-    const { progress } = member.node.status();
-    const learner = progress.find((of) => of.id === id);
-    const leader = progress.find((of) => of.id === member.memberId);
-    if (learner === undefined) return 'memberNotFound';
-    const share = learner.match / (leader?.match ?? member.committed);
+  #refusalToPromote(id: MemberId, share: number): ErrorName | undefined {
+    const { members, log } = this.#parts;
     if (share < learnerReadyShare) {
       const shares = { 'learner-ready-percent': share, 'ready-percent-threshold': learnerReadyShare };
       log.error('rejecting promote learner: learner is not ready', shares);

@@ -53,6 +53,7 @@ export const methodDemands: Demands = {
   '/etcdserverpb.Auth/AuthDisable': 'root',
   '/etcdserverpb.Auth/AuthStatus': 'token',
   '/etcdserverpb.Auth/Authenticate': 'nothing',
+  '/quorate.Auth/AuthenticateLocally': 'nothing',
   '/etcdserverpb.Auth/UserAdd': 'root',
   // Users may also look up themselves and their own roles.
   '/etcdserverpb.Auth/UserGet': 'root',

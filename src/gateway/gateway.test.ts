@@ -14,7 +14,7 @@ const key = base64('a');
 
 test('every method of etcd has a path, except two that its gateway lacks', () => {
   const reached = new Set(Object.values(gatewayPaths).map(methodPathOf));
-  const missing = Object.keys(methodDemands).filter((path) => !reached.has(path) && !path.startsWith('/grpc.health'));
+  const missing = Object.keys(methodDemands).filter((path) => !reached.has(path) && !/^\/(grpc|quorate)\./.test(path));
   deepEqual(missing, ['/etcdserverpb.KV/RangeStream']);
 });
 

@@ -10,6 +10,7 @@ import type { Caller, Identity } from '../auth/caller.js';
 import { type Demand, methodDemands } from '../auth/demands.js';
 import { type Guard, openGuard, type Refusal } from '../auth/guard.js';
 import { LastingPermission } from '../auth/lasting-permission.js';
+import type { LocalLogins } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';
 import { noMember } from '../base/ids.js';
 import type { MemberFront } from '../member/front.js';
@@ -30,11 +31,18 @@ export class Answers {
   readonly guard: Guard;
   readonly internalLeases: InternalLeases;
   readonly header: ResponseHeader;
+  readonly #localLogins: LocalLogins | undefined;
   #writer = new Writer(4096);
 
-  constructor(front: MemberFront, guard: Guard = openGuard, internalLeases = noInternalLeases) {
+  constructor(
+    front: MemberFront,
+    guard: Guard = openGuard,
+    internalLeases = noInternalLeases,
+    localLogins?: LocalLogins,
+  ) {
     this.front = front;
     this.guard = guard;
+    this.#localLogins = localLogins;
     this.internalLeases = internalLeases;
     this.header = new ResponseHeader(front.clusterId, front.memberId);
   }
@@ -77,7 +85,7 @@ export class Answers {
    * keys, this only checks that the caller is a user, and the method itself checks the keys.
    */
   admitted(call: Call, demand: Demand = methodDemands[call.path] ?? 'root'): Caller | undefined {
-    const caller = this.callerOf(call);
+    const caller = this.#localLogins?.callerOf(call) ?? this.callerOf(call);
     if (caller === undefined || this.guard.isOpen || demand === 'token') return caller;
     const refusal = demand === 'root' ? this.guard.root(caller) : this.guard.user(caller);
     if (refusal === undefined) return caller;

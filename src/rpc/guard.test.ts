@@ -104,6 +104,7 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
   'etcdserverpb.Auth/AuthEnable': asked(pb.AuthEnableRequestSchema, {}, rootIsAskedTwice),
   'etcdserverpb.Auth/AuthDisable': asked(pb.AuthDisableRequestSchema, {}, rootIsAskedTwice),
   'etcdserverpb.Auth/AuthStatus': asked(pb.AuthStatusRequestSchema, {}, []),
+  'quorate.Auth/AuthenticateLocally': asked(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
   'etcdserverpb.Auth/Authenticate': asked(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
   'etcdserverpb.Auth/UserAdd': asked(pb.AuthUserAddRequestSchema, { name: 'ada', password: 'p' }, rootIsAskedTwice),
   'etcdserverpb.Auth/UserGet': asked(pb.AuthUserGetRequestSchema, { name: 'ada' }, ['root']),
@@ -276,7 +277,8 @@ for (const [path, { questions }] of Object.entries(requests)) {
     const permitted = new Server();
     permitted.call(path, 'alice', common);
     deepEqual(
-      permitted.guard.asked,
+      // One key of a lease may be checked twice.
+      permitted.guard.asked.filter((question, i, all) => !question.endsWith(' held') || question !== all[i - 1]),
       questions.map((question) => `alice@7 ${question}`),
     );
     const server = new Server();

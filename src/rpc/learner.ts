@@ -4,13 +4,18 @@
  *
  * Voters do not pay for these checks, because their methods are served without them.
  */
+import { localLoginPath } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';
 import type { Call, Method, Services } from '../wire/grpc/service.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { refuse } from './answers.js';
 
-const served: ReadonlySet<string> = new Set(['/etcdserverpb.Maintenance/Status', '/etcdserverpb.Maintenance/Snapshot']);
+const served: ReadonlySet<string> = new Set([
+  '/etcdserverpb.Maintenance/Status',
+  '/etcdserverpb.Maintenance/Snapshot',
+  localLoginPath,
+]);
 
 export function learnerServices(services: Services): Services {
   return new Map(

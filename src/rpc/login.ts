@@ -4,11 +4,14 @@
  *     read index -> check the password -> propose the name -> applied on every member -> token
  *
  * If users or roles have changed in the meantime, the password may be a new one, so it is checked again.
+ * A local login needs neither the read index nor the log: see `auth/local-logins.ts`.
  */
+
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Outcome } from '../apply/outcome.js';
 import { requestField } from '../apply/request-field.js';
 import type { AuthBook } from '../auth/book.js';
+import { type LocalLogins, localLoginPath } from '../auth/local-logins.js';
 import type { Passwords } from '../auth/passwords.js';
 import type { Tokens } from '../auth/tokens.js';
 import { text } from '../base/bytes.js';
@@ -27,35 +30,44 @@ export interface LoginParts {
   readonly answers: Answers;
   readonly book: AuthBook;
   readonly tokens: Tokens;
+  readonly localLogins: LocalLogins;
   readonly passwords: Passwords;
   readonly log: Logger;
 }
 
 export function loginMethods(parts: LoginParts): [string, Method][] {
   const { answers } = parts;
-  const method = unguardedMethod(
-    answers,
-    AuthenticateRequestSchema,
-    AuthenticateResponseSchema,
-    ({ name, password }, reply) => {
-      const login = new Login(parts, reply, name, password);
-      answers.front.readIndex(whenConfirmed(reply, () => login.checkPassword()));
-    },
-  );
-  return [['/etcdserverpb.Auth/Authenticate', method]];
+  const method = (isLocal: boolean) =>
+    unguardedMethod(answers, AuthenticateRequestSchema, AuthenticateResponseSchema, ({ name, password }, reply) => {
+      const login = new Login(parts, reply, { name, password, isLocal });
+      if (isLocal) login.checkPassword();
+      else answers.front.readIndex(whenConfirmed(reply, () => login.checkPassword()));
+    });
+  return [
+    ['/etcdserverpb.Auth/Authenticate', method(false)],
+    [localLoginPath, method(true)],
+  ];
 }
+
+type Attempt = { readonly name: string; readonly password: string; readonly isLocal: boolean };
 
 class Login {
   readonly #parts: LoginParts;
   readonly #reply: Reply<typeof AuthenticateResponseSchema>;
   readonly #name: string;
   readonly #password: string;
+  readonly #isLocal: boolean;
 
-  constructor(parts: LoginParts, reply: Reply<typeof AuthenticateResponseSchema>, name: string, password: string) {
+  constructor(
+    parts: LoginParts,
+    reply: Reply<typeof AuthenticateResponseSchema>,
+    { name, password, isLocal }: Attempt,
+  ) {
     this.#parts = parts;
     this.#reply = reply;
     this.#name = name;
     this.#password = password;
+    this.#isLocal = isLocal;
   }
 
   checkPassword(): void {
@@ -68,9 +80,16 @@ class Login {
     const { revision } = book;
     passwords.check(call, this.#password, user && text(user.password), (isRight) => {
       if (isRight === undefined) this.#reply.refuse('tooManyRequests');
-      else if (isRight) this.#propose(revision);
-      else this.#refuse('authFailed');
+      else if (!isRight) this.#refuse('authFailed');
+      else if (this.#isLocal) this.#admitHere(revision);
+      else this.#propose(revision);
     });
+  }
+
+  #admitHere(checkedRevision: number): void {
+    const { answers, book, localLogins } = this.#parts;
+    if (book.revision !== checkedRevision) return this.checkPassword();
+    this.#reply.answer({ header: generatedHeader(answers), token: localLogins.issue(this.#name) });
   }
 
   /** `checkedRevision` is the auth revision for which the password is right. */

@@ -2,6 +2,7 @@
 
 import { methodDemands } from '../auth/demands.js';
 import { openGuard } from '../auth/guard.js';
+import { LocalLogins } from '../auth/local-logins.js';
 import type { Passwords } from '../auth/passwords.js';
 import { check } from '../base/check.js';
 import type { Chores } from '../base/chores.js';
@@ -62,8 +63,10 @@ export function memberServices(
     assembled;
   const { maxRequestBytes } = assembled.options;
   const { log, reconfiguration, transfer, downgrades } = assembled;
-  const answers = new Answers(member, guard, internalLeases(assembled));
   const { maxTxnOps, progressNotifyMs, random, passwords } = options;
+  const lifetimeMs = assembled.options.tokenLifetimeMs;
+  const localLogins = new LocalLogins({ book: auth, lifetimeMs, nowMs: () => member.nowMs(), random });
+  const answers = new Answers(member, guard, internalLeases(assembled), localLogins);
   const watch = new WatchMethod(
     { answers, hub, counters: counters.server, random },
     { maxRequestBytes, progressNotifyMs },
@@ -76,7 +79,7 @@ export function memberServices(
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const services = new Map([
     ...authMethods({ answers, book: auth, passwords }),
-    ...loginMethods({ answers, book: auth, tokens, passwords, log }),
+    ...loginMethods({ answers, book: auth, tokens, localLogins, passwords, log }),
     ...kvMethods({
       answers,
       store,

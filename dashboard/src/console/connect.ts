@@ -90,6 +90,9 @@ export async function openChannel(session: Session): Promise<Caller> {
   return new GatewayCaller();
 }
 
+/** The page has a token, and never a password. */
+export const identityOf = () => Promise.resolve({});
+
 type Json = { readonly [name: string]: unknown };
 
 /** Alarms are read and ended by the same method. */

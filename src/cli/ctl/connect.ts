@@ -6,12 +6,14 @@ import { askPassword } from './ask-password.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import type { Session } from './session.js';
 
+export type Identity = Pick<ChannelOptions, 'user' | 'password' | 'authToken'>;
+
 export async function openChannel(session: Session): Promise<Channel> {
   const options: ChannelOptions = {
     endpoints: await endpointsOf(session),
     order: 'given',
     ...securityOf(session),
-    ...(await identityOf(session)),
+    ...(await session.identity()),
     // An unreachable cluster is reported when the command has no time left, because it may only be restarting.
     dialTimeoutMs: Math.max(session.durationMs('dial-timeout'), session.durationMs('command-timeout')),
     keepaliveTimeMs: session.durationMs('keepalive-time'),
@@ -58,7 +60,7 @@ export function securityOf(session: Session): Pick<ChannelOptions, 'tls' | 'serv
   };
 }
 
-async function identityOf(session: Session): Promise<Pick<ChannelOptions, 'user' | 'password' | 'authToken'>> {
+export async function identityOf(session: Session): Promise<Identity> {
   const [user, authToken] = [session.text('user'), session.text('auth-jwt-token')];
   if (authToken !== '') return { authToken };
   if (user === '') return {};

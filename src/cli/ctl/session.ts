@@ -1,4 +1,5 @@
 /** One run of a command that talks to a cluster: its arguments and flags, the connection, and where its answer goes. */
+
 import type { Bytes } from '../../base/bytes.js';
 import { parseDurationMs } from '../../base/go-text.js';
 import type { Init, Method } from '../../base/message-table.js';
@@ -11,10 +12,11 @@ import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import type { Command, CommandLine, FlagValues, Output } from '../command-tree.js';
 import { type Format, isFormat } from '../formats.js';
-import { openChannel } from './connect.js';
+import { type Identity, identityOf, openChannel } from './connect.js';
 import { readVariables, variablesText } from './environment.js';
 import { badArguments, badFeature, errorText, exitCode, Failure, isExpected, isUnanswered } from './failure.js';
 import { logLine } from './log-line.js';
+import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
 import { type Shown, textOf } from './shown.js';
 import { closeInput } from './stdin.js';
@@ -29,6 +31,8 @@ export class Session {
   readonly #flags: Map<string, string>;
   #given: ReadonlySet<string>;
   #channel: Promise<Channel> | undefined;
+  #identity: Promise<Identity> | undefined;
+  #memberCalls: Promise<MemberCalls> | undefined;
   #isConfigured = false;
 
   constructor(args: readonly string[], flags: FlagValues, output: Output, line: CommandLine) {
@@ -104,6 +108,18 @@ export class Session {
     return this.#channel;
   }
 
+  /** A password that is missing is asked for only once. */
+  identity(): Promise<Identity> {
+    this.#identity ??= identityOf(this);
+    return this.#identity;
+  }
+
+  /** Calls that work without a quorum. */
+  memberCalls(): Promise<MemberCalls> {
+    this.#memberCalls ??= this.channel().then(async (channel) => new MemberCalls(channel, await this.identity()));
+    return this.#memberCalls;
+  }
+
   /** The cluster with the recipes of the client: watches, leases, locks, elections. */
   async etcd(): Promise<Etcd> {
     return new Etcd(await this.channel());
@@ -115,11 +131,11 @@ export class Session {
     request: Init<Request>,
     options: CallOptions = {},
   ): Promise<Response> {
-    const channel = await this.channel();
+    const caller = await (isAnsweredLocally(method, request as object) ? this.memberCalls() : this.channel());
     checkSize('trying to send', encode(method.request, request), this.number('max-request-bytes') || requestBytesMax);
     const timeoutMs = this.durationMs('command-timeout');
     try {
-      const response = await channel.call(method, request, { timeoutMs, ...options });
+      const response = await caller.call(method, request, { timeoutMs, ...options });
       const maxBytes = this.number('max-recv-bytes');
       if (maxBytes > 0) checkSize('grpc: received', encode(method.response, response as Init<Response>), maxBytes);
       return response;

@@ -6,10 +6,10 @@
  * have applied everything that this one knew to be committed.
  */
 import { setTimeout } from 'node:timers/promises';
-import type { Channel } from '../../../client/channel/channel.js';
 import { EtcdError } from '../../../client/errors.js';
 import { maintenanceService, type StatusResponse } from '../../../gen/api.js';
 import { errorText } from '../failure.js';
+import type { MemberCalls } from '../member-calls.js';
 import type { Session } from '../session.js';
 import type { MemberFacts } from './member-facts.js';
 import { clustersOf, groupedBy } from './member-groups.js';
@@ -80,16 +80,16 @@ const isComparable = (seen: readonly Data[]): boolean =>
   new Set(compactionsOf(seen)).size === 1 && seen.every(({ state }) => state !== 'compacted');
 
 async function lookAtAll(session: Session, up: readonly MemberFacts[], patienceMs: number): Promise<readonly Data[]> {
-  const channel = await session.channel();
+  const calls = await session.memberCalls();
   const options = up.map(({ endpoint }) => ({ endpoint, timeoutMs: patienceMs }));
-  const seen = await Promise.allSettled(options.map((each) => channel.call(maintenanceService.status, {}, each)));
+  const seen = await Promise.allSettled(options.map((each) => calls.call(maintenanceService.status, {}, each)));
   let sought = { revision: 0, committed: 0 };
   for (const each of seen) {
     if (each.status === 'rejected' || revisionOf(each.value) < sought.revision) continue;
     sought = { revision: revisionOf(each.value), committed: each.value.raftIndex };
   }
   const failed = (cause: unknown): Data => ({ state: 'unknown', fault: errorText(cause) });
-  return Promise.all(options.map((each) => dataOf(channel, each, sought).catch(failed)));
+  return Promise.all(options.map((each) => dataOf(calls, each, sought).catch(failed)));
 }
 
 const revisionOf = ({ header }: StatusResponse): number => header?.revision ?? 0;
@@ -105,16 +105,16 @@ interface Sought {
   readonly committed: number;
 }
 
-async function dataOf(channel: Channel, place: Place, { revision, committed }: Sought): Promise<Data> {
+async function dataOf(calls: MemberCalls, place: Place, { revision, committed }: Sought): Promise<Data> {
   const untilMs = performance.now() + place.timeoutMs;
-  while ((await channel.call(maintenanceService.status, {}, place)).raftAppliedIndex < committed) {
+  while ((await calls.call(maintenanceService.status, {}, place)).raftAppliedIndex < committed) {
     if (performance.now() > untilMs) return { state: 'unknown', fault: 'it is behind' };
     await setTimeout(pauseMs);
   }
   // Go's server reads its revision before it reads the index, so only the next answer has what belongs to that index.
-  if (revisionOf(await channel.call(maintenanceService.status, {}, place)) < revision) return { state: 'neverHadIt' };
+  if (revisionOf(await calls.call(maintenanceService.status, {}, place)) < revision) return { state: 'neverHadIt' };
   try {
-    return { state: 'hashed', ...(await channel.call(maintenanceService.hashKV, { revision }, place)) };
+    return { state: 'hashed', ...(await calls.call(maintenanceService.hashKV, { revision }, place)) };
   } catch (cause) {
     if (cause instanceof EtcdError && cause.is('compacted')) return { state: 'compacted' };
     throw cause;

@@ -1,9 +1,11 @@
 /** What each member of the cluster says about itself, and how long it takes to say it. */
+
 import { performance } from 'node:perf_hooks';
 import { faultText } from '../../../base/fault.js';
 import { idToHex } from '../../../base/ids.js';
 import { silentLogger } from '../../../base/logger.js';
 import type { Method } from '../../../base/message-table.js';
+import { visibleText } from '../../../base/visible-text.js';
 import type { CallOptions } from '../../../client/caller.js';
 import {
   type AlarmMember,
@@ -20,11 +22,12 @@ import { SecureDialing } from '../../../net/secure-dialing.js';
 import { listBehindProxy } from '../../../proxy/grpc/member-list.js';
 import { endpointsOf, securityOf } from '../connect.js';
 import { errorText, exitCode, Failure, isUnanswered } from '../failure.js';
+import { metricsOf } from '../metrics.js';
 import type { Session } from '../session.js';
 
 export interface MemberFacts {
   readonly id: bigint;
-  /** Its name, or its id if it has none yet. */
+  /** Its name as it is shown, or its id if it has none yet. */
   readonly name: string;
   readonly isLearner: boolean;
   /** Whether the member has ever started. */
@@ -47,21 +50,33 @@ async function listAt(
   method: Method<MemberListRequest, MemberListResponse> = clusterService.memberList,
 ): Promise<readonly Member[]> {
   const request = { linearizable: false };
-  const channel = await session.channel();
-  const { members } = await channel.call(method, request, options);
+  const calls = await (method === clusterService.memberList ? session.memberCalls() : session.channel());
+  const { members } = await calls.call(method, request, options);
   return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** For the first question. Without an answer, the other members are not known. */
 export async function findMembers(session: Session, patienceMs: number): Promise<readonly Member[]> {
   session.configure();
-  const first = await listAt(session, { timeoutMs: session.durationMs('command-timeout') }).catch((cause: unknown) => {
-    if (!isUnanswered(cause)) throw cause;
-    const text = `nobody answers at ${session.text('endpoints')}: start a member there, or name another with --endpoints`;
-    throw new Failure(text, exitCode.error);
-  });
+  const first = await listAt(session, { timeoutMs: session.durationMs('command-timeout') }).catch(
+    async (cause: unknown) => {
+      throw isUnanswered(cause) ? new Failure(await whyUnanswered(session, patienceMs), exitCode.error) : cause;
+    },
+  );
   const endpoints = await endpointsOf(session);
   return longestList(session, endpoints.length === 1 ? [] : endpoints, patienceMs, first);
+}
+
+/** A Go member without a leader cannot check a password. Its metrics, which need none, tell that it runs. */
+async function whyUnanswered(session: Session, timeoutMs: number): Promise<string> {
+  const endpoints = await endpointsOf(session);
+  const metrics = await Promise.all(
+    endpoints.map((each) => metricsOf(session, each, timeoutMs).catch(() => undefined)),
+  );
+  const leaderless = endpoints.filter((_, i) => metrics[i]?.('etcd_server_has_leader') === 0);
+  if (leaderless.length === 0)
+    return `nobody answers at ${session.text('endpoints')}: start a member there, or name another with --endpoints`;
+  return `a member runs at ${leaderless.join(',')}, but has no leader, and tells nothing more without a quorum. Start the members that are missing. If their disks are lost, see docs/recovery.md`;
 }
 
 /** Asks again whom the members know that were found before. */
@@ -111,14 +126,24 @@ export function factsOf(
 async function askMember(session: Session, member: Member, timeoutMs: number): Promise<MemberFacts> {
   const { ID, name, isLearner, clientURLs, peerURLs } = member;
   const [endpoint = ''] = clientURLs;
-  const known = { id: ID, name: name || idToHex(ID), isLearner, isStarted: name !== '', endpoint, peerUrls: peerURLs };
+  const known = {
+    id: ID,
+    name: visibleText(name) || idToHex(ID),
+    isLearner,
+    isStarted: name !== '',
+    endpoint,
+    peerUrls: peerURLs,
+  };
   const silent = { ...known, status: undefined, clusterId: undefined };
   if (endpoint === '') return { ...silent, tookMs: 0, fault: 'it has not started yet' };
-  const channel = await session.channel();
-  const beganMs = performance.now();
+  const calls = await session.memberCalls();
+  let beganMs = performance.now();
   const tookMs = () => performance.now() - beganMs;
   try {
-    const status = await channel.call(maintenanceService.status, {}, { endpoint, timeoutMs });
+    // Checking a password is slow on purpose, which says nothing about the member.
+    await calls.logIn({ endpoint, timeoutMs });
+    beganMs = performance.now();
+    const status = await calls.call(maintenanceService.status, {}, { endpoint, timeoutMs });
     return { ...known, status, tookMs: tookMs(), fault: '', clusterId: status.header?.clusterId };
   } catch (cause) {
     return { ...silent, tookMs: tookMs(), fault: faultOf(cause, endpoint) };

@@ -1,0 +1,70 @@
+/**
+ * Logins at one member, for asking it about itself. A usual login is an entry of the log, so it needs a quorum. Without
+ * one, nobody could find out which member to recover from.
+ *
+ * The member checks the password against its own state, which may be behind. So the token is valid only here, and only
+ * for a few methods that change nothing and tell no keys. Each of them still makes its usual demand on the user.
+ */
+import type { AuthBook } from './book.js';
+import { Caller, type Credentials } from './caller.js';
+
+export const localLoginPath = '/quorate.Auth/AuthenticateLocally';
+
+export const localLoginMethods: ReadonlySet<string> = new Set([
+  '/etcdserverpb.Maintenance/Status',
+  '/etcdserverpb.Maintenance/HashKV',
+  '/etcdserverpb.Cluster/MemberList',
+]);
+
+/** Beyond this, the session that was unused for longest ends. */
+const sessionsMax = 1000;
+const tokenDigits = 32;
+
+interface Session {
+  readonly username: string;
+  /** When the password was checked. */
+  readonly authRevision: number;
+  readonly usedMs: number;
+}
+
+export interface LocalLoginParts {
+  readonly book: Pick<AuthBook, 'revision' | 'isLoggedIn'>;
+  readonly lifetimeMs: number;
+  nowMs(): number;
+  /** Returns a whole number in [0, below) that nobody can predict. */
+  random(below: number): number;
+}
+
+export class LocalLogins {
+  readonly #parts: LocalLoginParts;
+  /** Ordered by `usedMs`. */
+  readonly #sessions = new Map<string, Session>();
+
+  constructor(parts: LocalLoginParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns the token for a user whose password is right. */
+  issue(username: string): string {
+    const { book, nowMs, random } = this.#parts;
+    const token = `local-${Array.from({ length: tokenDigits }, () => random(16).toString(16)).join('')}`;
+    this.#sessions.set(token, { username, authRevision: book.revision, usedMs: nowMs() });
+    const [oldest = ''] = this.#sessions.keys();
+    if (this.#sessions.size > sessionsMax) this.#sessions.delete(oldest);
+    return token;
+  }
+
+  /** Undefined unless the call has a valid local token, and a method that accepts one. */
+  callerOf(call: Credentials & { readonly path: string }): Caller | undefined {
+    if (!localLoginMethods.has(call.path)) return undefined;
+    const token = call.metadata('token') ?? '';
+    const session = this.#sessions.get(token);
+    if (session === undefined) return undefined;
+    const { book, lifetimeMs, nowMs } = this.#parts;
+    const { username, authRevision, usedMs } = session;
+    this.#sessions.delete(token);
+    if (nowMs() - usedMs > lifetimeMs || !book.isLoggedIn(username, authRevision)) return undefined;
+    this.#sessions.set(token, { ...session, usedMs: nowMs() });
+    return new Caller(call.peer, username, book.revision);
+  }
+}

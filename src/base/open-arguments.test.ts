@@ -1,7 +1,7 @@
 // Proves: whoever reads the log or the debug pages sees how a program was started, but no password.
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { openArguments } from './open-arguments.js';
+import { isSecretName, openArguments, withoutCredentials, withoutPassword } from './open-arguments.js';
 
 test('values of secret flags and passwords in URLs are hidden', () => {
   const argv = [
@@ -13,6 +13,7 @@ test('values of secret flags and passwords in URLs are hidden', () => {
     'a',
     '--discovery-proxy=http://u:hunter2@proxy:3128',
     '--password',
+    '-hunter2',
     '--initial-cluster=a=http://127.0.0.1:1',
   ];
   deepEqual(openArguments(argv), [
@@ -24,6 +25,35 @@ test('values of secret flags and passwords in URLs are hidden', () => {
     'a',
     '--discovery-proxy=http://u:***@proxy:3128',
     '--password',
+    '***',
     '--initial-cluster=a=http://127.0.0.1:1',
   ]);
+});
+
+test('a password in a URL may have any character', () => {
+  for (const password of ['a', 'a@b', 'a/b', 'a,b', 'a#b?', 'a:b', '1234', 'a"b']) {
+    equal(withoutCredentials(`get "http://u:${password}@h:1/x": refused`), 'get "http://u:***@h:1/x": refused');
+    equal(withoutPassword(`u:${password}@h:1`), 'u:***@h:1');
+  }
+  equal(withoutPassword('http://u:a b@h:1'), 'http://u:***@h:1');
+  equal(withoutCredentials('https://token@h/x'), 'https://***@h/x');
+  equal(withoutPassword('a=http://h:1,b=http://u:p@[::1]:2'), 'a=http://h:1,b=http://u:***@[::1]:2');
+});
+
+test('other texts stay', () => {
+  for (const text of [
+    'http://h:1/keys/a@b',
+    'http://[::1]:1/a@b',
+    'unix:///run/a@b',
+    '/var/a@b',
+    'a=http://h:1,b@c=http://h:2',
+  ])
+    equal(withoutPassword(text), text);
+  equal(withoutCredentials('http://h:1 refused ada@example.org'), 'http://h:1 refused ada@example.org');
+});
+
+test('names of secrets', () => {
+  const secret = ['ETCD_ROOT_PASSWORD', 'ETCD_DISCOVERY_AUTH_TOKEN', 'ETCDCTL_USER', '--auth-jwt-token', 'ETCD_PW'];
+  deepEqual(secret.filter(isSecretName), secret);
+  deepEqual(['ETCD_AUTH_TOKEN', '--auth-token', '--auth-token-ttl', '--key-file', '--name'].filter(isSecretName), []);
 });

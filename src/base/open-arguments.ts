@@ -1,13 +1,41 @@
-/** The arguments of a program as the log and the pages for everybody show them: without users, passwords and tokens. */
-const secretFlag = /^(--?(?:discovery-)?(?:user|password|auth-token))(=|$)/;
-const passwordInUrl = /(:\/\/[^/@:]*):[^/@]*@/g;
-const hidden = '***';
+/** Arguments, variables and messages as logs and pages show them: without passwords, tokens and the users of URLs. */
+export const hidden = '***';
+
+/** The name of a flag or a variable. It may be misspelled, or meant for another program. */
+const secretName = /pass|pwd|secret|credential|jwt|(?:^|[-_])(?:pw|user)$|[-_]auth[-_]token$/i;
+/** The server's `--auth-token` is no token: it chooses the kind of tokens. */
+const tokenKind = /^(?:--?|ETCD_|QUORATE_)auth[-_]token$/i;
+
+export const isSecretName = (name: string): boolean => secretName.test(name) && !tokenKind.test(name);
+
+/**
+ * What stands between `://` and `@`: a user with a password, or a token alone. People forget to escape passwords, so one
+ * may have any character. But digits up to a slash or a comma are a port.
+ */
+const userOfUrl = /(:\/\/)(?:([^\s/:@[,]*:)(?!\d+[/,\s])(?:(?!:\/\/)\S){0,8192}|[^\s/:,]+)@/g;
+
+/** Hides the credentials of all URLs in a message. */
+export function withoutCredentials(message: string): string {
+  return message.includes('@') ? message.replace(userOfUrl, `$1$2${hidden}@`) : message;
+}
+
+/** The same for a single value. Its password may have spaces, and the address of a proxy needs no scheme. */
+export function withoutPassword(value: string): string {
+  return withoutCredentials(value).replace(
+    /^((?:\w+:\/\/)?[^\s/:@[,]*:)(?!\/\/|\d+[/,])(?:(?!:\/\/).)*@/s,
+    `$1${hidden}@`,
+  );
+}
+
+/** The value of the flag or variable with this name. */
+export const openValue = (name: string, value: string): string =>
+  value !== '' && isSecretName(name) ? hidden : withoutPassword(value);
 
 export function openArguments(argv: readonly string[]): string[] {
   return argv.map((argument, i) => {
-    const [, flag = '', separator] = secretFlag.exec(argument) ?? [];
-    if (separator === '=') return `${flag}=${hidden}`;
-    const isValue = secretFlag.exec(argv[i - 1] ?? '')?.[2] === '' && !argument.startsWith('-');
-    return isValue ? hidden : argument.replace(passwordInUrl, `$1:${hidden}@`);
+    const before = argv[i - 1] ?? '';
+    if (/^-[^=]+$/.test(before) && isSecretName(before)) return hidden;
+    const [, flag, value] = /^(-[^=]+)=(.*)$/s.exec(argument) ?? [];
+    return flag === undefined ? withoutPassword(argument) : `${flag}=${openValue(flag, value ?? '')}`;
   });
 }

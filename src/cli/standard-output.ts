@@ -1,4 +1,7 @@
 /** Where programs print. A reader that has seen enough, such as `head`, ends them without a complaint. */
+
+import { withoutCredentials } from '../base/open-arguments.js';
+import { visibleLines } from '../base/visible-text.js';
 import type { Output } from './command-tree.js';
 
 /** As if the signal SIGPIPE had ended the program, which Node ignores. */
@@ -12,6 +15,7 @@ export function standardOutput(): Output {
   });
   return {
     out: (text) => void process.stdout.write(text),
-    err: (text) => void process.stderr.write(text),
+    // Errors quote what members and files have stored, and what the user has typed.
+    err: (text) => void process.stderr.write(visibleLines(withoutCredentials(text))),
   };
 }

@@ -1,5 +1,8 @@
-/** Formats log lines in zap's two encodings. */
+/** Formats log lines in zap's two encodings. No line shows the password of a URL, or has a control character. */
+
 import type { Fields, FieldValue, Level } from '../base/logger.js';
+import { withoutCredentials } from '../base/open-arguments.js';
+import { visibleJson, visibleText } from '../base/visible-text.js';
 
 export type Entry = {
   readonly level: Level;
@@ -18,11 +21,12 @@ export function jsonLine(entry: Entry): string {
   const head = `{"level":"${entry.level}","ts":"${entry.ts}",${logger}"caller":${JSON.stringify(entry.caller)}`;
   const members = membersText(entry.fields, tight);
   const tail = entry.stacktrace === '' ? '' : `,"stacktrace":${JSON.stringify(entry.stacktrace)}`;
-  return `${head},"msg":${JSON.stringify(entry.msg)}${members === '' ? '' : `,${members}`}${tail}}\n`;
+  return `${head},"msg":${stringText(entry.msg)}${members === '' ? '' : `,${members}`}${tail}}\n`;
 }
 
 export function consoleLine(entry: Entry): string {
-  const parts = [entry.ts, entry.level, entry.logger, entry.caller, entry.msg].filter((part) => part !== '');
+  const message = visibleText(withoutCredentials(entry.msg));
+  const parts = [entry.ts, entry.level, entry.logger, entry.caller, message].filter((part) => part !== '');
   const members = membersText(entry.fields, spaced);
   if (members !== '') parts.push(`{${members}}`);
   return `${parts.join('\t')}\n${entry.stacktrace === '' ? '' : `${entry.stacktrace}\n`}`;
@@ -49,11 +53,14 @@ function membersText(fields: Fields | undefined, marks: Punctuation): string {
 
 /** Formats a value as JSON. 64-bit integers are plain numbers, as in zap. */
 function valueText(value: FieldValue, marks: Punctuation): string {
+  if (typeof value === 'string') return stringText(value);
   if (typeof value === 'bigint') return value.toString();
   if (value === null || typeof value !== 'object') return JSON.stringify(value) ?? 'null';
   if (isList(value)) return `[${value.map((item) => valueText(item, marks)).join(marks.comma)}]`;
   return `{${membersText(value, marks)}}`;
 }
+
+const stringText = (text: string): string => visibleJson(JSON.stringify(withoutCredentials(text)));
 
 function isList(value: readonly FieldValue[] | Fields): value is readonly FieldValue[] {
   return Array.isArray(value);

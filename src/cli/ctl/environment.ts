@@ -2,6 +2,7 @@
  * Reads flags from the environment: `ETCDCTL_ENDPOINTS` or `QUORATECTL_ENDPOINTS` for `--endpoints`. Only flags that a
  * command inherits have variables, as in etcdctl.
  */
+import { hidden, openValue } from '../../base/open-arguments.js';
 import { normal, refusalOf } from '../command-flags.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { exitCode, Failure } from './failure.js';
@@ -36,7 +37,7 @@ export function readVariables(
     const flag = byVariable.get(key);
     if (flag === undefined) {
       if (!ofWatch.includes(key) && !isObsolete(name, value))
-        warn('unrecognized environment variable', `${name}=${value}`);
+        warn('unrecognized environment variable', `${name}=${value && hidden}`);
     } else if (given.has(flag.name)) {
       throw new Failure(
         `environment variable ${name} conflicts with --${flag.name}: unset one of them`,
@@ -44,16 +45,16 @@ export function readVariables(
       );
     } else if (value !== '') {
       if (refusalOf(flag, value) === undefined) values.set(flag.name, normal(flag, value));
-      else warn(`environment variable is ignored: ${refusalOf(flag, value)}`, `${name}=${value}`);
+      else warn(`environment variable is ignored: ${refusalOf(flag, value)}`, `${name}=${openValue(name, value)}`);
     }
   }
   return values;
 }
 
-/** The variables that would have the same effect as the flags, for `--debug`. */
+/** The variables that would have the same effect as the flags, for `--debug`. Unlike etcdctl, it hides passwords. */
 export function variablesText(flags: readonly CommandFlag[], values: FlagValues): string {
   const lines = flags.map(({ name, type }) => {
-    const value = values.get(name) ?? '';
+    const value = openValue(name, values.get(name) ?? '');
     return `ETCDCTL_${name.replaceAll('-', '_').toUpperCase()}=${type === 'strings' ? `[${value}]` : value}\n`;
   });
   return lines.sort().join('');

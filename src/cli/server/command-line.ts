@@ -5,7 +5,9 @@
  * Commander is not used because it refuses `-name value`, reads `--pre-vote false` as a pair, and has its own error
  * texts. Scripts written for etcd rely on all three.
  */
+
 import { type Parsed, parseBoolean, parsed, quote, refused } from '../../base/go-text.js';
+import { openArguments, openValue } from '../../base/open-arguments.js';
 import { GivenOptions } from './given-options.js';
 import { flagMeantBy } from './hints.js';
 import { anyOption, ignoredFlags, type OptionName, optionNames } from './options.js';
@@ -52,7 +54,7 @@ export function parseCommandLine(argv: readonly string[]): CommandLine {
     }
     const { name, inline, broken } = splitFlag(argument);
     if (broken) {
-      wrong(`bad flag syntax: ${argument}`);
+      wrong(`bad flag syntax: ${openArguments([argument])[0]}`);
       continue;
     }
     if (!isKnown(name)) {
@@ -117,5 +119,5 @@ function setFlag(flag: string, value: string, given: GivenOptions, errand: Erran
 
 function faultyValue(flag: string, value: string, why: string): string {
   if (isBoolean(flag)) return `invalid boolean value ${quote(value)} for -${flag}: ${why}`;
-  return `invalid value ${quote(value)} for flag -${flag}: ${why}`;
+  return `invalid value ${quote(openValue(flag, value))} for flag -${flag}: ${why}`;
 }

@@ -2,6 +2,7 @@
  * What `--check-config` prints: the configuration in force as a configuration file, with a comment on each line that
  * tells where the value comes from.
  */
+import { isSecretName, withoutCredentials } from '../../base/open-arguments.js';
 import type { Setting } from '../../dashboard/views.js';
 import type { Option } from './option.js';
 import { anyOption, type Config, defaultConfig, type OptionName, optionNames } from './options.js';
@@ -15,7 +16,9 @@ type Group = Map<string, Line | Group>;
 const commentColumn = 56;
 /** The output may be shown to others. URLs may have a password, as in `http://name:password@proxy`. */
 const isSecret = ({ flag }: Option<unknown>, value: string): boolean =>
-  /^discovery-(?:user|password|auth-token)$/.test(flag) || (flag.startsWith('discovery') && value.includes('@'));
+  isSecretName(`--${flag}`) ||
+  withoutCredentials(value) !== value ||
+  (flag.startsWith('discovery') && value.includes('@'));
 
 /** The flag, the variable or the file that set an option. */
 export type Origins = ReadonlyMap<OptionName, string>;

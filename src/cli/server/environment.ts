@@ -6,6 +6,7 @@
  */
 
 import { quote } from '../../base/go-text.js';
+import { hidden, openValue } from '../../base/open-arguments.js';
 import type { GivenOptions } from './given-options.js';
 import { variableMeantBy } from './hints.js';
 import type { Note } from './note.js';
@@ -66,10 +67,13 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
     used.add(variable);
     const read = option === undefined ? undefined : given.read(option, value, variable);
     if (read?.ok === false) {
-      error = { why: `invalid value ${quote(value)} for ${variable}: ${read.why}`, meant: read.meant };
+      error = {
+        why: `invalid value ${quote(openValue(variable, value))} for ${variable}: ${read.why}`,
+        meant: read.meant,
+      };
       continue;
     }
-    const fields = { 'variable-name': variable, 'variable-value': value };
+    const fields = { 'variable-name': variable, 'variable-value': openValue(variable, value) };
     notes.push({ level: 'info', msg: 'recognized and used environment variable', fields });
   }
   for (const [variable, value] of Object.entries(environment)) {
@@ -83,8 +87,11 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
   return { notes, fatal: false, error };
 }
 
-function unrecognized(variable: string, value: string | undefined): Note {
-  const fields = { 'environment-variable': `${variable}=${value}`, 'did-you-mean': variableMeantBy(variable) };
+/** Charts and images keep passwords in variables of their own. So a value is shown only if its option can be guessed. */
+function unrecognized(variable: string, value = ''): Note {
+  const meant = variableMeantBy(variable);
+  const shown = meant === undefined && value !== '' ? hidden : openValue(meant ?? '', openValue(variable, value));
+  const fields = { 'environment-variable': `${variable}=${shown}`, 'did-you-mean': meant };
   return { level: 'warn', msg: 'unrecognized environment variable', fields };
 }
 

@@ -1,4 +1,6 @@
 /** Keys and values are bytes. `/v3/` and `/quorate/keys` send them as base64. */
+import { visibleText } from '../../src/base/visible-text';
+
 const strict = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 
@@ -34,7 +36,7 @@ export function textOf(bytes: Uint8Array): string | undefined {
 /** A key as text that can be read, and told apart from all others: other bytes are written as `\x00`. */
 export function shownKey(bytes: Uint8Array): string {
   const text = textOf(bytes);
-  if (text !== undefined && !text.includes('\\x')) return text;
+  if (text !== undefined && !text.includes('\\x') && visibleText(text) === text) return text;
   return Array.from(bytes, (byte) =>
     byte >= 0x20 && byte < 0x7f && byte !== 0x5c
       ? String.fromCharCode(byte)

@@ -1,5 +1,7 @@
 import { render } from 'preact';
 import { useEffect } from 'preact/hooks';
+import { visibleText } from '../../src/base/visible-text';
+import { escapeRenderedText } from './visible';
 import 'uplot/dist/uPlot.min.css';
 import './style/index.css';
 import { cluster, follow, lost } from './cluster';
@@ -18,7 +20,7 @@ import { t } from './texts';
 
 function App() {
   useEffect(() => {
-    document.title = `${verdict.value?.short ?? '…'} · Quorate`;
+    document.title = `${visibleText(verdict.value?.short ?? '…')} · Quorate`;
   });
   // A login that has expired must not cost anybody the text in an editor, so the page stays behind the question.
   const isAsked = mustLogIn.value;
@@ -66,5 +68,6 @@ function Notice({ isLive }: { isLive: boolean }) {
 
 addEventListener('keydown', onKeyDown);
 keepFocus();
+escapeRenderedText();
 render(<App />, document.body);
 void follow();

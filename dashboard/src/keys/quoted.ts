@@ -1,6 +1,7 @@
+import { shellWord } from '../../../src/base/shell-word';
+
 /** A word as a shell reads it. */
-export const quoted = (word: string): string =>
-  /^[\w./:@%+=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+export const quoted = shellWord;
 
 /** A key as it is shown, in which `\xff` stands for a byte. */
 export const quotedKey = (shown: string): string =>

@@ -1,6 +1,7 @@
 /** Members whose data differ: the worst there is, because clients read different values. */
 import type { Cluster } from '../../../src/dashboard/views';
 import { whole } from '../figures';
+import { quoted } from '../keys/quoted';
 import { nameOf } from '../membership';
 import { t } from '../texts';
 import { listed, type Remedy, type Trouble } from './trouble';
@@ -68,7 +69,7 @@ function replacing({ members }: Cluster, ids: readonly string[]): Remedy {
       { text: t('Remove it.'), command: `etcdctl member remove ${member.id}` },
       {
         text: t('Delete its data directory, add it again, and start it as an existing member.'),
-        command: `etcdctl member add ${name} --peer-urls=${member.peerUrls.join(',')}`,
+        command: `etcdctl member add ${quoted(name)} --peer-urls=${quoted(member.peerUrls.join(','))}`,
       },
       { text: t('When it has caught up, serve again.'), command: 'etcdctl alarm disarm' },
     ],

@@ -1,7 +1,9 @@
 /** Who may do what: the question first, then users and roles. */
+
 import { useEffect, useState } from 'preact/hooks';
 import { canChange } from '../can-change';
 import { Command } from '../command';
+import { quoted } from '../keys/quoted';
 import { askFirst } from '../question';
 import { user as ownName } from '../session';
 import { t } from '../texts';
@@ -47,7 +49,9 @@ function Refusal() {
     <div class="empty">
       <p>{t('Only the role root may see users and roles.')}</p>
       <code>{refusal.value}</code>
-      {ownName.value !== '' && <Command text={`etcdctl --user=${ownName.value} user get ${ownName.value}`} />}
+      {ownName.value !== '' && (
+        <Command text={`etcdctl --user=${quoted(ownName.value)} user get ${quoted(ownName.value)}`} />
+      )}
     </div>
   );
 }
@@ -64,7 +68,9 @@ function May({ found }: { found: Book }) {
         <span>{t('May')}</span>
         <select aria-label={t('User')} value={name} onChange={(event) => setName(event.currentTarget.value)}>
           {found.users.map((each) => (
-            <option key={each.name}>{each.name}</option>
+            <option key={each.name} value={each.name}>
+              {each.name}
+            </option>
           ))}
         </select>
         <select

@@ -207,7 +207,7 @@ test('a prefix can be any bytes', { skip: process.platform !== 'linux' }, async 
   // Node itself can only pass text.
   const line = `exec "$0" "$@" --prefix "$(printf '\\377')"`;
   const running = promisify(execFile)('sh', ['-c', line, process.execPath, binary, 'diff', revision, ...flags()]);
-  await rejects(running, { code: 1, stdout: '+ (3 bytes)  1\n' });
+  await rejects(running, { code: 1, stdout: '+ \\xff/k  1\n' });
 });
 
 test('a member alone is well, and top shows it', { timeout: 300_000 }, async () => {

@@ -4,7 +4,9 @@
  *
  *     m2 │ 15:23:31.497 info  raft: 5e7f became leader at term 2  term=2
  */
+
 import { parseJson } from '../../base/json.js';
+import { visibleText } from '../../base/visible-text.js';
 
 export interface ViewOptions {
   readonly color: boolean;
@@ -112,17 +114,11 @@ function joined(pieces: readonly Piece[], { color, columns }: ViewOptions): stri
   let left = columns;
   let line = '';
   for (const piece of pieces) {
-    const whole = printable(piece.text);
+    const whole = visibleText(piece.text.replaceAll('\t', ' '));
     const text = whole.length > left ? `${whole.slice(0, Math.max(0, left - 1))}…` : whole;
     if (left <= 0 || text === '') break;
     left -= text.length;
     line += color && piece.color !== '' ? `${piece.color}${text}${reset}` : text;
   }
   return line;
-}
-
-/** Removes control characters, because a log line must not move the cursor. */
-function printable(text: string): string {
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: these characters are what the regex looks for
-  return text.replace(/[\x00-\x1f\x7f]/g, ' ');
 }

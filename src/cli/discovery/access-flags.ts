@@ -1,4 +1,5 @@
 /** The server's options for access to the discovery cluster, as flags of `quorate discovery`: without their prefix. */
+import { shellWord } from '../../base/shell-word.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { type AccessOptions, accessOptions, withPassword } from '../server/discovery.js';
 import { duration } from '../server/kinds.js';
@@ -40,6 +41,3 @@ export function memberFlags(token: string, access: AccessOptions): string {
   }
   return flags.map(shellWord).join(' ');
 }
-
-const shellWord = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

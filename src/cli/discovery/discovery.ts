@@ -4,9 +4,11 @@
  *
  * Exit codes: 0 for success, 1 for a failure or an invalid command line.
  */
+
 import { randomUUID } from 'node:crypto';
 import { faultText } from '../../base/fault.js';
 import { silentLogger } from '../../base/logger.js';
+import { visibleText } from '../../base/visible-text.js';
 import { RegistryClient } from '../../host/discovery/registry-client.js';
 import { type Command, type FlagValues, type Output, runCommand } from '../command-tree.js';
 import { uint } from '../flags.js';
@@ -40,7 +42,7 @@ const statusCommand: Command = {
     return withRegistry(token, flags, output, async (registry) => {
       const { size, registrants } = await registry.read();
       if (size === undefined) throw new Error(`there is no token ${token}`);
-      const rows = registrants.map(({ id, urls }) => [id, urls]);
+      const rows = registrants.map(({ id, urls }) => [id, urls].map(visibleText));
       const count = `${rows.length} of ${size} members have registered\n`;
       return rows.length === 0 ? count : `${count}${table(['id', 'member'], rows)}`;
     });

@@ -8,6 +8,8 @@ import { kindOf } from '../../apply/request-table.js';
 import { entryText } from '../../apply/request-text.js';
 import type { Bytes } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
+import { withoutPassword } from '../../base/open-arguments.js';
+import { visibleText } from '../../base/visible-text.js';
 import { decodeContext } from '../../cluster/member.js';
 import { entryMark } from '../../member/entry-mark.js';
 import { isV2 } from '../../raft/conf-change.js';
@@ -75,7 +77,7 @@ function changeText({ type, nodeId, context }: ConfChange): string {
   const id = idToHex(nodeId);
   if (type === confChangeType.removeNode) return `remove member ${id}`;
   const urls = context === undefined || context.length === 0 ? [] : decodeContext(context).member.peerUrls;
-  const place = urls.length === 0 ? '' : ` at ${urls.join(', ')}`;
+  const place = urls.length === 0 ? '' : ` at ${urls.map((url) => visibleText(withoutPassword(url))).join(', ')}`;
   if (type === confChangeType.updateNode) return `member ${id} is now${place}`;
   return `add ${type === confChangeType.addLearnerNode ? 'learner' : 'member'} ${id}${place}`;
 }

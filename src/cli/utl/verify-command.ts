@@ -1,4 +1,5 @@
 /** `quorateutl verify`: checks all files of a stopped member, and says what can be done about damage. */
+import { visibleJson, visibleText } from '../../base/visible-text.js';
 import type { Finding } from '../../disk/verify/findings.js';
 import { type Verdict, verify } from '../../disk/verify/verify.js';
 import type { Command } from '../command-tree.js';
@@ -22,7 +23,7 @@ export const verifyCommand: Command = {
     const line = new ProgressLine(`reading ${dataDir}`);
     const verdict = verify({ dataDir, walDir: flags.get('wal-dir') ?? '', progress: line.report });
     line.end();
-    output.out(format === 'json' ? `${JSON.stringify(verdict)}\n` : verdictText(verdict, dataDir));
+    output.out(format === 'json' ? `${visibleJson(JSON.stringify(verdict))}\n` : verdictText(verdict, dataDir));
     return verdict.findings.some(isDamage) ? exitCode.failed : 0;
   },
 };
@@ -49,7 +50,7 @@ function verdictText(verdict: Verdict, dataDir: string): string {
       '',
       ...adviceFor(damages, dataDir),
     );
-  return `${lines.join('\n')}\n`;
+  return `${lines.map(visibleText).join('\n')}\n`;
 }
 
 /** What is left tells what can be done. */

@@ -3,8 +3,12 @@
  *
  * The most urgent comes first: members that are gone, then alarms, then what will become a problem.
  */
+
 import { printBytes } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
+import { withoutCredentials } from '../../../base/open-arguments.js';
+import { shellWord } from '../../../base/shell-word.js';
+import { visibleText } from '../../../base/visible-text.js';
 import { AlarmType } from '../../../gen/api.js';
 import { errors } from '../../../wire/errors.js';
 import type { Comparison } from './data-comparison.js';
@@ -33,7 +37,17 @@ export interface Examined {
   readonly data?: Comparison;
 }
 
-export function diagnose({ members, data }: Examined): readonly Finding[] {
+/** Names, URLs and versions are whatever the members say, so the texts are made safe to show. */
+export function diagnose(examined: Examined): readonly Finding[] {
+  const shown = (line: string) => visibleText(withoutCredentials(line));
+  return findingsOf(examined).map(({ level, text, remedy }) => ({
+    level,
+    text: shown(text),
+    remedy: remedy.map(shown),
+  }));
+}
+
+function findingsOf({ members, data }: Examined): readonly Finding[] {
   const clusters = clustersOf(members);
   const most = majorityOf(clusters, members);
   if (clusters.length > 1 && most === undefined)
@@ -127,7 +141,7 @@ function dataFindings({ groups, unknown }: Comparison, members: readonly MemberF
     for (const others of groups.slice(1)) {
       const text = `${namesOf(others)} has other data than ${namesOf(most)}, and clients read one or the other. Was it restored from a backup, while the others kept their data?`;
       const remedy = others.flatMap((member) => [
-        `First look for changes that only ${member.name} has: quoratectl get KEY --consistency=s --endpoints=${member.endpoint}`,
+        `First look for changes that only ${member.name} has: quoratectl get KEY --consistency=s --endpoints=${shellWord(member.endpoint)}`,
         ...replacement(member),
       ]);
       findings.push({ level: 'broken', text, remedy });
@@ -151,7 +165,7 @@ function dataFindings({ groups, unknown }: Comparison, members: readonly MemberF
 
 const replacement = ({ id, name, peerUrls }: MemberFacts): string[] => [
   `Replace it: quoratectl member remove ${idToHex(id)}`,
-  `Move its data directory away, and keep it until you miss nothing. Then: quoratectl member add ${name} --peer-urls=${peerUrls.join(',')}`,
+  `Move its data directory away, and keep it until you miss nothing. Then: quoratectl member add ${shellWord(name)} --peer-urls=${shellWord(peerUrls.join(','))}`,
   'Start it with --initial-cluster-state=existing',
 ];
 
@@ -214,7 +228,7 @@ function stateFindings({ name, endpoint, status, tookMs }: MemberFacts, members:
   if (dbSize > wastedBytesMin && dbSize - dbSizeInUse > dbSize * wastedShare)
     risky(
       `${printBytes(dbSize - dbSizeInUse)} of the file of ${name} are empty.`,
-      `quoratectl defrag --endpoints ${endpoint}`,
+      `quoratectl defrag --endpoints ${shellWord(endpoint)}`,
     );
   if (tookMs > slowMs) risky(`${name} took ${Math.round(tookMs)} ms to answer.`);
   return findings;

@@ -6,7 +6,9 @@
  *     MEMBER        ROLE      BEHIND ENTRIES/S   ANSWER     DISK    DATA  FULL VERSION
  *     a             leader         0       120   0.8 ms   0.3 ms  900 kB    1%   3.7.1
  */
+
 import { printBytes } from '../../../base/go-text.js';
+import { visibleText } from '../../../base/visible-text.js';
 import { type Color, colored } from '../color.js';
 import { compareRevisions } from './data-comparison.js';
 import { diagnose, type Finding } from './diagnosis.js';
@@ -44,7 +46,7 @@ const columns = [
 const row = (cells: readonly string[]): string =>
   columns
     .map(({ width }, i) => {
-      const cell = (cells[i] ?? '').slice(0, Math.abs(width));
+      const cell = visibleText(cells[i] ?? '').slice(0, Math.abs(width));
       return width < 0 ? cell.padEnd(-width) : cell.padStart(width);
     })
     .join(' ')
@@ -71,7 +73,9 @@ export function frameOf(moments: readonly Moment[], width = 80): readonly Line[]
     { text: '' },
     ...(findings.length === 0 ? [{ text: 'All is well.', color: 'green' } as const] : findings.flatMap(findingLines)),
   ];
-  return lines.flatMap((line) => wrapped(line.text, Math.max(width, widthMin)).map((text) => ({ ...line, text })));
+  return lines.flatMap((line) =>
+    wrapped(visibleText(line.text), Math.max(width, widthMin)).map((text) => ({ ...line, text })),
+  );
 }
 
 function summary(moments: readonly Moment[]): string {
@@ -106,7 +110,7 @@ function memberLine(member: MemberFacts, now: Moment, before: Moment | undefined
   if (status === undefined) {
     const silentMs = now.atMs - (now.silentSinceMs.get(id) ?? now.atMs);
     return {
-      text: `${name.slice(0, nameWidth).padEnd(nameWidth)} no answer for ${Math.round(silentMs / 1000)} s${fault === '' ? '' : `: ${fault}`}`,
+      text: `${visibleText(name).slice(0, nameWidth).padEnd(nameWidth)} no answer for ${Math.round(silentMs / 1000)} s${fault === '' ? '' : `: ${fault}`}`,
       color: 'red',
     };
   }

@@ -5,7 +5,6 @@ import { faultText } from '../../../base/fault.js';
 import { idToHex } from '../../../base/ids.js';
 import { silentLogger } from '../../../base/logger.js';
 import type { Method } from '../../../base/message-table.js';
-import { visibleText } from '../../../base/visible-text.js';
 import type { CallOptions } from '../../../client/caller.js';
 import {
   type AlarmMember,
@@ -27,7 +26,7 @@ import type { Session } from '../session.js';
 
 export interface MemberFacts {
   readonly id: bigint;
-  /** Its name as it is shown, or its id if it has none yet. */
+  /** Its name, or its id if it has none yet. */
   readonly name: string;
   readonly isLearner: boolean;
   /** Whether the member has ever started. */
@@ -128,7 +127,7 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
   const [endpoint = ''] = clientURLs;
   const known = {
     id: ID,
-    name: visibleText(name) || idToHex(ID),
+    name: name || idToHex(ID),
     isLearner,
     isStarted: name !== '',
     endpoint,

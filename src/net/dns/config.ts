@@ -1,0 +1,137 @@
+/** Reads the files that say how names are looked up, by the rules of Go's resolver. */
+import { canonicalHost, joinHostPort, parseIp } from '../../base/ip.js';
+
+/** From `resolv.conf`. */
+export interface DnsConfig {
+  /** `10.0.0.10:53` */
+  readonly servers: readonly string[];
+  /** Domains that are appended to names. Each ends with a dot. */
+  readonly search: readonly string[];
+  /** A name with fewer dots is tried in the search domains first. */
+  readonly ndots: number;
+  /** For one query to one server. */
+  readonly timeoutMs: number;
+  /** How often the list of servers is tried. */
+  readonly attempts: number;
+  /** Queries begin with each server in turn. */
+  readonly rotates: boolean;
+  /** The query for IPv6 addresses waits for the answer to the one for IPv4. */
+  readonly isSingleRequest: boolean;
+}
+
+const serversMax = 3;
+const ndotsMax = 15;
+/** Node's timers cannot wait longer. */
+const timeoutMsMax = 2 ** 31 - 1;
+const localServers = ['127.0.0.1:53', '[::1]:53'];
+
+const rooted = (name: string): string => (name.endsWith('.') ? name : `${name}.`);
+
+/** The words of each line. `trim` also removes a byte order mark. */
+const linesOf = (text: string, comment: RegExp): string[][] =>
+  text.split('\n').map((line) => line.replace(comment, '').trim().split(/\s+/));
+
+/** Without search domains, the domain of the machine's own `hostname` is searched. */
+export function parseResolvConf(text: string, hostname: string): DnsConfig {
+  const servers: string[] = [];
+  const options: string[] = [];
+  let search: string[] = [];
+  for (const [keyword, ...values] of linesOf(text, /\s[#;].*/s)) {
+    const [first = ''] = values;
+    if (keyword === 'nameserver' && parseIp(first) !== undefined) servers.push(joinHostPort(canonicalHost(first), 53));
+    else if (keyword === 'domain' && first !== '') search = [first];
+    else if (keyword === 'search') search = values;
+    else if (keyword === 'options') options.push(...values);
+  }
+  const number = (name: string, fallback: number) => {
+    const option = options.findLast((each) => each.startsWith(`${name}:`));
+    return option === undefined ? fallback : Number(/:(\d*)/.exec(option)?.[1]);
+  };
+  const domains = search.map(rooted).filter((domain) => domain !== '.');
+  const ownDomain = /\.(.+)/.exec(hostname)?.[1];
+  return {
+    servers: servers.length === 0 ? localServers : servers.slice(0, serversMax),
+    search: domains.length === 0 && ownDomain !== undefined ? [rooted(ownDomain)] : domains,
+    ndots: Math.min(number('ndots', 1), ndotsMax),
+    timeoutMs: Math.min(Math.max(number('timeout', 5), 1) * 1000, timeoutMsMax),
+    attempts: Math.max(number('attempts', 2), 1),
+    rotates: options.includes('rotate'),
+    isSingleRequest: options.includes('single-request') || options.includes('single-request-reopen'),
+  };
+}
+
+const nameBytesMax = 254;
+
+/** The full names to ask for, in order. There are none for a text that is no domain name. */
+export function namesToTry(name: string, { search, ndots }: DnsConfig): readonly string[] {
+  if (!isDomainName(name)) return [];
+  const searched = name.endsWith('.') ? [] : search.map((domain) => `${name}.${domain}`);
+  const names = name.split('.').length > ndots ? [rooted(name), ...searched] : [...searched, rooted(name)];
+  // RFC 7686 keeps the names of Tor out of DNS.
+  return names.filter((each) => each.length <= nameBytesMax && !/\.onion\.$/i.test(each));
+}
+
+function isDomainName(name: string): boolean {
+  const labels = name.replace(/\.$/, '').split('.');
+  return /[^\d.]/.test(name) && labels.every((label) => /^(?!-)[\w-]{1,63}(?<!-)$/.test(label));
+}
+
+/** The hosts file. Neither case nor a final dot matters in its names. */
+export class Hosts {
+  readonly #addresses = new Map<string, string[]>();
+  readonly #names = new Map<string, string[]>();
+
+  constructor(text: string) {
+    for (const [first = '', ...names] of linesOf(text, /#.*/s)) {
+      if (parseIp(first) === undefined) continue;
+      const address = canonicalHost(first);
+      for (const name of names) {
+        append(this.#addresses, rooted(name).toLowerCase(), address);
+        append(this.#names, address, name.replace(/\.$/, ''));
+      }
+    }
+  }
+
+  addressesOf(name: string): readonly string[] {
+    return this.#addresses.get(rooted(name).toLowerCase()) ?? [];
+  }
+
+  namesOf(address: string): readonly string[] {
+    return this.#names.get(canonicalHost(address)) ?? [];
+  }
+}
+
+function append(lists: Map<string, string[]>, key: string, value: string): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [value]);
+  else list.push(value);
+}
+
+/** From the line `hosts:` of `nsswitch.conf`. */
+export interface Sources {
+  readonly order: readonly ('files' | 'dns')[];
+  /** Those that only the C library can ask, such as `mdns4_minimal`. */
+  readonly others: readonly string[];
+}
+
+export function parseNsswitch(text: string): Sources {
+  const line = /^\s*hosts\s*:([^#\n]*)/m.exec(text)?.[1] ?? '';
+  const sources: readonly string[] = line.replace(/\[[^\]]*\]/g, ' ').match(/\S+/g) ?? ['files', 'dns'];
+  // As in Go, an unknown source such as `resolve` stands for DNS, unless DNS is listed itself.
+  const known = sources
+    .filter((source) => source === 'files' || source === 'dns' || !sources.includes('dns'))
+    .map((source) => (source === 'files' ? 'files' : 'dns'));
+  return { order: [...new Set(known)], others: sources.filter((source) => source !== 'files' && source !== 'dns') };
+}
+
+/** Whether a source that only the C library can ask may know this name. Go decides by the same rules when it has cgo. */
+export function othersMayKnow({ others }: Sources, name: string, hostname: string): boolean {
+  const plain = name.toLowerCase().replace(/\.$/, '');
+  return others.some((source) => {
+    if (source.startsWith('mdns')) return plain.endsWith('.local');
+    if (source !== 'myhostname') return true;
+    return (
+      plain === hostname.toLowerCase() || /(?:^|\.)localhost(?:\.localdomain)?$|^_gateway$|^_outbound$/.test(plain)
+    );
+  });
+}

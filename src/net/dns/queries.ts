@@ -1,0 +1,123 @@
+/**
+ * Asks name servers, in the order and with the timeouts of Go's resolver.
+ *
+ * Each query has a `Resolver` of `node:dns` to itself. That needs a socket and no thread, so any number of queries can
+ * wait for a silent server at the same time, and each can be cancelled.
+ */
+import type { SrvRecord } from 'node:dns';
+import { Resolver } from 'node:dns/promises';
+import { type DnsConfig, namesToTry } from './config.js';
+
+export const noSuchHost = 'no such host';
+export const timedOut = 'i/o timeout';
+
+/** `lookup a.example on 10.0.0.10:53: no such host` */
+export class LookupError extends Error {
+  override readonly name = 'LookupError';
+  /** As in the errors of `dns.lookup`. */
+  readonly code: 'ENOTFOUND' | 'EAI_AGAIN';
+
+  constructor(
+    host: string,
+    readonly reason: string,
+    readonly server = '',
+  ) {
+    super(`lookup ${host}${server === '' ? '' : ` on ${server}`}: ${reason}`);
+    this.code = reason === noSuchHost ? 'ENOTFOUND' : 'EAI_AGAIN';
+  }
+}
+
+const reasons: Readonly<Record<string, string>> = {
+  EBADNAME: noSuchHost,
+  ENODATA: noSuchHost,
+  ENOTFOUND: noSuchHost,
+  EBADRESP: 'cannot unmarshal DNS message',
+  ECANCELLED: timedOut,
+  ECONNREFUSED: 'connection refused',
+  ETIMEOUT: timedOut,
+};
+
+/** Words an error of a `Resolver` as Go does. */
+export function reasonOf(cause: unknown): string {
+  if (cause instanceof LookupError) return cause.reason;
+  return reasons[cause instanceof Error && 'code' in cause ? String(cause.code) : ''] ?? 'server misbehaving';
+}
+
+/** A query for one type of record. */
+export type Query<Found> = (resolver: Resolver, name: string) => Promise<Found[]>;
+
+export const addressQueries: readonly Query<string>[] = [
+  (resolver, name) => resolver.resolve4(name),
+  (resolver, name) => resolver.resolve6(name),
+];
+export const nameQuery: Query<string> = (resolver, name) => resolver.resolvePtr(name);
+export const srvQuery: Query<SrvRecord> = (resolver, name) => resolver.resolveSrv(name);
+
+/** Returns the records of the first name in the search list that has any. Rejects with a `LookupError`. */
+export async function search<Found>(
+  name: string,
+  queries: readonly Query<Found>[],
+  config: DnsConfig,
+  signal: AbortSignal,
+): Promise<Found[]> {
+  let failure: LookupError | undefined;
+  for (const fullName of namesToTry(name, config)) {
+    const asked: Promise<Found[] | LookupError>[] = [];
+    for (const query of queries) {
+      if (config.isSingleRequest) await asked.at(-1);
+      asked.push(askServers(fullName, query, config, signal));
+    }
+    const answers = await Promise.all(asked);
+    const records = answers.flatMap((answer) => (answer instanceof LookupError ? [] : answer));
+    if (records.length > 0) return records;
+    // The error for the name as it was given says the most.
+    for (const answer of answers)
+      if (answer instanceof LookupError && (failure === undefined || fullName === `${name}.`)) failure = answer;
+  }
+  throw new LookupError(name, failure?.reason ?? noSuchHost, failure?.server);
+}
+
+let rotation = 0;
+
+/** Asks the servers in turn, until one has the records or says that there are none. */
+async function askServers<Found>(
+  name: string,
+  query: Query<Found>,
+  { servers, attempts, timeoutMs, rotates }: DnsConfig,
+  signal: AbortSignal,
+): Promise<Found[] | LookupError> {
+  const first = rotates ? rotation++ : 0;
+  let failure = new LookupError(name, timedOut);
+  for (let i = 0; i < attempts * servers.length && !signal.aborted; i++) {
+    const server = servers[(first + i) % servers.length] ?? '';
+    try {
+      const records = await askServer(server, (resolver) => query(resolver, name), timeoutMs, signal);
+      return records.length > 0 ? records : new LookupError(name, noSuchHost, server);
+    } catch (cause) {
+      failure = new LookupError(name, reasonOf(cause), server);
+      if (failure.reason === noSuchHost) break;
+    }
+  }
+  return failure;
+}
+
+async function askServer<Found>(
+  server: string,
+  ask: (resolver: Resolver) => Promise<Found[]>,
+  timeoutMs: number,
+  signal: AbortSignal,
+): Promise<Found[]> {
+  const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
+  // `setServers` drops the zone of an address. A resolver that is left alone reads it from `resolv.conf` itself.
+  if (!server.includes('%')) resolver.setServers([server]);
+  const cancel = () => resolver.cancel();
+  // The resolver checks its own timeout only once a second.
+  const timer = setTimeout(cancel, timeoutMs);
+  signal.addEventListener('abort', cancel);
+  try {
+    return await ask(resolver);
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', cancel);
+  }
+}

@@ -1,0 +1,136 @@
+/**
+ * Looks up names as Go's own resolver does: in the hosts file and in DNS. All programs look up names here.
+ *
+ * Node's `dns.lookup` calls `getaddrinfo` on the threads that also serve the disk. Only two such calls run at a time, and
+ * none can be cancelled, so two lookups of a name that gets no answer would hold up all other names.
+ *
+ * Invariant: no answer that the hosts file or DNS has waits for a thread, or for another name.
+ */
+import type { SrvRecord } from 'node:dns';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { domainToASCII } from 'node:url';
+import { canonicalHost, type Ip, ipBytes, isIpv4, parseIp, printIp } from '../../base/ip.js';
+import { addressQueries, LookupError, nameQuery, noSuchHost, search, srvQuery, timedOut } from './queries.js';
+import { SharedLookups } from './shared-lookups.js';
+import { type NameSystem, thisSystem } from './system.js';
+
+/** Where the C library comes first, it has this long before the hosts file and DNS are asked too. */
+const libraryHeadStartMs = 300;
+
+type Texts = readonly string[];
+
+/** All methods resolve to at least one result, or reject with a `LookupError` or the reason of the signal. */
+export class NameResolver {
+  readonly #system: NameSystem;
+  readonly #addresses = new SharedLookups((name, signal) => this.#findAddresses(name, signal));
+  readonly #names = new SharedLookups((address, signal) => this.#findNames(address, signal));
+  readonly #services = new SharedLookups((name, signal) => search(name, [srvQuery], this.#system.dns(), signal));
+  /** Calls of the C library outlive their callers. Each name gets only one at a time. */
+  readonly #inLibrary = new Map<string, Promise<Texts>>();
+
+  constructor(system: NameSystem) {
+    this.#system = system;
+  }
+
+  /** The addresses of a host, as Go prints them. An address stands for itself. */
+  async addressesOf(host: string, signal?: AbortSignal): Promise<Texts> {
+    const ip = parseIp(host);
+    return ip === undefined ? this.#addresses.get(asciiName(host), signal) : [printIp(ip)];
+  }
+
+  /** One address of a host. Like Go's `ResolveTCPAddr`, it prefers IPv4, so that `localhost` means 127.0.0.1. */
+  async addressOf(host: string, signal?: AbortSignal): Promise<string> {
+    const addresses = await this.addressesOf(host, signal);
+    return addresses.find((address) => !address.includes(':')) ?? addresses[0] ?? host;
+  }
+
+  /** The names of an address, without a final dot. */
+  namesOf(address: string, signal?: AbortSignal): Promise<Texts> {
+    return this.#names.get(canonicalHost(address), signal);
+  }
+
+  srvRecordsOf(name: string, signal?: AbortSignal): Promise<readonly SrvRecord[]> {
+    return this.#services.get(asciiName(name), signal);
+  }
+
+  async #findAddresses(name: string, signal: AbortSignal): Promise<Texts> {
+    const system = this.#system;
+    if (/^localhost\.?$/i.test(name)) {
+      // RFC 6761: it is this machine, also in a container that has no hosts file.
+      const listed = system.hosts().addressesOf(name);
+      return listed.length > 0 ? [...new Set(listed)] : ['127.0.0.1', '::1'];
+    }
+    const own = () =>
+      this.#inOrder(name, {
+        files: async () => system.hosts().addressesOf(name),
+        dns: async () => (await search(name, addressQueries, system.dns(), signal)).map(canonicalHost),
+      });
+    switch (system.libraryTurn(name)) {
+      case 'never':
+        return own();
+      case 'last':
+        return own().catch((error: unknown) => {
+          // The library would wait for the same silent servers.
+          if (error instanceof LookupError && error.reason === timedOut) throw error;
+          return this.#askLibrary(name).catch(() => Promise.reject(error));
+        });
+      case 'first': {
+        const library = this.#askLibrary(name);
+        // A refusal of the library is final. That of DNS is not, because the library has more sources.
+        const later = sleep(libraryHeadStartMs, undefined, { signal }).then(own);
+        return Promise.race([library, later.catch(() => library)]);
+      }
+    }
+  }
+
+  async #findNames(address: string, signal: AbortSignal): Promise<Texts> {
+    const ip = parseIp(address);
+    if (ip === undefined) throw new LookupError(address, 'unrecognized address');
+    return this.#inOrder(address, {
+      files: async () => this.#system.hosts().namesOf(address),
+      dns: () => search(reverseName(ip), [nameQuery], this.#system.dns(), signal),
+    });
+  }
+
+  async #inOrder(name: string, sources: Record<'files' | 'dns', () => Promise<Texts>>): Promise<Texts> {
+    let failure: unknown;
+    for (const source of this.#system.order()) {
+      try {
+        const found = await sources[source]();
+        if (found.length > 0) return [...new Set(found)];
+      } catch (cause) {
+        failure = cause;
+      }
+    }
+    throw failure ?? new LookupError(name, noSuchHost);
+  }
+
+  #askLibrary(name: string): Promise<Texts> {
+    const asked =
+      this.#inLibrary.get(name) ??
+      this.#system
+        .askLibrary(name)
+        .catch(({ code }: NodeJS.ErrnoException) => {
+          throw new LookupError(name, code === 'EAI_AGAIN' ? 'temporary failure in name resolution' : noSuchHost);
+        })
+        .finally(() => this.#inLibrary.delete(name));
+    this.#inLibrary.set(name, asked);
+    return asked;
+  }
+}
+
+/** `bücher.example` is `xn--bcher-kva.example` in DNS. */
+export const asciiName = (name: string): string => (/^[ -~]*$/.test(name) ? name : domainToASCII(name) || name);
+
+function reverseName(ip: Ip): string {
+  if (isIpv4(ip)) return `${ipBytes(ip).reverse().join('.')}.in-addr.arpa.`;
+  return `${[...ip.bits.toString(16).padStart(32, '0')].reverse().join('.')}.ip6.arpa.`;
+}
+
+let ofThisSystem: NameResolver | undefined;
+
+/** The resolver that the whole process shares. */
+export function resolver(): NameResolver {
+  ofThisSystem ??= new NameResolver(thisSystem());
+  return ofThisSystem;
+}

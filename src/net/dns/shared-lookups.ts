@@ -1,0 +1,54 @@
+/**
+ * Callers that want the same name at the same time share one lookup. A peer whose name gets no answer is dialled again
+ * and again, and would otherwise pile up queries.
+ *
+ * A lookup is cancelled soon after its last caller has left, so that it does not keep the process running.
+ */
+
+/** Longer than the pause before a peer is dialled again. So a name that is slower than the dial timeout still resolves. */
+const lingerMs = 250;
+
+interface Lookup<Found> {
+  readonly found: Promise<Found>;
+  readonly cancel: AbortController;
+  callers: number;
+  linger: NodeJS.Timeout | undefined;
+}
+
+export class SharedLookups<Found> {
+  readonly #running = new Map<string, Lookup<Found>>();
+  readonly #look: (name: string, signal: AbortSignal) => Promise<Found>;
+
+  constructor(look: (name: string, signal: AbortSignal) => Promise<Found>) {
+    this.#look = look;
+  }
+
+  /** Rejects with the reason of `signal` as soon as that is aborted. */
+  get(name: string, signal?: AbortSignal): Promise<Found> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted();
+      const lookup = this.#running.get(name) ?? this.#start(name);
+      lookup.callers++;
+      clearTimeout(lookup.linger);
+      const leave = () => {
+        reject(signal?.reason);
+        if (--lookup.callers === 0) lookup.linger = setTimeout(() => this.#end(name, lookup), lingerMs).unref();
+      };
+      signal?.addEventListener('abort', leave, { once: true });
+      void lookup.found.then(resolve, reject).then(() => signal?.removeEventListener('abort', leave));
+    });
+  }
+
+  #start(name: string): Lookup<Found> {
+    const cancel = new AbortController();
+    const found = this.#look(name, cancel.signal).finally(() => this.#end(name, lookup));
+    const lookup: Lookup<Found> = { found, cancel, callers: 0, linger: undefined };
+    this.#running.set(name, lookup);
+    return lookup;
+  }
+
+  #end(name: string, lookup: Lookup<Found>): void {
+    if (this.#running.get(name) === lookup) this.#running.delete(name);
+    lookup.cancel.abort();
+  }
+}

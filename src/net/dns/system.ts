@@ -1,0 +1,67 @@
+/** What this machine knows about names: its files, which are read again when they change, and its C library. */
+import { lookup, Resolver } from 'node:dns/promises';
+import { readFileSync, statSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { canonicalHost, joinHostPort, parseIp } from '../../base/ip.js';
+import { type DnsConfig, Hosts, othersMayKnow, parseNsswitch, parseResolvConf, type Sources } from './config.js';
+
+export interface NameSystem {
+  hosts(): Hosts;
+  dns(): DnsConfig;
+  order(): Sources['order'];
+  /**
+   * When the C library is asked for a name. On macOS and Windows it comes first, because only it knows the name servers
+   * of a VPN. Elsewhere it comes last, and only for sources such as mDNS.
+   */
+  libraryTurn(name: string): 'first' | 'last' | 'never';
+  /** Calls `getaddrinfo`, which occupies one of Node's few threads and cannot be cancelled. */
+  askLibrary(name: string): Promise<readonly string[]>;
+}
+
+const recheckMs = 1000;
+
+/** Returns a function for the parsed content of a file. A missing file counts as empty. */
+export function followFile<Content>(
+  path: string,
+  parse: (text: string) => Content,
+  nowMs = () => performance.now(),
+): () => Content {
+  let known: { readonly content: Content; readonly version: string } | undefined;
+  let checkedMs = 0;
+  return () => {
+    if (known !== undefined && nowMs() - checkedMs < recheckMs) return known.content;
+    checkedMs = nowMs();
+    try {
+      const { ino, size, mtimeMs, ctimeMs } = statSync(path);
+      const version = [ino, size, mtimeMs, ctimeMs].join();
+      if (known?.version !== version) known = { content: parse(readFileSync(path, 'utf8')), version };
+      return known.content;
+    } catch (cause) {
+      // After another error, such as a lack of descriptors, the last content is the best guess.
+      const isGone = cause instanceof Error && 'code' in cause && ['ENOENT', 'EACCES'].includes(String(cause.code));
+      if (known === undefined || isGone) known = { content: parse(''), version: '' };
+      return known.content;
+    }
+  };
+}
+
+/** Node omits the port of a name server if it is the usual one. */
+export const withDnsPort = (server: string): string =>
+  parseIp(server) === undefined ? server : joinHostPort(server, 53);
+
+export function thisSystem(): NameSystem {
+  const isWindows = process.platform === 'win32';
+  const hasResolvConf = !isWindows && process.platform !== 'android';
+  const prefersLibrary = !hasResolvConf || process.platform === 'darwin';
+  const hostsPath = isWindows ? `${process.env.SystemRoot}\\System32\\drivers\\etc\\hosts` : '/etc/hosts';
+  const sources = followFile('/etc/nsswitch.conf', parseNsswitch);
+  return {
+    hosts: followFile(hostsPath, (text) => new Hosts(text)),
+    dns: hasResolvConf
+      ? followFile('/etc/resolv.conf', (text) => parseResolvConf(text, hostname()))
+      : () => ({ ...parseResolvConf('', hostname()), servers: new Resolver().getServers().map(withDnsPort) }),
+    order: () => sources().order,
+    libraryTurn: (name) => (prefersLibrary ? 'first' : othersMayKnow(sources(), name, hostname()) ? 'last' : 'never'),
+    askLibrary: async (name) => (await lookup(name, { all: true })).map(({ address }) => canonicalHost(address)),
+  };
+}

@@ -4,6 +4,7 @@
  * Errors are worded as in Go's `net/url` and etcd, because scripts and operators know those texts.
  */
 import { type Parsed, parsed, quote, refused } from './go-text.js';
+import { parseIp } from './ip.js';
 
 export type Url = {
   readonly scheme: string;
@@ -68,17 +69,34 @@ export function splitHostPort(text: string): { readonly host: string; readonly p
   return { host: match[1] ?? match[2] ?? '', port: match[3] ?? '' };
 }
 
-/**
- * Returns the address to listen on: host and port for `http://[::1]:2379`, a socket path for `unix://tmp/s` and
- * `unix:///tmp/s`.
- */
-export function listenAddress(text: string): { host: string; port: number } | { path: string } {
-  const url = parseMemberUrl(text);
-  if (!url.ok) throw new Error(url.why);
-  if (url.value.scheme.startsWith('unix')) return { path: url.value.host + url.value.path };
-  const { host, port } = splitHostPort(url.value.host) ?? { host: '', port: '' };
-  return { host, port: Number(port) };
+export interface HostPort {
+  /** A name, or an address without brackets. */
+  readonly host: string;
+  readonly port: number;
 }
+
+const portMax = 65_535;
+
+/** Returns the host and, if there is one, the port of any URL: `fe80::1%eth0` and 2379 for `http://[fe80::1%25eth0]:2379/a`. */
+export function urlAddress(text: string): Parsed<{ readonly host: string; readonly port: number | undefined }> {
+  const url = parseUrl(text);
+  if (!url.ok) return url;
+  const { host = '', port = '' } = splitHostPort(url.value.host) ?? splitHostPort(`${url.value.host}:`) ?? {};
+  if (Number(port) > portMax) return refused(`address ${port}: invalid port`);
+  return parsed({ host: unescapeHost(host), port: port === '' ? undefined : Number(port) });
+}
+
+function unescapeHost(host: string): string {
+  try {
+    return decodeURIComponent(host);
+  } catch {
+    return host;
+  }
+}
+
+/** Makes a URL of `host:port`. The `%` before the zone of an address must be escaped in it. */
+export const urlOf = (scheme: string, hostAndPort: string): string =>
+  `${scheme}://${hostAndPort.replace(/^(\[[^%\]]*)%(?!25.+\])/, '$1%25')}`;
 
 function parseUrl(text: string): Parsed<Url> {
   const wrong = (why: string) => refused(`parse ${quote(text)}: ${why}`);
@@ -102,10 +120,11 @@ function parseUrl(text: string): Parsed<Url> {
 }
 
 function hostFault(host: string): string | undefined {
+  if (host.lastIndexOf('[') > 0) return 'invalid IP-literal';
   if (host.startsWith('[')) {
     const end = host.lastIndexOf(']');
     if (end < 0) return "missing ']' in host";
-    return portFault(host.slice(end + 1));
+    return portFault(host.slice(end + 1)) ?? literalFault(host.slice(1, end));
   }
   const strange = /[\s"<>\\^`{|}]/.exec(host);
   if (strange !== null) return `invalid character ${quote(strange[0])} in host name`;
@@ -114,6 +133,16 @@ function hostFault(host: string): string | undefined {
   if (escaped !== null) return `invalid URL escape ${quote(escaped[0])}`;
   const colon = host.indexOf(':');
   return colon < 0 ? undefined : portFault(host.slice(colon));
+}
+
+/** Only an IPv6 address may stand in brackets. */
+function literalFault(literal: string): string | undefined {
+  const escaped = /^[^%]*(%(?!25).{0,2})/.exec(literal)?.[1];
+  if (escaped !== undefined) return `invalid URL escape ${quote(escaped)}`;
+  const address = unescapeHost(literal);
+  if (parseIp(address) === undefined || /[^!-~]/.test(address))
+    return `invalid host: ParseAddr(${quote(address)}): unable to parse IP`;
+  return address.includes(':') ? undefined : 'invalid IP-literal';
 }
 
 function portFault(colonAndPort: string): string | undefined {

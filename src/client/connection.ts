@@ -9,10 +9,12 @@
  *
  * Calls made in one turn of the event loop leave in one write.
  */
-import { connect, type OnReadOpts, type Socket } from 'node:net';
+import type { OnReadOpts, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import type { Bytes } from '../base/bytes.js';
+import { dial } from '../net/dial.js';
+import { proxyFor } from '../net/proxy-rules.js';
 import { MachineSocket } from '../net/sockets.js';
 import { Turn } from '../net/turn.js';
 import { ClientConnection, type ClientLimits } from '../wire/grpc/client.js';
@@ -41,8 +43,6 @@ export interface Target {
 const tickMs = 25;
 const patienceMs = 180_000;
 const readBytes = 65_536;
-/** As in Go. It also keeps firewalls from forgetting the connection. */
-const keepaliveDelayMs = 15_000;
 
 const tooLate = 'context deadline exceeded';
 const closedEarly = 'the server has closed the connection before it answered';
@@ -56,8 +56,9 @@ export class Dialer {
   /** All sockets read into this buffer, one at a time. It is not a `Buffer`, because `slice` must return a copy. */
   readonly #inbound = new Uint8Array(readBytes);
   readonly #machines = new Set<MachineSocket<ClientCall>>();
-  /** Those of all connections, and of those that are being made. */
   readonly #sockets = new Set<Socket>();
+  /** Connections that are being made. */
+  readonly #dials = new Set<AbortController>();
   readonly #ticksItself: boolean;
   #timer: NodeJS.Timeout | undefined;
 
@@ -70,30 +71,37 @@ export class Dialer {
   nowMs = (): number => performance.now();
 
   /** Resolves to a connection on which the server has answered, and rejects with the reason why there is none. */
-  dial(target: Target): Promise<ClientConnection> {
-    return new Promise((resolve, reject) => {
-      const socket = this.#connect(target, (chunk) => machine.received(chunk));
-      const late = setTimeout(() => socket.destroy(new Error(tooLate)), target.dialTimeoutMs ?? patienceMs);
-      if (target.isBackground) for (const each of [socket, late]) each.unref();
-      let isReady = false;
-      const ready = () => {
-        isReady = true;
-        clearTimeout(late);
-        resolve(connection);
-      };
-      const machine = new MachineSocket<ClientCall>(socket, this.turn, this.nowMs, () => {
-        this.#machines.delete(machine);
-        if (isReady) target.onGone?.(connection.http2.failure);
+  async dial(target: Target): Promise<ClientConnection> {
+    const dialing = new AbortController();
+    const late = setTimeout(() => dialing.abort(new Error(tooLate)), target.dialTimeoutMs ?? patienceMs);
+    if (target.isBackground) late.unref();
+    this.#dials.add(dialing);
+    try {
+      let machine: MachineSocket<ClientCall> | undefined;
+      const socket = await this.#connect(target, dialing.signal, (chunk) => machine?.received(chunk));
+      return await new Promise((resolve, reject) => {
+        let isReady = false;
+        const ready = () => {
+          isReady = true;
+          resolve(connection);
+        };
+        machine = new MachineSocket<ClientCall>(socket, this.turn, this.nowMs, (closed) => {
+          this.#machines.delete(closed);
+          this.#sockets.delete(socket);
+          if (isReady) target.onGone?.(connection.http2.failure);
+          else reject(new Error(`${closedEarly}${target.tls === undefined ? perhapsTls : perhapsCertificate}`));
+        });
+        const connection = this.#clientOn(machine, target, ready);
+        socket.once('error', reject);
+        this.#attach(machine, connection);
+        const giveUp = () => socket.destroy(dialing.signal.reason);
+        if (dialing.signal.aborted) giveUp();
+        else dialing.signal.addEventListener('abort', giveUp);
       });
-      const connection = this.#clientOn(machine, target, ready);
-      socket.once(target.tls === undefined ? 'connect' : 'secureConnect', () => this.#attach(machine, connection));
-      socket.once('error', reject);
-      socket.once('close', () => {
-        clearTimeout(late);
-        this.#sockets.delete(socket);
-        reject(new Error(`${closedEarly}${target.tls === undefined ? perhapsTls : perhapsCertificate}`));
-      });
-    });
+    } finally {
+      clearTimeout(late);
+      this.#dials.delete(dialing);
+    }
   }
 
   #clientOn(machine: MachineSocket<ClientCall>, { onGone, limits }: Target, ready: () => void): ClientConnection {
@@ -105,16 +113,15 @@ export class Dialer {
   /** The socket is connected. */
   #attach(machine: MachineSocket<ClientCall>, connection: ClientConnection): void {
     this.#machines.add(machine);
+    this.#sockets.add(machine.socket);
     machine.attach(connection);
-    // The system notices when an idle connection is dead, before the next call is lost on it.
-    machine.socket.setKeepAlive(true, keepaliveDelayMs);
     // The preface was offered before there was a socket to take it.
     this.turn.markDirty(machine);
     if (this.#ticksItself) this.#timer ??= setInterval(() => this.tick(this.nowMs()), tickMs).unref();
   }
 
-  #connect({ host = '127.0.0.1', port = 2379, path, tls }: Target, hear: (chunk: Bytes) => void): Socket {
-    const place = path === undefined ? { host, port } : { path };
+  #connect(target: Target, signal: AbortSignal, hear: (chunk: Bytes) => void): Promise<Socket> {
+    const { host = '127.0.0.1', port = 2379, path, isBackground = false } = target;
     const onread: OnReadOpts = {
       buffer: this.#inbound,
       callback: (length) => {
@@ -122,10 +129,8 @@ export class Dialer {
         return true;
       },
     };
-    const socket =
-      tls === undefined ? connect({ ...place, onread }) : connectTls({ ALPNProtocols: ['h2'], ...tls, ...place });
-    this.#sockets.add(socket);
-    return socket;
+    const tls = target.tls && { ALPNProtocols: ['h2'], ...target.tls };
+    return dial({ host, port, path, tls, proxy: proxyFor({ host, port }, 'grpc'), onread, isBackground, signal });
   }
 
   /** Checks all timeouts. Must be called a few times a second while there are calls. */
@@ -145,6 +150,7 @@ export class Dialer {
 
   /** Closes all connections. Calls in flight end with `unavailable`. */
   close(): void {
+    for (const dialing of this.#dials) dialing.abort(new Error('the client is closed'));
     for (const socket of this.#sockets) socket.destroy();
     clearInterval(this.#timer);
     this.#timer = undefined;

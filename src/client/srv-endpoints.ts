@@ -1,6 +1,6 @@
 /** Finds the endpoints of a cluster in DNS, through the services `etcd-client-ssl` and `etcd-client` of a domain. */
 import { faultText } from '../base/fault.js';
-import { type SrvResolver, srvRecords, srvSchemes, srvService } from '../net/srv-records.js';
+import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../net/srv-records.js';
 
 export interface SrvEndpoint {
   readonly url: string;
@@ -27,16 +27,16 @@ export async function lookUpBoth(
   suffix: string,
   dns?: SrvResolver,
 ): Promise<{ readonly endpoints: readonly SrvEndpoint[]; readonly faults: string }> {
-  const endpoints: SrvEndpoint[] = [];
-  const faults: string[] = [];
-  for (const scheme of srvSchemes) {
-    try {
-      const records = await srvRecords(srvService(kind, scheme, suffix), domain, dns);
-      for (const { name, port, priority, weight } of records)
-        endpoints.push({ url: `${scheme}://${name}:${port}`, priority, weight });
-    } catch (cause) {
-      faults.push(faultText(cause));
-    }
-  }
+  const lookUp = async (scheme: SrvScheme) => {
+    const records = await srvRecords(srvService(kind, scheme, suffix), domain, dns);
+    return records.map(({ name, port, priority, weight }) => ({
+      url: `${scheme}://${name}:${port}`,
+      priority,
+      weight,
+    }));
+  };
+  const results = await Promise.allSettled(srvSchemes.map(lookUp));
+  const endpoints = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  const faults = results.flatMap((result) => (result.status === 'rejected' ? faultText(result.reason) : []));
   return { endpoints, faults: faults.join(' and ') };
 }

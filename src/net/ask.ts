@@ -1,10 +1,7 @@
 /** Single HTTP requests. `get` asks a member, for programs that have no peer transport because no member runs here yet. */
-import { type IncomingHttpHeaders, type IncomingMessage, type RequestOptions, request } from 'node:http';
-import { request as secureRequest } from 'node:https';
-import type { ConnectionOptions } from 'node:tls';
-import { listenAddress } from '../base/urls.js';
-import { isSecure } from './listen-place.js';
-import type { SecureDialing } from './secure-dialing.js';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { HttpRoute, type RequestHead, RouteAgent, type RouteOptions } from './http-route.js';
+import { peerPlace } from './peers/peer-url.js';
 import { dialErrorText } from './tls-errors.js';
 
 export interface Answer {
@@ -16,34 +13,29 @@ export interface Answer {
 /** Size limit of an answer. No member sends a longer one. */
 const answerBytesMax = 4 << 20;
 
-export interface AskOptions {
+export interface AskOptions extends RouteOptions {
   /** For the whole answer. */
   readonly timeoutMs: number;
-  readonly dialing: SecureDialing;
 }
 
 /** Rejects if no whole answer arrives. */
-export async function get(url: string, path: string, { timeoutMs, dialing }: AskOptions): Promise<Answer> {
-  const address = listenAddress(url);
-  const place = 'path' in address ? { socketPath: address.path, host: 'localhost' } : address;
-  const options = { ...place, ...dialing.from, path, signal: AbortSignal.timeout(timeoutMs) };
+export async function get(url: string, path: string, options: AskOptions): Promise<Answer> {
+  const route = new HttpRoute(peerPlace(url), options);
   try {
-    return await answerTo(options, isSecure(url) ? dialing.to(place.host) : undefined);
+    return await answerTo(route, { method: 'GET', path, signal: AbortSignal.timeout(options.timeoutMs) });
   } catch (cause) {
     throw new Error(dialErrorText(cause as Error), { cause });
   }
 }
 
-/** Sends a request on a connection of its own: over TLS if there are options for it. */
-export async function answerTo(options: RequestOptions, tls?: ConnectionOptions, body?: string): Promise<Answer> {
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    // An agent would ignore `createConnection`.
-    const agent = options.createConnection === undefined ? false : undefined;
-    const all = { ...options, ...tls, agent };
-    const sent = tls === undefined ? request(all, resolve) : secureRequest(all, resolve);
-    sent.on('error', reject);
-    sent.end(body);
-  });
+/** Sends a request on a connection of its own. Resolves when the response begins. */
+export function responseTo(route: HttpRoute, head: RequestHead, body?: string): Promise<IncomingMessage> {
+  return new Promise((resolve, reject) => new RouteAgent().open(route, head, resolve).on('error', reject).end(body));
+}
+
+/** The same with the whole body of the response. */
+export async function answerTo(route: HttpRoute, head: RequestHead, body?: string): Promise<Answer> {
+  const response = await responseTo(route, head, body);
   const pieces: Buffer[] = [];
   let bytes = 0;
   for await (const piece of response) {

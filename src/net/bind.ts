@@ -1,5 +1,7 @@
 /** Opens a listening socket. */
+import { once } from 'node:events';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
+import { isWildcard } from '../base/ip.js';
 import { ListenError, type ListenPlace, removeStaleSocket } from './listen-place.js';
 
 /** Go's listeners also probe idle connections every 15 seconds. */
@@ -13,7 +15,7 @@ const backlog = 65_535;
 
 export interface Bound {
   readonly server: Server;
-  /** Includes the port that the system chose if it was left open. */
+  /** Includes the port that the system chose if it was left open. Every address is `::`, or `0.0.0.0` without IPv6. */
   readonly place: ListenPlace;
 }
 
@@ -34,17 +36,28 @@ export async function bind(
 ): Promise<Bound> {
   removeStaleSocket(place);
   const server = createServer({ ...socketOptions, allowHalfOpen }, accepted);
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (error: NodeJS.ErrnoException) => reject(new ListenError(place, error)));
-    const address: ListenOptions & { readonly reusePort?: boolean } =
-      place.path === '' ? { host: place.host, port: place.port, reusePort } : { path: place.path };
-    server.listen({ ...address, backlog }, resolve);
+  const host = await listen(server, place, reusePort).catch((error: Error) => {
+    throw new ListenError(place, error);
   });
   // First, because others may take the connection over.
   if (isBackground) server.unref().prependListener('connection', (socket) => socket.unref());
-  server.removeAllListeners('error');
   server.on('error', () => {}); // A failed accept (out of descriptors, for example) affects that connection only.
   const address = server.address();
-  const bound = address !== null && typeof address === 'object' ? { ...place, port: address.port } : place;
+  const bound = address !== null && typeof address === 'object' ? { ...place, host, port: address.port } : place;
   return { server, place: bound };
+}
+
+/** Resolves to the host that was bound. As in Go, a wildcard of either family accepts connections of both. */
+async function listen(server: Server, { host, port, path }: ListenPlace, reusePort: boolean): Promise<string> {
+  const listenOn = async (address: ListenOptions & { readonly reusePort?: boolean }) => {
+    await once(server.listen({ ...address, backlog }), 'listening');
+    return address.host ?? '';
+  };
+  if (path !== '') return listenOn({ path });
+  if (!isWildcard(host)) return listenOn({ host, port, reusePort });
+  return listenOn({ host: '::', port, reusePort }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'EADDRINUSE') throw error;
+    // Systems without IPv6 refuse it with various errors. Any other cause fails again.
+    return listenOn({ host: '0.0.0.0', port, reusePort });
+  });
 }

@@ -3,9 +3,12 @@
  * host.
  */
 import type { X509Certificate } from 'node:crypto';
-import { lookup, reverse } from 'node:dns/promises';
-import { isIP, SocketAddress } from 'node:net';
+import { setMaxListeners } from 'node:events';
+import { isIP } from 'node:net';
+import { faultText } from '../base/fault.js';
 import { quote } from '../base/go-text.js';
+import { canonicalHost } from '../base/ip.js';
+import { type NameResolver, resolver } from './dns/resolver.js';
 
 export interface CertificateHosts {
   readonly addresses: readonly string[];
@@ -19,14 +22,9 @@ export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectA
   const [addresses, names]: [string[], string[]] = [[], []];
   for (const [, kind, value = ''] of subjectAltName.matchAll(alternativeNames)) {
     if (kind === 'DNS') names.push(value.startsWith('"') ? JSON.parse(value) : value);
-    else if (kind === 'IP Address') addresses.push(shortAddress(value));
+    else if (kind === 'IP Address') addresses.push(canonicalHost(value));
   }
   return { addresses, names };
-}
-
-/** OpenSSL prints `0:0:0:0:0:0:0:1` for `::1`. */
-function shortAddress(address: string): string {
-  return isIP(address) === 6 ? new SocketAddress({ address, family: 'ipv6' }).address : address;
 }
 
 export function isValidFor(certificate: X509Certificate, host: string): boolean {
@@ -50,22 +48,37 @@ export function hostFault(certificate: X509Certificate, host: string): string | 
  * must be one of the certificate's addresses, or belong to one of its names. A certificate without hosts is valid from
  * everywhere.
  */
-export async function originFault(certificate: X509Certificate, address: string): Promise<string | undefined> {
+export async function originFault(
+  certificate: Pick<X509Certificate, 'subjectAltName'>,
+  remoteAddress: string,
+  dns: Pick<NameResolver, 'addressesOf' | 'namesOf'> = resolver(),
+): Promise<string | undefined> {
   const { addresses, names } = hostsOf(certificate);
-  if (addresses.length > 0 && isValidFor(certificate, address)) return undefined;
-  if (names.length === 0) return addresses.length === 0 ? undefined : hostFault(certificate, address);
-  let unknown = '';
-  const nobody = (host: string) => () => {
-    unknown = ` (lookup ${host}: no such host)`;
-    return [];
-  };
-  const called = await reverse(address).catch(nobody(address));
-  if (called.some((name) => names.some((valid) => covers(valid, name)))) return undefined;
-  for (const name of names.filter((each) => !each.startsWith('*.'))) {
-    const found = await lookup(name, { all: true }).catch(nobody(name));
-    if (found.some((each) => each.address === address)) return undefined;
+  const address = canonicalHost(remoteAddress);
+  if (addresses.includes(address)) return undefined;
+  if (names.length === 0)
+    return addresses.length === 0
+      ? undefined
+      : `x509: certificate is valid for ${addresses.join(', ')}, not ${address}`;
+  // All lookups run at once and the first match decides, so a name that gets no answer delays no other.
+  const decided = new AbortController();
+  setMaxListeners(0, decided.signal);
+  const lookups = [
+    dns.namesOf(address, decided.signal).then((all) => all.some((name) => names.some((valid) => covers(valid, name)))),
+    ...names
+      .filter((name) => !name.startsWith('*.'))
+      .map((name) => dns.addressesOf(name, decided.signal).then((all) => all.includes(address))),
+  ];
+  try {
+    await Promise.any(lookups.map(async (matches) => (await matches) || Promise.reject(undefined)));
+    return undefined;
+  } catch (cause) {
+    const last = cause instanceof AggregateError ? cause.errors.findLast((error) => error !== undefined) : cause;
+    const why = last === undefined ? '' : ` (${faultText(last)})`;
+    return `tls: ${quote(address)} does not match any of DNSNames [${names.map(quote).join(' ')}]${why}`;
+  } finally {
+    decided.abort();
   }
-  return `tls: ${quote(address)} does not match any of DNSNames [${names.map(quote).join(' ')}]${unknown}`;
 }
 
 const covers = (valid: string, name: string): boolean =>

@@ -1,11 +1,13 @@
 /** Parses listen URLs, and words the errors of listening as Go does. */
-import { lookup } from 'node:dns/promises';
 import { existsSync, statSync, unlinkSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { dirname } from 'node:path';
+import { canonicalHost, isWildcard, joinHostPort } from '../base/ip.js';
+import { urlAddress } from '../base/urls.js';
+import { LookupError } from './dns/queries.js';
+import { resolver } from './dns/resolver.js';
 
 export interface ListenPlace {
-  /** Empty means all addresses. */
+  /** A name, or an address as Go prints it. For a listener, `0.0.0.0`, `::` and none all mean every address. */
   readonly host: string;
   readonly port: number;
   /** Path of a unix socket. Empty for TCP. */
@@ -16,27 +18,32 @@ export interface ListenPlace {
 
 export const isSecure = (url: string): boolean => /^(?:https|unixs):/.test(url);
 
+/** Throws if the URL is invalid. */
 export function listenPlace(url: string): ListenPlace {
   const secure = isSecure(url);
   const unix = /^unixs?:\/\/(.+)$/.exec(url);
   if (unix !== null) return { host: '', port: 0, path: unix[1] as string, secure };
-  const { hostname, port } = new URL(url);
-  const host = hostname.startsWith('[') ? hostname.slice(1, -1) : hostname;
-  return { host, port: port === '' ? (secure ? 443 : 80) : Number(port), path: '', secure };
+  const address = urlAddress(url);
+  if (!address.ok) throw new Error(address.why);
+  if (!/^[^/]*:\/\/[^/]/.test(url)) throw new Error(`URL address does not have the form "host:port": ${url}`);
+  const { host, port = secure ? 443 : 80 } = address.value;
+  return { host: canonicalHost(host), port, path: '', secure };
 }
 
 /** `127.0.0.1:2379`, `[::]:2379` or the path of a unix socket. */
 export function placeText({ host, port, path }: ListenPlace): string {
-  if (path !== '') return path;
-  return `${host.includes(':') || host === '' ? `[${host === '' ? '::' : host}]` : host}:${port}`;
+  return path === '' ? joinHostPort(host || '::', port) : path;
 }
+
+/** The same text for all places that are one socket. */
+export const placeKey = (place: ListenPlace): string =>
+  placeText(isWildcard(place.host) ? { ...place, host: '' } : place);
 
 /** Resolves a host name to its first IPv4 address, as Go does, so that `localhost` means 127.0.0.1. */
 export async function resolvePlace(place: ListenPlace): Promise<ListenPlace> {
-  if (place.path !== '' || place.host === '' || isIP(place.host) !== 0) return place;
+  if (place.path !== '' || place.host === '') return place;
   try {
-    const { address } = await lookup(place.host, { verbatim: false });
-    return { ...place, host: address };
+    return { ...place, host: await resolver().addressOf(place.host) };
   } catch (error) {
     throw new ListenError(place, error instanceof Error ? error : new Error(String(error)));
   }
@@ -55,6 +62,8 @@ const reasons: Readonly<Record<string, string>> = {
   EADDRNOTAVAIL: 'bind: cannot assign requested address',
   EACCES: 'bind: permission denied',
   EAFNOSUPPORT: 'socket: address family not supported by protocol',
+  EINVAL: 'bind: invalid argument',
+  ENODEV: 'bind: no such device',
   ENOENT: 'bind: no such file or directory',
 };
 
@@ -62,17 +71,16 @@ const reasons: Readonly<Record<string, string>> = {
 export class ListenError extends Error {
   override readonly name = 'ListenError';
 
-  constructor(place: ListenPlace, cause: NodeJS.ErrnoException & { address?: string }) {
+  constructor(place: ListenPlace, cause: NodeJS.ErrnoException) {
     super(listenText(place, cause), { cause });
   }
 }
 
-function listenText(place: ListenPlace, cause: NodeJS.ErrnoException & { address?: string }): string {
-  if (cause.code === 'ENOTFOUND' || cause.code === 'EAI_AGAIN') return `listen tcp: lookup ${place.host}: no such host`;
+function listenText(place: ListenPlace, cause: NodeJS.ErrnoException): string {
+  if (cause instanceof LookupError) return `listen tcp: ${cause.message}`;
   // libuv reports EACCES if the directory of a unix socket is missing.
   const missing = place.path !== '' && cause.code === 'EACCES' && !existsSync(dirname(place.path));
   const reason = reasons[missing ? 'ENOENT' : (cause.code ?? '')] ?? cause.message;
   if (place.path !== '') return `listen unix ${place.path}: ${reason}`;
-  const host = cause.address ?? place.host;
-  return `listen tcp ${host.includes(':') ? `[${host}]` : host}:${place.port}: ${reason}`;
+  return `listen tcp ${joinHostPort(place.host, place.port)}: ${reason}`;
 }

@@ -17,6 +17,7 @@ import type { Server, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { TLSSocket } from 'node:tls';
 import { check } from '../base/check.js';
+import { isWildcard } from '../base/ip.js';
 import type { GrpcServer } from '../wire/grpc/server.js';
 import type { ServerCall } from '../wire/grpc/server-call.js';
 import { ChunkPool } from '../wire/http2/output.js';
@@ -26,7 +27,7 @@ import type { Connections } from './connections.js';
 import { FirstBytes, type FirstProtocol } from './first-bytes.js';
 import { Handshakes, socketBeneath } from './handshakes.js';
 import type { Http1Server } from './http1/server.js';
-import { isSecure, type ListenPlace, listenPlace, placeText, resolvePlace } from './listen-place.js';
+import { isSecure, type ListenPlace, listenPlace, placeKey, placeText, resolvePlace } from './listen-place.js';
 import { factsOf } from './socket-facts.js';
 import { MachineSocket } from './sockets.js';
 import { hasCertificate, type TlsSettings } from './tls-settings.js';
@@ -139,17 +140,17 @@ export class Listener {
     const place = await resolvePlace(listenPlace(url));
     const handshakes = isSecure(url) ? this.#handshakesFor(place, tls) : undefined;
     if (handshakes === undefined && tls !== undefined) this.#options.warnings?.ignored(url, tls);
-    const other = this.#doors.get(placeText(place));
+    const other = this.#doors.get(placeKey(place));
     if (other !== undefined && (handshakes === undefined ? !other.isPlain : other.handshakes === undefined)) {
       other.isPlain = true;
       other.handshakes ??= handshakes;
-      return place;
+      return isWildcard(place.host) ? { ...place, host: '' } : place;
     }
     const door: Door = { isPlain: handshakes === undefined, handshakes };
     // TLS reads its connections by itself.
     const accepted = (socket: Socket) => this.#arrived(door.handshakes === undefined ? takeOver(socket) : socket, door);
     const bound = await bind(place, accepted, this.#options);
-    this.#doors.set(placeText(bound.place), door);
+    this.#doors.set(placeKey(bound.place), door);
     this.#servers.add(bound.server);
     this.#timer ??= setInterval(() => this.#tick(), tickMs).unref();
     return bound.place;

@@ -1,13 +1,14 @@
-/**
- * Resolves host names in URLs through the system's resolver. It retries names that do not resolve, up to a time limit.
- */
-import { lookup } from 'node:dns/promises';
-import { isIP } from 'node:net';
+/** Resolves the hosts in URLs, so that they can be compared. It retries names that do not resolve, up to a time limit. */
+import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parsed, printDuration, quote, refused } from '../base/go-text.js';
+import { faultText } from '../base/fault.js';
+import { type Parsed, parsed, printDuration, quote, refused } from '../base/go-text.js';
+import { joinHostPort, parseIp, printIp } from '../base/ip.js';
 import type { Logger } from '../base/logger.js';
-import { parseMemberUrl, splitHostPort } from '../base/urls.js';
+import { urlAddress, urlOf } from '../base/urls.js';
 import type { Resolve } from '../cluster/same-urls.js';
+import { LookupError } from './dns/queries.js';
+import { resolver } from './dns/resolver.js';
 
 const retryMsDefault = 1000;
 const waitMsMax = 30_000;
@@ -18,56 +19,83 @@ export interface ResolverOptions {
   readonly waitMs?: number;
   readonly retryMs?: number;
   /** Looks up the address of a name, and rejects if it has none. The default is the system's resolver. */
-  readonly find?: (host: string) => Promise<string>;
+  readonly find?: (host: string, signal: AbortSignal) => Promise<string>;
+  /** Is asked after each result. Once it is satisfied, the other names are not waited for. */
+  readonly isEnough?: (resolve: Resolve) => boolean;
 }
 
-/** Looks up each host name in `urls` once. The function that it resolves to answers from these results. */
+/** Looks up all host names in `urls` at once. The function that it resolves to answers from these results. */
 export async function resolverFor(urls: readonly string[], options: ResolverOptions): Promise<Resolve> {
-  const untilMs = performance.now() + (options.waitMs ?? waitMsMax);
-  const addresses = new Map<string, string | undefined>();
-  const resolved = new Map<string, string>();
+  const enough = new AbortController();
+  setMaxListeners(0, enough.signal);
+  const limits = { untilMs: performance.now() + (options.waitMs ?? waitMsMax), signal: enough.signal };
+  const urlsByName = new Map<string, string>();
   for (const url of urls) {
-    const host = nameIn(url);
-    if (host === undefined) continue;
-    if (!addresses.has(host)) addresses.set(host, await addressOf(url, host, untilMs, options));
-    const address = addresses.get(host);
-    if (address === undefined) continue;
-    const shown = isIP(address) === 6 ? `[${address}]` : address;
-    resolved.set(url, url.replace(`//${host}:`, `//${shown}:`));
+    const host = partsOf(url)?.host;
+    if (host !== undefined && parseIp(host) === undefined && !urlsByName.has(host)) urlsByName.set(host, url);
   }
+  const found = new Map<string, Parsed<string>>();
+  const resolve = resolveFrom(found);
+  if (options.isEnough?.(resolve) === true) return resolve;
+  const lookUp = async ([host, url]: [string, string]) => {
+    found.set(host, await addressOf(url, host, limits, options));
+    if (options.isEnough?.(resolve) === true) enough.abort();
+  };
+  await Promise.allSettled([...urlsByName].map(lookUp));
+  return resolve;
+}
+
+function resolveFrom(found: ReadonlyMap<string, Parsed<string>>): Resolve {
   return (wanted) => {
-    const missing = wanted.find((url) => nameIn(url) !== undefined && !resolved.has(url));
-    if (missing === undefined) return parsed(wanted.map((url) => resolved.get(url) ?? url));
-    return refused(`failed to resolve ${quote(missing)} (lookup ${nameIn(missing)}: no such host)`);
+    const resolved: string[] = [];
+    for (const url of wanted) {
+      const result = withAddress(url, found);
+      if (!result.ok) return result;
+      resolved.push(result.value);
+    }
+    return parsed(resolved);
   };
 }
 
-/** Returns the host name that must be resolved, or undefined for an address, a unix socket or `localhost`. */
-function nameIn(url: string): string | undefined {
-  const read = parseMemberUrl(url);
-  if (!read.ok || read.value.scheme.startsWith('unix')) return undefined;
-  const host = splitHostPort(read.value.host)?.host ?? '';
-  return host === '' || host === 'localhost' || isIP(host) !== 0 ? undefined : host;
+/** Undefined for a URL that stays as it is: that of a unix socket, or of `localhost`. */
+function partsOf(url: string): { readonly scheme: string; readonly host: string; readonly port: number } | undefined {
+  const [scheme, address] = [/^https?(?=:)/.exec(url)?.[0], urlAddress(url)];
+  if (scheme === undefined || !address.ok) return undefined;
+  const { host, port = 0 } = address.value;
+  return host === '' || host === 'localhost' ? undefined : { scheme, host, port };
 }
 
+/** An address is rewritten too, because it has many spellings. */
+function withAddress(url: string, found: ReadonlyMap<string, Parsed<string>>): Parsed<string> {
+  const parts = partsOf(url);
+  if (parts === undefined) return parsed(url);
+  const { scheme, host, port } = parts;
+  const ip = parseIp(host);
+  const address = ip === undefined ? (found.get(host) ?? refused(unknown(host))) : parsed(printIp(ip));
+  if (!address.ok) return refused(`failed to resolve ${quote(url)} (${address.why})`);
+  return parsed(urlOf(scheme, joinHostPort(address.value, port)));
+}
+
+const unknown = (host: string) => `lookup ${host}: no such host`;
+
+/** Rejects only if the signal is aborted. */
 async function addressOf(
   url: string,
   host: string,
-  untilMs: number,
-  { log, retryMs = retryMsDefault, find = systemAddress }: ResolverOptions,
-): Promise<string | undefined> {
+  { untilMs, signal }: { readonly untilMs: number; readonly signal: AbortSignal },
+  { log, retryMs = retryMsDefault, find = (name) => resolver().addressOf(name, signal) }: ResolverOptions,
+): Promise<Parsed<string>> {
   for (;;) {
     try {
-      const address = await find(host);
+      const address = await find(host, signal);
       log.info('resolved URL Host', { url, host, 'resolved-addr': address });
-      return address;
+      return parsed(address);
     } catch (cause) {
-      const error = cause instanceof Error ? cause.message : String(cause);
+      signal.throwIfAborted();
+      const error = faultText(cause);
       log.warn('failed to resolve URL Host', { url, host, 'retry-interval': printDuration(retryMs), error });
-      if (performance.now() + retryMs > untilMs) return undefined;
-      await sleep(retryMs);
+      if (performance.now() + retryMs > untilMs) return refused(cause instanceof LookupError ? error : unknown(host));
+      await sleep(retryMs, undefined, { signal });
     }
   }
 }
-
-const systemAddress = async (host: string) => (await lookup(host)).address;

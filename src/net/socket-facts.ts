@@ -4,6 +4,7 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { TLSSocket } from 'node:tls';
+import { joinHostPort } from '../base/ip.js';
 import type { ConnectionFacts } from '../wire/connection-facts.js';
 
 const known = new WeakMap<Duplex, ConnectionFacts>();
@@ -30,8 +31,6 @@ export function identify(socket: TLSSocket, commonName: string): void {
 
 /** Returns `127.0.0.1:51312`, or undefined if there is no address. */
 function addressText(address: string | undefined, port = 0): string | undefined {
-  if (address === undefined) return undefined;
   // A socket that listens for IPv4 and IPv6 shows IPv4 clients as mapped addresses.
-  const host = address.startsWith('::ffff:') ? address.slice(7) : address;
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+  return address === undefined ? undefined : joinHostPort(address.replace(/^::ffff:(?=\d+\.)/, ''), port);
 }

@@ -1,11 +1,13 @@
 /** Looks up SRV records, which name the hosts and ports of a service in a domain. The errors are Go's. */
 import type { SrvRecord } from 'node:dns';
-import * as systemDns from 'node:dns/promises';
-import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
+import systemDns, { Resolver } from 'node:dns/promises';
+import { namesToTry } from './dns/config.js';
+import { LookupError, noSuchHost, reasonOf } from './dns/queries.js';
+import { resolver } from './dns/resolver.js';
+import { thisSystem, withDnsPort } from './dns/system.js';
 
 /** The part of `node:dns/promises`, and of its `Resolver`, that is needed here. */
-export type SrvResolver = Pick<systemDns.Resolver, 'getServers' | 'resolveSrv'>;
+export type SrvResolver = Pick<Resolver, 'getServers' | 'resolveSrv'>;
 
 export const srvSchemes = ['https', 'http'] as const;
 export type SrvScheme = (typeof srvSchemes)[number];
@@ -15,46 +17,43 @@ export function srvService(kind: 'etcd-client' | 'etcd-server', scheme: SrvSchem
   return `${kind}${scheme === 'https' ? '-ssl' : ''}${suffix === '' ? '' : `-${suffix}`}`;
 }
 
-const missing = 'no such host';
-const reasons: Readonly<Record<string, string>> = {
-  ENODATA: missing,
-  ENOTFOUND: missing,
-  ECONNREFUSED: 'connection refused',
-  ETIMEOUT: 'i/o timeout',
-};
-
 /** Returns the records of `_service._tcp.domain`, by priority. Rejects if there are none. */
 export async function srvRecords(
   service: string,
   domain: string,
-  dns: SrvResolver = systemDns,
+  dns = chosenByProgram(),
 ): Promise<readonly SrvRecord[]> {
   const name = `_${service}._tcp.${domain}`;
-  let why = missing;
-  for (const fullName of [name, ...searchDomains(name).map((suffix) => `${name}.${suffix}`)]) {
+  const records = await (dns === undefined ? resolver().srvRecordsOf(name) : recordsFrom(dns, name));
+  return records.toSorted((a, b) => a.priority - b.priority);
+}
+
+async function recordsFrom(dns: SrvResolver, name: string): Promise<readonly SrvRecord[]> {
+  let why = noSuchHost;
+  // The caller's name servers may not know our search domains, so the name as it was given comes first.
+  for (const fullName of namesToTry(name, { ...thisSystem().dns(), ndots: 0 })) {
     try {
-      return (await dns.resolveSrv(fullName)).sort((a, b) => a.priority - b.priority);
+      return await dns.resolveSrv(name.endsWith('.') ? fullName : fullName.slice(0, -1));
     } catch (cause) {
-      why = reasons[cause instanceof Error && 'code' in cause ? String(cause.code) : ''] ?? 'server misbehaving';
-      if (why !== missing) break;
+      why = reasonOf(cause);
+      if (why !== noSuchHost) break;
     }
   }
-  throw new Error(`lookup ${name} on ${withPort(dns.getServers()[0] ?? '')}: ${why}`);
+  throw new LookupError(name, why, withDnsPort(dns.getServers()[0] ?? ''));
 }
 
-/** The domains in which incomplete names are looked up. Node applies them only when it looks up addresses. */
-function searchDomains(name: string): readonly string[] {
-  if (name.endsWith('.')) return [];
-  try {
-    const lists = [...readFileSync('/etc/resolv.conf', 'utf8').matchAll(/^(?:search|domain)[ \t]+(.*\S)/gm)];
-    return lists.at(-1)?.[1]?.split(/\s+/) ?? [];
-  } catch {
-    return [];
-  }
-}
+/** The name servers of this system, for a caller that wraps them. Like Node's resolvers, it searches no domains. */
+export const systemSrv: SrvResolver = {
+  getServers: () => (chosenByProgram() ?? new Resolver()).getServers(),
+  resolveSrv: async (name) =>
+    chosenByProgram()?.resolveSrv(name) ?? [...(await resolver().srvRecordsOf(name.replace(/\.?$/, '.')))],
+};
 
-/** Node omits the port of a name server if it is the usual one. */
-function withPort(server: string): string {
-  const family = isIP(server);
-  return family === 0 ? server : `${family === 6 ? `[${server}]` : server}:53`;
+/** The name servers that Node had found by itself when it was first asked. */
+let nodeServers: string | undefined;
+
+/** Returns Node's default resolver if the program has given it other name servers with `dns.setServers`. */
+function chosenByProgram(): SrvResolver | undefined {
+  nodeServers ??= new Resolver().getServers().join();
+  return systemDns.getServers().join() === nodeServers ? undefined : systemDns;
 }

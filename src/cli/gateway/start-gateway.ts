@@ -1,6 +1,4 @@
 /** Starts the gateway, and keeps it running until a signal. */
-import { lookup } from 'node:dns/promises';
-import { isIP } from 'node:net';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { endOnFault } from '../../host/crash.js';
@@ -8,6 +6,7 @@ import { notifyReady } from '../../host/notify-init.js';
 import { openLogger } from '../../host/open-logger.js';
 import { fdLimit } from '../../host/process-figures.js';
 import { stopOnSignals } from '../../host/signals.js';
+import { resolver } from '../../net/dns/resolver.js';
 import { resolvePlace } from '../../net/listen-place.js';
 import { SecureDialing } from '../../net/secure-dialing.js';
 import { loopText } from '../../proxy/tcp/dialer.js';
@@ -50,7 +49,8 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
   const place = await resolvePlace(settings.place).catch(() => {
     throw new Refusal(`failed to resolve listen host: ${settings.place.host}`);
   });
-  for (const endpoint of endpoints) await refuseLoop(endpoint, new OwnAddress(place.host, place.port), settings);
+  const own = new OwnAddress(place.host, place.port);
+  await Promise.all(endpoints.map((endpoint) => refuseLoop(endpoint, own, settings)));
   if (endpoints.length === 0) throw new Refusal('no endpoints found');
   const gateway = await TcpGateway.listen({
     ...{ place, endpoints, dialing, retryDelayMs, log },
@@ -68,15 +68,20 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
 
 /** Later, addresses are compared at each connection. At the start, a mistake in the flags can still be reported. */
 async function refuseLoop(endpoint: Endpoint, own: OwnAddress, { listenAddr }: GatewaySettings): Promise<void> {
-  const found = isIP(endpoint.host) === 0 ? await addressesOf(endpoint.host) : [endpoint.host];
+  const found = endpoint.host === '' ? [''] : await addressesOf(endpoint.host);
   const loop = found.find((address) => own.isAt(address, endpoint.port));
   if (loop !== undefined) throw new Refusal(loopText(endpoint, loop, listenAddr));
 }
 
+/** A name that gets no answer must not keep the gateway from serving the other endpoints. */
+const lookupMsMax = 1000;
+
 async function addressesOf(host: string): Promise<readonly string[]> {
+  const signal = AbortSignal.timeout(lookupMsMax);
   try {
-    return (await lookup(host, { all: true })).map(({ address }) => address);
+    return await resolver().addressesOf(host, signal);
   } catch {
+    if (signal.aborted) return [];
     throw new Refusal(`failed to resolve endpoint host: ${host}`);
   }
 }

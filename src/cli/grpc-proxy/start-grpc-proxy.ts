@@ -1,14 +1,12 @@
 /** Starts the gRPC proxy, and keeps it running until a signal. */
 import { X509Certificate } from 'node:crypto';
-import * as systemDns from 'node:dns/promises';
 import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { openGuard } from '../../auth/guard.js';
 import { ClientCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
-import { splitHostPort } from '../../base/urls.js';
+import { splitHostPort, urlOf } from '../../base/urls.js';
 import { Channel } from '../../client/channel/channel.js';
 import type { ChannelOptions } from '../../client/channel/options.js';
 import { connect } from '../../client/connect.js';
@@ -24,8 +22,10 @@ import { processFamilies } from '../../http/process-metrics.js';
 import type { Routes } from '../../http/router.js';
 import { commonNameOf } from '../../net/certificate-rules.js';
 import { shareDescriptors } from '../../net/connections.js';
-import { listenPlace } from '../../net/listen-place.js';
+import { resolver } from '../../net/dns/resolver.js';
+import { listenPlace, resolvePlace } from '../../net/listen-place.js';
 import { SecureDialing } from '../../net/secure-dialing.js';
+import { systemSrv } from '../../net/srv-records.js';
 import type { TlsSettings } from '../../net/tls-settings.js';
 import { GrpcProxy } from '../../proxy/grpc/grpc-proxy.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';
@@ -63,7 +63,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   });
   const watch = new ProcessWatch({ clientConnections: () => connections.count, waitingPasswords: () => 0 });
   const channel = new Channel({ ...(await placeOf(settings, log)), ...upstreamOf(settings, log) });
-  for (const endpoint of channel.endpoints) await refuseLoop(endpoint, listenAddr);
+  await Promise.all(channel.endpoints.map((endpoint) => refuseLoop(endpoint, listenAddr)));
   const { minTimeMs, intervalMs, timeoutMs, streamsMax } = ofClients;
   const proxy = new GrpcProxy({
     ...settings,
@@ -83,7 +83,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
     await proxy.close();
     watch.close();
   });
-  await proxy.listen(`${listenTls === undefined ? 'http' : 'https'}://${listenAddr}`, listenTls);
+  await proxy.listen(urlOf(listenTls === undefined ? 'http' : 'https', listenAddr), listenTls);
   log.info('listening for gRPC proxy client requests', { address: listenAddr });
   if (metricsAddr !== '') {
     await proxy.listenToScrapers(metricsAddr, metricsAddr.startsWith('https:') ? listenTls : undefined);
@@ -121,11 +121,18 @@ function refuseNamed(path: string): void {
   if (name !== '') throw new Error(`cert has non empty Common Name (${name}): ${path}`);
 }
 
+/** A name that gets no answer must not keep the proxy from serving through the other endpoints. */
+const lookupMsMax = 1000;
+
 /** A proxy that uses itself would pass each call on for ever. */
 async function refuseLoop(endpoint: string, listenAddr: string): Promise<void> {
-  const [own, { host, port }] = [listenPlace(`http://${listenAddr}`), listenPlace(endpoint)];
-  const found = isIP(host) === 0 ? await systemDns.lookup(host, { all: true }).catch(() => []) : [{ address: host }];
-  if (found.some(({ address }) => new OwnAddress(own.host, own.port).isAt(address, port)))
+  const [listening, { host, port }] = [listenPlace(urlOf('http', listenAddr)), listenPlace(endpoint)];
+  if (port !== listening.port) return;
+  const own = new OwnAddress((await resolvePlace(listening)).host, port);
+  const found = await resolver()
+    .addressesOf(host, AbortSignal.timeout(lookupMsMax))
+    .catch(() => []);
+  if (found.some((address) => own.isAt(address, port)))
     throw new Error(`endpoint ${endpoint} is the address of this proxy (${listenAddr})`);
 }
 
@@ -143,6 +150,6 @@ async function placeOf(settings: GrpcProxySettings, log: Logger): Promise<Channe
 
 /** Finds only endpoints that have certificates, also when the channel looks for them again. */
 const secureDns: ChannelOptions['dns'] = {
-  getServers: () => systemDns.getServers(),
-  resolveSrv: (name) => (name.startsWith('_etcd-client-ssl') ? systemDns.resolveSrv(name) : Promise.resolve([])),
+  getServers: () => systemSrv.getServers(),
+  resolveSrv: (name) => (name.startsWith('_etcd-client-ssl') ? systemSrv.resolveSrv(name) : Promise.resolve([])),
 };

@@ -4,9 +4,9 @@
  * A machine with several addresses would otherwise use any of them. Members that verify certificates refuse a
  * connection from an address that is not in the certificate.
  */
-import { isIP } from 'node:net';
+import { isLoopback, isUnspecified, parseIp, printIp } from '../../base/ip.js';
 import type { Logger } from '../../base/logger.js';
-import { parseMemberUrl, splitHostPort } from '../../base/urls.js';
+import { urlAddress } from '../../base/urls.js';
 import { featureEnabled } from './feature-gates.js';
 import type { Config } from './options.js';
 
@@ -15,16 +15,15 @@ export function localAddressOf(config: Config, log: Logger): string | undefined 
   if (!featureEnabled(config.featureGates, 'SetMemberLocalAddr')) return undefined;
   const urls = { 'advertise-peer-urls': config.initialAdvertisePeerUrls };
   log.info('searching for a suitable member local address in AdvertisePeerURLs', urls);
-  const address = config.initialAdvertisePeerUrls.map(hostOf).find(isReachable);
+  const address = config.initialAdvertisePeerUrls.map(reachableAddressIn).find(Boolean);
   if (address === undefined)
     log.warn('unable to set a member local address due to lack of suitable local addresses', urls);
   else log.info('setting member local address', { LocalAddr: address });
   return address;
 }
 
-function hostOf(url: string): string {
-  const read = parseMemberUrl(url);
-  return (read.ok ? splitHostPort(read.value.host)?.host : undefined) ?? '';
+function reachableAddressIn(url: string): string | undefined {
+  const address = urlAddress(url);
+  const ip = address.ok ? parseIp(address.value.host) : undefined;
+  return ip === undefined || isLoopback(ip) || isUnspecified(ip) ? undefined : printIp(ip);
 }
-
-const isReachable = (host: string): boolean => isIP(host) !== 0 && !/^(?:127\.|0\.0\.0\.0$|::1?$)/.test(host);

@@ -1,6 +1,9 @@
 /** Reads endpoints as users write them: `http://10.0.0.1:2379`, `10.0.0.1:2379`, `unix:///run/etcd.sock`. */
 import { basename } from 'node:path';
 import { quote } from '../../base/go-text.js';
+import { canonicalHost, joinHostPort } from '../../base/ip.js';
+import { urlAddress, urlOf } from '../../base/urls.js';
+import { asciiName } from '../../net/dns/resolver.js';
 import { isSecure, listenPlace } from '../../net/listen-place.js';
 
 export interface Endpoint {
@@ -38,11 +41,8 @@ function endpointOf(text: string, isSecureByDefault: boolean): Endpoint {
   const scheme = /^([^:/]*):\/\//.exec(text)?.[1];
   if (scheme !== undefined && scheme !== 'http' && scheme !== 'https')
     throw new Error(`invalid endpoint ${quote(text)}: its scheme must be http, https, unix or unixs`);
-  // `:2379` is this machine, as in Go.
-  const host = text.startsWith(':') ? `127.0.0.1${text}` : text;
-  const url = scheme === undefined ? `${isSecureByDefault ? 'https' : 'http'}://${host}` : text;
-  if (!URL.canParse(url)) throw new Error(`invalid endpoint ${quote(text)}: it must have the form "host:port"`);
-  return tcpEndpoint(new URL(url), text);
+  const rest = scheme === undefined ? text : text.slice(`${scheme}://`.length);
+  return tcpEndpoint(scheme ?? (isSecureByDefault ? 'https' : 'http'), rest, text);
 }
 
 function unixEndpoint(url: string): Endpoint {
@@ -50,22 +50,22 @@ function unixEndpoint(url: string): Endpoint {
   return { url, place: { path }, isSecure: isSecure(url), authority: 'localhost', serverName: basename(path) };
 }
 
-function tcpEndpoint(parsed: URL, text: string): Endpoint {
-  const { protocol, hostname, pathname, search, hash, username, password } = parsed;
-  if (pathname !== '/' || search !== '' || hash !== '')
-    throw new Error(`invalid endpoint ${quote(text)}: it must not have a path`);
-  if (username !== '' || password !== '')
-    throw new Error(`invalid endpoint ${quote(parsed.host)}: user and password are options of their own`);
-  const port = portOf(parsed, text);
-  const host = hostname.startsWith('[') ? hostname.slice(1, -1) : hostname;
-  const authority = `${hostname}:${port}`;
-  const url = `${protocol}//${authority}`;
-  return { url, place: { host, port }, isSecure: isSecure(url), authority, serverName: host };
-}
-
-/** `URL` omits the usual port of a scheme, even if it was given. */
-function portOf({ protocol, port }: URL, text: string): number {
-  if (port !== '') return Number(port);
-  const given = /:(80|443)\/?$/.exec(text)?.[1];
-  return given === (protocol === 'https:' ? '443' : '80') ? Number(given) : portDefault;
+/** `rest` is what follows the scheme in `text`. */
+function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
+  if (/^[^/?#]*@/.test(rest))
+    throw new Error(
+      `invalid endpoint ${quote(rest.replace(/^.*@|\/$/g, ''))}: user and password are options of their own`,
+    );
+  const address = urlAddress(urlOf(scheme, rest));
+  if (!address.ok || /^(?:$|\/)/.test(rest))
+    throw new Error(`invalid endpoint ${quote(text)}: it must have the form "host:port"`);
+  if (/[/?#]./.test(rest)) throw new Error(`invalid endpoint ${quote(text)}: it must not have a path`);
+  // `:2379` is this machine, as in Go.
+  const name = address.value.host || '127.0.0.1';
+  const host = name.includes(':') ? canonicalHost(name) : asciiName(name).toLowerCase();
+  const { port = portDefault } = address.value;
+  const url = urlOf(scheme, joinHostPort(host, port));
+  // The zone of an address means nothing on another machine.
+  const serverName = host.replace(/%.*/, '');
+  return { url, place: { host, port }, isSecure: isSecure(url), authority: joinHostPort(serverName, port), serverName };
 }

@@ -4,11 +4,12 @@
  * The records name hosts, not members. This member recognizes itself by the addresses of its peer URLs. The others get
  * numbers as names until they have published their own. The errors are etcd's.
  */
-import { lookup } from 'node:dns/promises';
-import { isIP } from 'node:net';
 import { faultText } from '../../base/fault.js';
 import { type Parsed, parsed, quote, refused } from '../../base/go-text.js';
+import { parseIp } from '../../base/ip.js';
 import type { Logger } from '../../base/logger.js';
+import { LookupError } from '../../net/dns/queries.js';
+import { resolver } from '../../net/dns/resolver.js';
 import { listenPlace } from '../../net/listen-place.js';
 import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../../net/srv-records.js';
 
@@ -31,7 +32,7 @@ export interface Lookups {
 }
 
 const systemLookups: Lookups = {
-  addressOf: async (host) => (await lookup(host, { verbatim: false })).address,
+  addressOf: (host) => resolver().addressOf(host),
 };
 
 /** Resolves to the members as `name=url,name=url`. Rejects if there are none, or if this one is not among them. */
@@ -83,9 +84,9 @@ async function ownPlaces({ advertisePeerUrls }: OwnMember, lookups: Lookups): Pr
 
 async function placeOf(host: string, port: number, { addressOf }: Lookups): Promise<Parsed<string>> {
   try {
-    return parsed(`${isIP(host) === 0 ? await addressOf(host) : host} ${port}`);
-  } catch {
-    return refused(`lookup ${host}: no such host`);
+    return parsed(`${parseIp(host) === undefined ? await addressOf(host) : host} ${port}`);
+  } catch (cause) {
+    return refused(cause instanceof LookupError ? cause.message : `lookup ${host}: no such host`);
   }
 }
 
@@ -105,9 +106,13 @@ class SrvSearch {
     const before = this.members.length;
     let why = '';
     try {
-      for (const { name: host, port } of await srvRecords(service, domain, this.lookups.dns)) {
-        const url = `${scheme}://${host}:${port}`;
-        const place = await placeOf(host, port, this.lookups);
+      const records = await srvRecords(service, domain, this.lookups.dns);
+      // All at once, so that names without an answer do not add up.
+      const found = records.map(async ({ name, port }) => ({
+        url: `${scheme}://${name}:${port}`,
+        place: await placeOf(name, port, this.lookups),
+      }));
+      for (const { url, place } of await Promise.all(found)) {
         const ownUrl = place.ok ? this.ownUrls.get(place.value) : undefined;
         if (!place.ok) why = place.why;
         else if (ownUrl === undefined) this.members.push(`${this.#nextNumber()}=${url}`);

@@ -58,7 +58,12 @@ async function refusal(...flags: readonly string[]): Promise<readonly [number, s
 // names when it starts, which misses gateways that listen on all addresses, and names that change.
 test('CVE-2020-15114: at the start', async () => {
   const port = await freePort();
-  const endpoints = [`127.0.0.1:${port}`, `http://localhost:${port}`, `[::ffff:127.0.0.1]:${port}`, `127.1:${port}`];
+  const endpoints = [
+    `127.0.0.1:${port}`,
+    `http://localhost:${port}`,
+    `[::ffff:127.0.0.1]:${port}`,
+    `[0::FFFF:7F00:1]:${port}`,
+  ];
   for (const listen of ['127.0.0.1', '0.0.0.0'])
     for (const endpoint of endpoints) {
       const [code, why] = await refusal(`--listen-addr=${listen}:${port}`, `--endpoints=127.0.0.1:1,${endpoint}`);

@@ -1,18 +1,18 @@
 /** A stream that we open to a peer to receive its messages. It reconnects whenever the connection ends. */
 
-import { connect as connectTcp, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { connect as connectTls } from 'node:tls';
 import { type Bytes, plainBytes } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { AppendOrder } from '../../wire/peer/append-order.js';
 import type { StreamDecoder } from '../../wire/peer/message-stream.js';
 import { type ResponseHead, ResponseReader } from '../../wire/peer/response-reader.js';
 import { messageType } from '../../wire/raftpb/types.js';
+import { HttpRoute } from '../http-route.js';
 import { dialErrorText } from '../tls-errors.js';
 import { type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { Carrier, PeerStatus } from './peer-status.js';
-import { type PeerPlace, tlsHost, type UrlPicker } from './peer-url.js';
+import type { PeerPlace, UrlPicker } from './peer-url.js';
 import { streamRefusal } from './refusals.js';
 
 const redialMs = 100;
@@ -36,7 +36,7 @@ export class IncomingStream {
   readonly #status: PeerStatus;
   readonly #picker: UrlPicker;
   readonly #options: IncomingOptions;
-  #socket: Socket | undefined;
+  #attempt: Attempt | undefined;
   #redial: NodeJS.Timeout | undefined;
   #stopped = false;
 
@@ -55,8 +55,8 @@ export class IncomingStream {
   stop(): void {
     this.#stopped = true;
     clearTimeout(this.#redial);
-    this.#socket?.destroy();
-    this.#socket = undefined;
+    this.#attempt?.close();
+    this.#attempt = undefined;
     this.#setup.log.info('stopped stream reader with remote peer', this.#fields());
   }
 
@@ -69,7 +69,7 @@ export class IncomingStream {
       return;
     }
     const attempt = new Attempt(this.#setup, place, this.#options, this.#status);
-    this.#socket = attempt.socket;
+    this.#attempt = attempt;
     attempt.onEstablished = () => {
       this.#status.activate();
       this.#setup.log.info('established TCP streaming connection with remote peer', this.#fields());
@@ -82,7 +82,7 @@ export class IncomingStream {
   }
 
   #over(attempt: Attempt, reason: string, ended: boolean): void {
-    this.#socket = undefined;
+    this.#attempt = undefined;
     if (this.#stopped) return;
     if (attempt.established) {
       this.#setup.log.warn('lost TCP streaming connection with remote peer', { ...this.#fields(), error: reason });
@@ -106,7 +106,6 @@ export class IncomingStream {
 
 /** One connection, from dialling until it ends. */
 class Attempt {
-  readonly socket: Socket;
   established = false;
   onEstablished: () => void = () => {};
   onOver: (reason: string, ended: boolean) => void = () => {};
@@ -115,6 +114,8 @@ class Attempt {
   readonly #decoder: StreamDecoder;
   readonly #timer: NodeJS.Timeout;
   readonly #order: AppendOrder;
+  readonly #dialing = new AbortController();
+  #socket: Socket | undefined;
   #gapTimer: NodeJS.Timeout | undefined;
   #gapSinceMs = 0;
   #refusal = '';
@@ -128,18 +129,30 @@ class Attempt {
   ) {
     this.#decoder = options.makeDecoder();
     this.#order = new AppendOrder((message) => setup.events.received(message));
-    const socket = connectTo(place, setup);
-    this.socket = socket;
     this.#timer = setTimeout(() => this.#end(`dial tcp ${place.authority}: i/o timeout`), setup.dialTimeoutMs);
-    socket.on(place.secure ? 'secureConnect' : 'connect', () => {
-      clearTimeout(this.#timer);
-      socket.setTimeout(setup.timeouts.readMs, () => this.#unlessHeard(() => this.#end('i/o timeout')));
-      socket.write(requestText(place, options.path, { ...requestHeaders(setup), 'X-Raft-To': idToHex(status.id) }));
-    });
+    const route = new HttpRoute(place, { dialing: setup.dialing });
+    route.dial(this.#dialing.signal).then(
+      (socket) => this.#connected(socket, route, options.path),
+      (error: Error) => this.#end(dialErrorText(error)),
+    );
+  }
+
+  close(): void {
+    this.#dialing.abort();
+    this.#socket?.destroy();
+  }
+
+  #connected(socket: Socket, route: HttpRoute, path: string): void {
+    const { setup, status } = this;
+    this.#socket = socket;
+    clearTimeout(this.#timer);
+    socket.setTimeout(setup.timeouts.readMs, () => this.#unlessHeard(() => this.#end('i/o timeout')));
+    socket.write(requestText(route, path, { ...requestHeaders(setup), 'X-Raft-To': idToHex(status.id) }));
     socket.on('data', (chunk: Buffer) => this.#receive(plainBytes(chunk)));
     socket.on('end', () => this.#end(this.#refused() ?? 'EOF', true));
     socket.on('error', (error) => this.#end(dialErrorText(error)));
     socket.on('close', () => this.#end('connection closed', true));
+    if (this.#dialing.signal.aborted) socket.destroy();
   }
 
   #receive(chunk: Bytes): void {
@@ -205,9 +218,9 @@ class Attempt {
    * the meantime is read first.
    */
   #unlessHeard(act: () => void): void {
-    const { bytesRead } = this.socket;
+    const bytesRead = this.#socket?.bytesRead;
     setImmediate(() => {
-      if (!this.#over && this.socket.bytesRead === bytesRead) act();
+      if (!this.#over && this.#socket?.bytesRead === bytesRead) act();
     });
   }
 
@@ -234,18 +247,12 @@ class Attempt {
     clearTimeout(this.#timer);
     clearTimeout(this.#gapTimer);
     this.#order.release();
-    this.socket.destroy();
+    this.close();
     this.onOver(reason, ended);
   }
 }
 
-function connectTo(place: PeerPlace, setup: PeerSetup): Socket {
-  const target = place.path === '' ? { host: place.host, port: place.port } : { path: place.path };
-  const options = { ...target, ...setup.dialing.from, noDelay: true, keepAlive: true };
-  return place.secure ? connectTls({ ...options, ...setup.dialing.to(tlsHost(place)) }) : connectTcp(options);
-}
-
-function requestText(place: PeerPlace, path: string, headers: Readonly<Record<string, string>>): string {
-  const lines = Object.entries({ Host: place.authority, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
-  return `GET ${path} HTTP/1.1\r\n${lines.join('')}\r\n`;
+function requestText(route: HttpRoute, path: string, headers: Readonly<Record<string, string>>): string {
+  const lines = Object.entries({ ...route.headers, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
+  return `GET ${route.target(path)} HTTP/1.1\r\n${lines.join('')}\r\n`;
 }

@@ -1,11 +1,11 @@
 /** Single HTTP requests to peers over kept connections: posted messages, probes, and requests between members. */
-import { Agent, type ClientRequest, type IncomingMessage, request as requestHttp } from 'node:http';
-import { request as requestHttps, Agent as SecureAgent } from 'node:https';
+import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
+import { HttpRoute, RouteAgent } from '../http-route.js';
 import type { SecureDialing } from '../secure-dialing.js';
 import { dialErrorText } from '../tls-errors.js';
-import { type PeerPlace, tlsHost } from './peer-url.js';
+import type { PeerPlace } from './peer-url.js';
 
 export interface HttpAsk {
   readonly method: 'GET' | 'POST';
@@ -35,9 +35,7 @@ const answerBytesMax = 4 * 1024 * 1024;
 export const bodyTooLarge = 'request body too large';
 
 export class PeerHttp {
-  readonly #agent = new Agent({ keepAlive: true });
-  /** Sessions are not resumed, because the peer's certificate would then not be checked. */
-  readonly #secureAgent = new SecureAgent({ keepAlive: true, maxCachedSessions: 0 });
+  readonly #agent = new RouteAgent({ keepAlive: true });
   readonly #dialing: SecureDialing;
 
   constructor(dialing: SecureDialing) {
@@ -79,22 +77,12 @@ export class PeerHttp {
 
   /** Opens a request whose body the caller writes. */
   open(place: PeerPlace, ask: HttpHeadAsk, answered: (message: IncomingMessage) => void): ClientRequest {
-    const { method, path } = ask;
-    const target = place.path === '' ? { host: place.host, port: place.port } : { socketPath: place.path };
-    const options = {
-      ...target,
-      ...this.#dialing.from,
-      method,
-      path,
-      headers: { Host: place.authority, ...ask.headers },
-    };
-    if (!place.secure) return requestHttp({ ...options, agent: this.#agent }, answered);
-    return requestHttps({ ...options, ...this.#dialing.to(tlsHost(place)), agent: this.#secureAgent }, answered);
+    const { method, path, headers } = ask;
+    return this.#agent.open(new HttpRoute(place, { dialing: this.#dialing }), { method, path, headers }, answered);
   }
 
   close(): void {
     this.#agent.destroy();
-    this.#secureAgent.destroy();
   }
 }
 

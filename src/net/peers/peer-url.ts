@@ -9,12 +9,10 @@ export interface PeerPlace extends ListenPlace {
 
 export function peerPlace(url: string): PeerPlace {
   const place = listenPlace(url);
-  const authority = url.replace(/^[a-z]+:\/\//, '').replace(/\/.*$/, '') || 'localhost';
+  // The zone of an address means nothing on another machine.
+  const authority = url.replace(/^[a-z]+:\/\/(?:[^/]*@)?|[/?#].*$/gi, '').replace(/%.*\]/, ']') || 'localhost';
   return { ...place, url, authority };
 }
-
-/** The host that the peer's certificate must be valid for. */
-export const tlsHost = ({ host, path }: PeerPlace): string => (path === '' ? host : 'localhost');
 
 /**
  * Parses the URLs and skips invalid ones, because the membership may contain any text. Without a valid URL, a member

@@ -1,6 +1,5 @@
 /** One attempt to get a response from one member, with a timeout for each of its parts. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
-import type { Socket } from 'node:net';
 import type { Bytes } from '../../base/bytes.js';
 import type { HttpHeadAsk, PeerHttp } from '../../net/peers/peer-http.js';
 import { peerPlace } from '../../net/peers/peer-url.js';
@@ -42,7 +41,8 @@ export class Attempt {
         this.#isOver = true;
         answered(response);
       });
-      request.on('socket', (socket) => this.#connecting(socket));
+      this.#limit(timeouts.dialMs, 'dial');
+      request.on('socket', () => this.#connected());
       request.on('finish', () => this.#sent());
       request.on('error', (error) => {
         clearTimeout(this.#timer);
@@ -66,14 +66,9 @@ export class Attempt {
     this.#request.destroy();
   }
 
-  #connecting(socket: Socket): void {
-    const connected = () => {
-      this.#mayBeSeen = true;
-      this.#limit(this.#timeouts.writeMs, 'write');
-    };
-    if (!socket.connecting) return connected();
-    this.#limit(this.#timeouts.dialMs, 'dial');
-    socket.once('encrypted' in socket ? 'secureConnect' : 'connect', connected);
+  #connected(): void {
+    this.#mayBeSeen = true;
+    this.#limit(this.#timeouts.writeMs, 'write');
   }
 
   #sent(): void {

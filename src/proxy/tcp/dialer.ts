@@ -1,8 +1,7 @@
-/** Opens the gateway's connections to the cluster, but none to the gateway itself. */
-import { type LookupAddress, type LookupOptions, lookup } from 'node:dns';
-import { once } from 'node:events';
-import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
-import { connect as secure } from 'node:tls';
+/** Opens the gateway's connections to the cluster, but none to the gateway itself. As in etcd, they use no HTTP proxy. */
+import type { Socket } from 'node:net';
+import { joinHostPort, parseIp } from '../../base/ip.js';
+import { type DialOptions, dial } from '../../net/dial.js';
 import type { SecureDialing } from '../../net/secure-dialing.js';
 import { dialErrorText } from '../../net/tls-errors.js';
 import type { OwnAddress } from './own-address.js';
@@ -24,21 +23,8 @@ export class Dialer {
   }
 
   /** Rejects with the error text that Go would give, or if `client` leaves. */
-  async dial(endpoint: Endpoint, client?: Socket): Promise<Socket> {
-    const { host, port } = endpoint;
-    if (isIP(host) !== 0 && this.#options.own.isAt(host, port)) throw this.#loop(endpoint, host);
-    const socket = connect({
-      ...{ host, port, lookup: this.#lookupFor(endpoint), allowHalfOpen: true },
-      ...{ noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 },
-    });
-    const leave = () => socket.destroy(new Error('the client has left'));
-    client?.once('close', leave);
-    try {
-      await this.#until(socket, 'connect');
-      return socket;
-    } finally {
-      client?.off('close', leave);
-    }
+  dial(endpoint: Endpoint, client?: Socket): Promise<Socket> {
+    return this.#connect(endpoint, { allowHalfOpen: true }, client);
   }
 
   /**
@@ -46,39 +32,34 @@ export class Dialer {
    * themselves, but those that do not would otherwise give their passwords to whoever forged a DNS record.
    */
   async probe(endpoint: Endpoint): Promise<void> {
-    const socket = await this.dial(endpoint);
-    try {
-      if (!endpoint.needsProof) return;
-      await this.#until(secure({ socket, ...this.#options.dialing.to(endpoint.host) }), 'secureConnect');
-    } finally {
-      socket.destroy();
-    }
+    const tls = endpoint.needsProof ? this.#options.dialing.to(endpoint.host) : undefined;
+    (await this.#connect(endpoint, { tls })).destroy();
   }
 
-  async #until(socket: Socket, event: 'connect' | 'secureConnect'): Promise<void> {
+  async #connect(endpoint: Endpoint, how: Partial<DialOptions>, client?: Socket): Promise<Socket> {
+    const { host, port } = endpoint;
     const { timeoutMs } = this.#options;
-    const late = setTimeout(() => socket.destroy(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs);
+    const filter = (addresses: readonly string[]) => this.#withoutOwn(addresses, endpoint);
+    if (host === '' || parseIp(host) !== undefined) filter([host]);
+    const dialing = new AbortController();
+    const leave = () => dialing.abort(new Error('the client has left'));
+    const late = setTimeout(() => dialing.abort(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs);
+    client?.once('close', leave);
     try {
-      await once(socket, event);
+      return await dial({ ...how, host, port, filter, signal: dialing.signal });
     } catch (cause) {
-      socket.destroy();
       throw new Error(cause instanceof Error ? dialErrorText(cause) : String(cause), { cause });
     } finally {
       clearTimeout(late);
+      client?.off('close', leave);
     }
   }
 
-  /** Resolves a host name to its addresses other than the gateway's own. */
-  #lookupFor(endpoint: Endpoint): LookupFunction {
-    return (name, options, done) => {
-      lookup(name, { ...options, all: true }, (error, found) => {
-        if (error !== null) return done(new Error(`dial tcp: lookup ${name}: no such host`, { cause: error }), []);
-        const others = found.filter(({ address }) => !this.#options.own.isAt(address, endpoint.port));
-        const [first] = others;
-        if (first === undefined) return done(this.#loop(endpoint, found[0]?.address ?? name), []);
-        answer(options, others, first, done);
-      });
-    };
+  /** Throws if the endpoint has no address but the gateway's. */
+  #withoutOwn(addresses: readonly string[], endpoint: Endpoint): readonly string[] {
+    const others = addresses.filter((address) => !this.#options.own.isAt(address, endpoint.port));
+    if (others.length === 0) throw this.#loop(endpoint, addresses[0] ?? endpoint.host);
+    return others;
   }
 
   #loop(endpoint: Endpoint, address: string): Error {
@@ -88,16 +69,6 @@ export class Dialer {
 
 /** The text is etcd's. */
 export function loopText({ host, port }: Endpoint, address: string, listenAddr: string): string {
-  const way = `${host}:${port}->${address}:${port}`;
+  const way = `${joinHostPort(host, port)}->${joinHostPort(address, port)}`;
   return `SRV or endpoint (${way}) should not resolve to the gateway listen addr (${listenAddr})`;
-}
-
-function answer(
-  { all = false }: LookupOptions,
-  found: LookupAddress[],
-  first: LookupAddress,
-  done: Parameters<LookupFunction>[2],
-): void {
-  if (all) done(null, found);
-  else done(null, first.address, first.family);
 }

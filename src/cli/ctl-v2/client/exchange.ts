@@ -1,7 +1,9 @@
 /** A single HTTP request to a member. */
-import { type IncomingMessage, request as plainRequest } from 'node:http';
-import { request as secureRequest } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { anyOf } from '../../../base/any-of.js';
+import { responseTo } from '../../../net/ask.js';
+import { HttpRoute } from '../../../net/http-route.js';
+import { peerPlace } from '../../../net/peers/peer-url.js';
 import type { SecureDialing } from '../../../net/secure-dialing.js';
 import { dialErrorText } from '../../../net/tls-errors.js';
 import { Unanswered } from './errors.js';
@@ -50,7 +52,7 @@ export async function exchange(endpoint: string, asked: Asked, access: Access, l
     });
     if (status < 300 || status > 399) return { status, index: String(headers['x-etcd-index'] ?? '0'), body };
     if (headers.location === undefined) throw new Unanswered('location header not set', false);
-    url = new URL(headers.location, url).href;
+    url = /^\/(?!\/)/.test(headers.location) ? originOf(url) + headers.location : new URL(headers.location, url).href;
   }
   throw new Unanswered('client: too many redirects', false);
 }
@@ -59,7 +61,7 @@ async function requestOnce(url: string, asked: Asked, access: Access, { signal, 
   const late = new AbortController();
   const timer = headMs === 0 ? undefined : setTimeout(() => late.abort(), headMs);
   try {
-    const response = await responseTo(url, asked, access, anyOf(signal, late.signal));
+    const response = await send(url, asked, access, anyOf(signal, late.signal));
     clearTimeout(timer);
     const pieces: Buffer[] = [];
     for await (const piece of response) pieces.push(piece as Buffer);
@@ -68,35 +70,43 @@ async function requestOnce(url: string, asked: Asked, access: Access, { signal, 
   } catch (cause) {
     clearTimeout(timer);
     throw late.signal.aborted
-      ? new Unanswered(`client: endpoint ${new URL(url).origin} exceeded header timeout`, false)
+      ? new Unanswered(`client: endpoint ${originOf(url).replace(userInfoOf(url), '')} exceeded header timeout`, false)
       : cause;
   }
 }
 
-function responseTo(
+function send(
   url: string,
   { method, body, type }: Asked,
   { dialing, domain, login }: Access,
   signal: AbortSignal,
 ): Promise<IncomingMessage> {
-  const { protocol, hostname } = new URL(url);
+  const origin = originOf(url);
+  const { pathname, search, username, password } = new URL(`http://${userInfoOf(url)}host${url.slice(origin.length)}`);
+  const credentials = login ?? (username === '' ? undefined : decodeURIComponent(`${username}:${password}`));
   const headers = {
     ...(type !== undefined && { 'Content-Type': type }),
     ...(body !== undefined && { 'Content-Length': Buffer.byteLength(body) }),
-    ...(login !== undefined && { Authorization: `Basic ${Buffer.from(login).toString('base64')}` }),
+    ...(credentials !== undefined && { Authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }),
   };
-  const options = { method, headers, signal, agent: false };
-  const host = hostname.replace(/^\[(.*)\]$/, '$1');
-  return new Promise((resolve, reject) => {
-    const sent =
-      protocol === 'https:'
-        ? secureRequest(url, { ...options, ...dialing.to(domain ?? host) }, resolve)
-        : plainRequest(url, options, resolve);
-    sent.on('error', reject).end(body);
-  });
+  const route = new HttpRoute(peerPlace(origin), { dialing, serverName: domain });
+  return responseTo(route, { method, path: pathname + search, headers, signal }, body);
 }
 
-const gone = ['ECONNREFUSED', 'ECONNRESET', 'EHOSTUNREACH', 'ENETUNREACH', 'ETIMEDOUT', 'ENOTFOUND', 'EAI_AGAIN'];
+/** `URL` is of no use for the host, because it refuses the zone of an IPv6 address. */
+const originOf = (url: string): string => /^[^/]*\/\/[^/?#]*/.exec(url)?.[0] ?? url;
+const userInfoOf = (url: string): string => /\/\/(.*@)/.exec(originOf(url))?.[1] ?? '';
+
+const gone = [
+  'ECONNREFUSED',
+  'ECONNRESET',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'ETIMEDOUT',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+  'EPROXY',
+];
 
 function unanswered(cause: unknown): Unanswered {
   if (cause instanceof Unanswered) return cause;

@@ -1,0 +1,132 @@
+/**
+ * Opens connections. All programs dial here, so that names, proxies and TLS work alike in each.
+ *
+ *     const socket = await dial({ host, port, proxy: proxyFor({ host, port }, 'grpc'), signal });
+ */
+import { connect, type LookupFunction, type OnReadOpts, type Socket } from 'node:net';
+import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
+import { faultText } from '../base/fault.js';
+import { canonicalHost, parseIp } from '../base/ip.js';
+import type { HostPort } from '../base/urls.js';
+import { inDialOrder } from './dns/dial-order.js';
+import { LookupError } from './dns/queries.js';
+import { asciiName, resolver } from './dns/resolver.js';
+import type { ProxyServer } from './proxy-rules.js';
+import { dialErrorText } from './tls-errors.js';
+import { openTunnel } from './tunnel.js';
+
+export interface DialOptions extends HostPort {
+  /** A unix socket, instead of host and port. Empty for TCP. */
+  readonly path?: string | undefined;
+  readonly tls?: ConnectionOptions | undefined;
+  readonly proxy?: ProxyServer | undefined;
+  /** Verifies a proxy whose URL begins with `https`. Default: by the authorities that Node trusts. */
+  readonly proxyTls?: ConnectionOptions | undefined;
+  /** The connection ends at an HTTP proxy, which passes on requests. Otherwise the proxy is asked for a tunnel. */
+  readonly isForwarded?: boolean;
+  readonly localAddress?: string | undefined;
+  /** Chooses among the addresses of a name. It may throw. */
+  readonly filter?: (addresses: readonly string[]) => readonly string[];
+  readonly allowHalfOpen?: boolean;
+  /** Used for a direct connection without TLS. Others emit 'data'. */
+  readonly onread?: OnReadOpts;
+  /** The connection does not keep the process running. */
+  readonly isBackground?: boolean;
+  /** Gives up, with its reason as the error. It has no effect on a connection that is established. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** As in Go. Probes also keep firewalls from forgetting an idle connection. */
+const keepaliveDelayMs = 15_000;
+
+/** Resolves once the connection is established, with its tunnel and its TLS handshake. */
+export async function dial(options: DialOptions): Promise<Socket> {
+  const { host, port, path = '', tls, proxy } = options;
+  if (proxy === undefined || path !== '') return dialDirectly(options);
+  const socket = await dialProxy(proxy, options);
+  if (options.isForwarded === true) return socket;
+  await step(socket, options, openTunnel(socket, proxy, { host, port }));
+  return tls === undefined ? socket : established(connectSecurely({ ...tlsTo(host, tls), socket }), options);
+}
+
+async function dialDirectly(options: DialOptions): Promise<Socket> {
+  options.signal?.throwIfAborted();
+  const { port, path = '', tls, localAddress, allowHalfOpen = false, onread } = options;
+  // As in Go, no host means this machine.
+  const host = canonicalHost(options.host) || '127.0.0.1';
+  const lookup = lookupWith(options);
+  const place = path === '' ? { host, port, lookup, ...(localAddress !== undefined && { localAddress }) } : { path };
+  const common = { ...place, allowHalfOpen };
+  const socket =
+    tls === undefined
+      ? connect({ ...common, ...(onread && { onread }) })
+      : connectSecurely({ ...(path === '' ? tlsTo(host, tls) : tls), ...common });
+  await established(socket, options);
+  return socket.setNoDelay(true).setKeepAlive(true, keepaliveDelayMs);
+}
+
+async function dialProxy({ host, port, protocol }: ProxyServer, options: DialOptions): Promise<Socket> {
+  const { proxyTls = {}, localAddress, isBackground = false, signal } = options;
+  const tls = protocol === 'https' ? proxyTls : undefined;
+  try {
+    return await dialDirectly({ host, port, tls, localAddress, isBackground, signal });
+  } catch (cause) {
+    const why = cause instanceof Error ? dialErrorText(cause) : faultText(cause);
+    throw Object.assign(new Error(`proxyconnect tcp: ${why}`, { cause }), { code: 'EPROXY' });
+  }
+}
+
+/** The name that the server is told (SNI) must be in ASCII, and have no final dot. */
+function tlsTo(host: string, tls: ConnectionOptions): ConnectionOptions {
+  const { servername = parseIp(host) === undefined ? host : '' } = tls;
+  return { ...tls, host, servername: asciiName(servername).replace(/\.$/, '') };
+}
+
+function lookupWith({ localAddress, filter = (all) => all, signal }: DialOptions): LookupFunction {
+  const find = async (name: string) => {
+    const all = filter(await resolver().addressesOf(name, signal));
+    // A socket that is bound to an address reaches only addresses of that family.
+    const usable = all.filter((each) => localAddress === undefined || familyOf(each) === familyOf(localAddress));
+    if (usable.length === 0) throw new LookupError(name, 'no suitable address found');
+    return inDialOrder(usable).map((address) => ({ address, family: familyOf(address) }));
+  };
+  return (name, { all }, done) => {
+    find(name).then(
+      (found) => (all === true ? done(null, found) : done(null, found[0]?.address ?? '', found[0]?.family)),
+      (cause: Error) => done(cause instanceof LookupError ? whileDialing(cause) : cause, []),
+    );
+  };
+}
+
+const familyOf = (address: string) => (address.includes(':') ? 6 : 4);
+
+const whileDialing = (cause: LookupError): Error =>
+  Object.assign(new Error(`dial tcp: ${cause.message}`, { cause }), { code: cause.code });
+
+async function established(socket: Socket, options: DialOptions): Promise<Socket> {
+  if (options.isBackground === true) socket.unref();
+  const done = new Promise<void>((resolve, reject) => {
+    socket.once('encrypted' in socket ? 'secureConnect' : 'connect', resolve);
+    // It stays, because an error can come before the caller listens.
+    socket.on('error', reject);
+    socket.once('close', () => reject(new Error('EOF')));
+  });
+  await step(socket, options, done);
+  return socket;
+}
+
+/** Waits for one step of dialling. The socket is closed if that fails, or if the caller gives up. */
+async function step(socket: Socket, { signal }: DialOptions, done: Promise<void>): Promise<void> {
+  const giveUp = () => socket.destroy();
+  if (signal?.aborted === true) giveUp();
+  signal?.addEventListener('abort', giveUp);
+  try {
+    await done;
+    signal?.throwIfAborted();
+  } catch (cause) {
+    socket.destroy();
+    throw signal?.aborted === true ? signal.reason : cause;
+  } finally {
+    signal?.removeEventListener('abort', giveUp);
+  }
+}

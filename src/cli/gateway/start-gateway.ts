@@ -1,6 +1,7 @@
 /** Starts the gateway, and keeps it running until a signal. */
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
+import { openArguments } from '../../base/open-arguments.js';
 import { endOnFault } from '../../host/crash.js';
 import { notifyReady } from '../../host/notify-init.js';
 import { openLogger } from '../../host/open-logger.js';
@@ -27,7 +28,7 @@ class Refusal extends Error {
 export async function startGateway(flags: FlagValues, output: Output): Promise<number> {
   const log = openLogger(defaultLogSettings);
   endOnFault(log);
-  log.info('Running: ', { args: process.argv.slice(1) });
+  log.info('Running: ', { args: openArguments(process.argv.slice(1)) });
   try {
     const settings = readGatewaySettings(flags);
     if (!settings.ok) throw new Refusal(settings.why);

@@ -11,13 +11,14 @@ import { Channel } from '../../client/channel/channel.js';
 import type { ChannelOptions } from '../../client/channel/options.js';
 import { connect } from '../../client/connect.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
+import { authService } from '../../gen/api.js';
 import { endOnFault } from '../../host/crash.js';
 import { notifyReady } from '../../host/notify-init.js';
 import { openLogger } from '../../host/open-logger.js';
 import { ownCertificate } from '../../host/own-certificate.js';
 import { fdLimit, ProcessWatch } from '../../host/process-figures.js';
 import { stopOnSignals } from '../../host/signals.js';
-import { debugRoutes } from '../../http/debug-pages.js';
+import { type DebugParts, debugRoutes } from '../../http/debug-pages.js';
 import { processFamilies } from '../../http/process-metrics.js';
 import type { Routes } from '../../http/router.js';
 import { commonNameOf } from '../../net/certificate-rules.js';
@@ -74,7 +75,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
       keepalive: { permitWithoutStream: false, minTimeMs, intervalMs, timeoutMs },
     },
     connections,
-    pages: hasPprof ? await profilePages(watch) : new Map(),
+    pages: hasPprof ? await profilePages(watch, channel) : new Map(),
     self: advertised === '' ? undefined : connect(advertised, { tls: listenTls, log }),
     families: () => processFamilies(watch.figures()),
     log,
@@ -93,10 +94,16 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   notifyReady(log, process.env);
 }
 
-async function profilePages({ argv, gzip }: ProcessWatch): Promise<Routes> {
+async function profilePages({ argv, gzip }: ProcessWatch, channel: Channel): Promise<Routes> {
   const { V8Profiler } = await import('../../host/profiler.js');
   const profiler = new V8Profiler(({ url, lineNumber }) => ({ url, lineNumber }));
-  return debugRoutes({ profiler, gzip, argv, guard: openGuard, beforeStandstill: (ready) => ready() });
+  // The heap holds the tokens and passwords of all clients. Only root may list the users, if there are any.
+  const askCluster: DebugParts['askCluster'] = (token = '', answered) =>
+    void channel.call(authService.userList, {}, { token }).then(
+      () => answered(undefined),
+      (cause: unknown) => answered(faultText(cause)),
+    );
+  return debugRoutes({ profiler, gzip, argv, askCluster, guard: openGuard, beforeStandstill: (ready) => ready() });
 }
 
 function listenTlsOf({ listenTls, autoTls, listenAddr }: GrpcProxySettings, log: Logger): TlsSettings | undefined {

@@ -7,6 +7,7 @@
 import { quote } from '../../base/go-text.js';
 import { parseJson } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
+import { withoutPassword } from '../../base/open-arguments.js';
 import type { Registrant } from '../../cluster/discovery.js';
 import type { Answer } from '../../net/ask.js';
 import { SecureDialing } from '../../net/secure-dialing.js';
@@ -45,7 +46,7 @@ export class UrlRegistry implements JoinableRegistry {
     this.#url.pathname = this.#url.pathname.replace(/\/+$/, '');
     this.#proxy = proxy === '' ? undefined : webUrl(proxy.includes('://') ? proxy : `http://${proxy}`, 'proxy address');
     if (this.#proxy?.protocol === 'https:')
-      throw new RegistryRefusal(`invalid proxy address ${quote(withoutLogin(proxy))}: use http`);
+      throw new RegistryRefusal(`invalid proxy address ${quote(withoutPassword(proxy))}: use http`);
     this.#timeoutMs = requestTimeoutMs;
     this.#dialing = new SecureDialing({}, log);
     this.members = `${this.#url.pathname}/`;
@@ -97,7 +98,7 @@ export class UrlRegistry implements JoinableRegistry {
     url.pathname += below;
     url.search = query;
     const answer = await fetchWeb({ url, proxy: this.#proxy, dialing: this.#dialing, ...more });
-    if (answer.status >= 500) throw new Error(`${withoutLogin(url.href)} answers with status ${answer.status}`);
+    if (answer.status >= 500) throw new Error(`${withoutPassword(url.href)} answers with status ${answer.status}`);
     return answer;
   }
 }
@@ -105,11 +106,9 @@ export class UrlRegistry implements JoinableRegistry {
 function webUrl(text: string, what: string): URL {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol !== 'http:' && url?.protocol !== 'https:')
-    throw new RegistryRefusal(`invalid ${what} ${quote(withoutLogin(text))}`);
+    throw new RegistryRefusal(`invalid ${what} ${quote(withoutPassword(text))}`);
   return url;
 }
-
-const withoutLogin = (url: string): string => url.replace(/^(\w+:\/\/)?.*@/s, '$1xxxxx@');
 
 const tableOf = (value: unknown): Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null ? { ...value } : {};

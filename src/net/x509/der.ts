@@ -1,0 +1,155 @@
+/**
+ * Reads DER, the encoding of certificates. It is as strict as Go's reader: each length and number has only one spelling.
+ *
+ * Source: ITU-T X.690, sections 8 and 10.
+ */
+
+export const tag = {
+  boolean: 0x01,
+  integer: 0x02,
+  bitString: 0x03,
+  octetString: 0x04,
+  objectId: 0x06,
+  utcTime: 0x17,
+  generalizedTime: 0x18,
+  sequence: 0x30,
+  set: 0x31,
+} as const;
+
+/** The tag of the field `[number]`, if it holds a plain value. */
+export const field = (number: number): number => 0x80 | number;
+/** The tag of the field `[number]`, if it holds further elements. */
+export const nestedField = (number: number): number => 0xa0 | number;
+
+export interface Element {
+  readonly tag: number;
+  readonly content: Buffer;
+  /** With tag and length. */
+  readonly whole: Buffer;
+}
+
+/** Each method takes the next element, and throws `x509: malformed <what>` if it is not of the expected kind. */
+export class DerReader {
+  #rest: Buffer;
+
+  constructor(
+    bytes: Buffer,
+    readonly what: string,
+  ) {
+    this.#rest = bytes;
+  }
+
+  get isEmpty(): boolean {
+    return this.#rest.length === 0;
+  }
+
+  has(expected: number): boolean {
+    return this.#rest[0] === expected;
+  }
+
+  malformed(): Error {
+    return new Error(`x509: malformed ${this.what}`);
+  }
+
+  next(expected?: number): Element {
+    const element = this.peek(expected);
+    this.#rest = this.#rest.subarray(element.whole.length);
+    return element;
+  }
+
+  /** Returns the next element without taking it. */
+  peek(expected?: number): Element {
+    const rest = this.#rest;
+    const [found, short] = [rest[0], rest[1]];
+    if (found === undefined || short === undefined) throw this.malformed();
+    if ((found & 0x1f) === 0x1f || found !== (expected ?? found)) throw this.malformed();
+    let [start, length] = [2, short];
+    if (short >= 0x80) {
+      const lengthBytes = short & 0x7f;
+      start += lengthBytes;
+      if (lengthBytes === 0 || lengthBytes > 4 || start > rest.length || rest[2] === 0) throw this.malformed();
+      length = rest.readUIntBE(2, lengthBytes);
+      if (length < 0x80) throw this.malformed();
+    }
+    const end = start + length;
+    if (end > rest.length) throw this.malformed();
+    return { tag: found, content: rest.subarray(start, end), whole: rest.subarray(0, end) };
+  }
+
+  /** Returns a reader of the elements inside the next one. */
+  enter(expected: number = tag.sequence, what = this.what): DerReader {
+    return new DerReader(this.next(expected).content, what);
+  }
+
+  /** Calls `read` until no element is left. */
+  all<T>(read: (reader: DerReader) => T): T[] {
+    const values: T[] = [];
+    while (!this.isEmpty) values.push(read(this));
+    return values;
+  }
+
+  /** Reads a boolean that is left out if it is false. */
+  flag(): boolean {
+    if (!this.has(tag.boolean)) return false;
+    const { content } = this.next();
+    if (content.length !== 1 || (content[0] !== 0 && content[0] !== 0xff)) throw this.malformed();
+    return content[0] !== 0;
+  }
+
+  integer(expected: number = tag.integer): bigint {
+    const { content } = this.next(expected);
+    const [first, second] = [content[0], content[1]];
+    const isPadded = second !== undefined && first === (second < 0x80 ? 0 : 0xff);
+    if (first === undefined || isPadded) throw this.malformed();
+    return BigInt.asIntN(content.length * 8, BigInt(`0x${content.toString('hex')}`));
+  }
+
+  /** Reads an integer of at most 64 bits. */
+  count(expected: number = tag.integer): number {
+    const value = this.integer(expected);
+    if (value !== BigInt.asIntN(64, value)) throw this.malformed();
+    return Number(value);
+  }
+
+  /** Returns `2.5.4.3`. */
+  objectId(): string {
+    const numbers: number[] = [];
+    let [number, isOpen] = [0, false];
+    for (const byte of this.next(tag.objectId).content) {
+      if (!isOpen && byte === 0x80) throw this.malformed();
+      number = number * 128 + (byte & 0x7f);
+      if (number >= 2 ** 31) throw this.malformed();
+      isOpen = byte >= 0x80;
+      if (isOpen) continue;
+      numbers.push(number);
+      number = 0;
+    }
+    const [both, ...others] = numbers;
+    if (both === undefined || isOpen) throw this.malformed();
+    const first = Math.min(2, Math.floor(both / 40));
+    return [first, both - first * 40, ...others].join('.');
+  }
+
+  bitString(): { readonly bytes: Buffer; readonly unusedBits: number } {
+    const { content } = this.next(tag.bitString);
+    const [unusedBits = 8, bytes] = [content[0], content.subarray(1)];
+    if (unusedBits > 7 || ((bytes.at(-1) ?? 0xff) & ((1 << unusedBits) - 1)) !== 0) throw this.malformed();
+    return { bytes, unusedBits };
+  }
+
+  /** Returns milliseconds since 1970. */
+  time(): number {
+    const isShort = this.has(tag.utcTime);
+    let text = this.next(isShort ? tag.utcTime : tag.generalizedTime).content.toString('latin1');
+    // Two digits stand for the years 1950 to 2049, and seconds may then be missing.
+    if (isShort) text = (text < '50' ? '20' : '19') + text.replace(/^\d{10}(?=\D)/, '$&00');
+    const [, year, month, day, hour, minute, second, zone = ''] = timeText.exec(text) ?? [];
+    const local = `${year}-${month}-${day}T${hour}:${minute}:${second}`;
+    const ms = Date.parse(local + zone.replace(/\d\d$/, ':$&'));
+    // `Date` reads February 30 as a day in March.
+    if (Number.isNaN(ms) || !new Date(`${local}Z`).toISOString().startsWith(local)) throw this.malformed();
+    return ms;
+  }
+}
+
+const timeText = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)(Z|[+-](?!0000)\d{4})$/;

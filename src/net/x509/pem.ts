@@ -1,0 +1,52 @@
+/**
+ * Reads PEM files as editors, shells and secret stores leave them: in UTF-8 or UTF-16, with any line ends or none,
+ * indented, in quotes, with text between the blocks, or joined without a line break.
+ */
+
+export interface PemBlock {
+  /** `CERTIFICATE`, `EC PRIVATE KEY` */
+  readonly label: string;
+  readonly bytes: Buffer;
+  readonly isEncrypted: boolean;
+}
+
+export interface PemFile {
+  readonly blocks: readonly PemBlock[];
+  /** False if a block is cut off or damaged, for example because the file is being written. */
+  readonly isWhole: boolean;
+}
+
+/** Nothing but blanks, a quote or the end of a block may come first in the line: `# -----BEGIN` is commented out. */
+const blockStart = /-----BEGIN (?<=(?:^|-----END [^-\n]+-----)(?:[^\S\n]|["'])*-----BEGIN )/m;
+const block = /^([^-\n]+)-----(.*?)-----END \1-----/s;
+const header = /^[^\S\n]*[\w-]+:.*$/gm;
+
+export function readPem(file: Uint8Array): PemFile {
+  const [, ...parts] = textOf(file)
+    .replace(/\r\n?|(?:\\r)?\\n/g, '\n')
+    .split(blockStart);
+  const blocks = parts.flatMap((part) => blockIn(part) ?? []);
+  return { blocks, isWhole: blocks.length === parts.length };
+}
+
+function blockIn(part: string): PemBlock | undefined {
+  const [, label, body] = block.exec(part) ?? [];
+  if (label === undefined || body === undefined) return undefined;
+  const base64 = body.replace(header, '').replace(/\s/g, '');
+  if (!/^[A-Za-z\d+/]+={0,2}$/.test(base64)) return undefined;
+  const isEncrypted = label.startsWith('ENCRYPTED ') || /Proc-Type:\s*4,\s*ENCRYPTED/.test(body);
+  return { label, bytes: Buffer.from(base64, 'base64'), isEncrypted };
+}
+
+function textOf(file: Uint8Array): string {
+  // All that matters is ASCII. Without byte order marks and zeros, it reads the same in UTF-8 and in UTF-16.
+  return Buffer.from(file)
+    .toString('latin1')
+    .replaceAll('\0', '')
+    .replace(/\xef\xbb\xbf|\xff\xfe|\xfe\xff/g, '')
+    .replaceAll('\xc2\xa0', ' ');
+}
+
+export function writePem({ label, bytes }: Pick<PemBlock, 'label' | 'bytes'>): string {
+  return `-----BEGIN ${label}-----\n${bytes.toString('base64').replace(/.{1,64}/g, '$&\n')}-----END ${label}-----\n`;
+}

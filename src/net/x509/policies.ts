@@ -1,0 +1,53 @@
+/**
+ * Certificate policies. They matter only if an authority requires that one policy holds for the whole chain.
+ *
+ * Source: RFC 5280, section 6.1. Any policy will do for us, so only the lowest level of its tree of policies is kept.
+ */
+import type { Certificate } from './parse.js';
+
+/** 2.5.29.32.0 */
+const anyPolicy = '551d2000';
+
+/** The policies that hold so far, each with those that continue it in the next certificate. */
+type Level = Map<string, readonly string[]>;
+
+/** `chain` begins with the leaf. Its last certificate is trusted, and what that says of policies is ignored. */
+export function hasValidPolicies(chain: readonly Certificate[]): boolean {
+  const [leaf, ...intermediates] = chain.slice(0, -1);
+  if (leaf === undefined) return true;
+  let level: Level | undefined = new Map([[anyPolicy, [anyPolicy]]]);
+  // How many more certificates may come until a policy is required, mapping ends, and `anyPolicy` no longer counts.
+  let [untilRequired, untilNoMapping, untilNoAny] = [chain.length, chain.length, chain.length];
+  for (const certificate of intermediates.reverse()) {
+    const isSelfIssued = certificate.subject.id === certificate.issuer.id;
+    level = nextLevel(level, certificate, untilNoAny > 0 || isSelfIssued);
+    if (level !== undefined && !applyMappings(level, certificate, untilNoMapping > 0)) return false;
+    const lowered = (count: number, limit = -1) =>
+      Math.min(isSelfIssued ? count : Math.max(0, count - 1), limit < 0 ? count : limit);
+    untilRequired = lowered(untilRequired, certificate.requireExplicitPolicy);
+    untilNoMapping = lowered(untilNoMapping, certificate.inhibitPolicyMapping);
+    untilNoAny = lowered(untilNoAny, certificate.inhibitAnyPolicy);
+  }
+  const isRequired = untilRequired <= 1 || leaf.requireExplicitPolicy === 0;
+  return !isRequired || (nextLevel(level, leaf, untilNoAny > 0)?.size ?? 0) > 0;
+}
+
+function nextLevel(above: Level | undefined, { policies = [] }: Certificate, countsAny: boolean): Level | undefined {
+  if (above === undefined || policies.length === 0) return undefined;
+  const expected = new Set([...above.values()].flat());
+  const valid = policies.filter((policy) => policy !== anyPolicy && (expected.has(policy) || above.has(anyPolicy)));
+  const inherited = countsAny && policies.includes(anyPolicy) ? expected : [];
+  return new Map([...valid, ...inherited].map((policy) => [policy, [policy]]));
+}
+
+/** Returns false if a mapping is invalid. */
+function applyMappings(level: Level, { policyMappings = [] }: Certificate, mayMap: boolean): boolean {
+  const mapped: Level = new Map();
+  for (const [from, to] of policyMappings) {
+    if (!mayMap) level.delete(from);
+    else if (from === anyPolicy || to === anyPolicy) return false;
+    else mapped.set(from, [...(mapped.get(from) ?? []), to]);
+  }
+  for (const [from, to] of mapped) if (level.has(from) || level.has(anyPolicy)) level.set(from, to);
+  return true;
+}

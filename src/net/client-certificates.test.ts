@@ -45,6 +45,7 @@ function file(name: string, content: string | Uint8Array): string {
 async function dial(url: string, options: ConnectionOptions): Promise<TLSSocket> {
   const socket = connect({ ...options, host: '127.0.0.1', port: Number(new URL(url).port) });
   socket.once('end', () => socket.destroy(new Error('the server has disconnected')));
+  socket.on('error', () => socket.destroy());
   socket.write('GET / HTTP/1.1\r\nHost: h\r\n\r\n');
   await once(socket, 'data');
   return socket;
@@ -61,7 +62,7 @@ test('an expired certificate and one that is not valid yet are refused', async (
   const [past, future] = [new Date('2021-01-01'), new Date('2110-01-01')];
   for (const dates of [{ notAfter: past }, { notBefore: future }]) {
     await rejects(get(url, certified(issued('late', dates))));
-    equal(await rejection(), 'tls: failed to verify certificate: x509: certificate has expired or is not yet valid');
+    match(await rejection(), /^tls: failed to verify certificate: x509: certificate has expired or is not yet valid: /);
   }
 });
 

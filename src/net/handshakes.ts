@@ -4,16 +4,17 @@
  * Each handshake has its own timeout, so one that stalls or fails does not delay other clients. If a crowd arrives at
  * once, only a few handshakes start in each turn, because each takes up to a millisecond of this thread.
  */
-import type { X509Certificate } from 'node:crypto';
-import { Socket } from 'node:net';
+import { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { createServer, type SecureContext, type Server, type TLSSocket } from 'node:tls';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { originFault } from './certificate-hosts.js';
-import { allowanceOf, commonNameOf, notAllowed, Revocations } from './certificate-rules.js';
+import { allowanceOf, type CertificateRules, judgeChain, Revocations, type Verdict } from './certificate-rules.js';
 import type { FileBacked } from './file-backed.js';
-import { followedContext } from './secure-context.js';
+import { presentedChains } from './presented-chain.js';
+import { followedContext, type TlsContext } from './secure-context.js';
 import { factsOf, identify } from './socket-facts.js';
-import { systemAuthorities } from './system-authorities.js';
+import { forgetSecret, noteSecret, sendAlert, socketBeneath } from './tls-alert.js';
 import { type TlsError, tlsErrorText } from './tls-errors.js';
 import { requiresCertificates, type TlsSettings } from './tls-settings.js';
 import type { UnreadableFiles } from './tls-warnings.js';
@@ -49,8 +50,9 @@ const startMsMax = 4;
 export class Handshakes {
   readonly #server: Server;
   readonly #events: HandshakeEvents;
-  readonly #context: FileBacked<SecureContext>;
-  readonly #isAllowed: (certificate: X509Certificate) => boolean;
+  readonly #context: FileBacked<TlsContext>;
+  readonly #isAllowed: CertificateRules['isAllowed'];
+  readonly #requiresCertificates: boolean;
   readonly #revocations: Revocations;
   readonly #checksAddresses: boolean;
   /** Whether the common name in a client's certificate counts as its user's name. */
@@ -63,13 +65,14 @@ export class Handshakes {
   /** Throws if the settings contradict each other, or if a file cannot be read. */
   constructor(tls: TlsSettings, { timeoutMs, checksAddresses }: HandshakeOptions, events: HandshakeEvents) {
     this.#events = events;
-    const { cert, key, clientCert, clientKey, crl, ca = systemAuthorities() } = tls;
+    const { cert, key, clientCert, clientKey, crl, ca } = tls;
     const requestCert = requiresCertificates(tls);
-    this.#context = followedContext(tls, { cert, key, ca: requestCert ? ca : undefined }, (cause) =>
+    this.#requiresCertificates = requestCert;
+    this.#context = followedContext(tls, { cert, key, ca, verifies: requestCert }, (cause) =>
       events.unreadable({ use: 'peer', cert, key, cause }),
     );
     // What this member presents to others is not needed here, but a mistake in it must be noticed at the start.
-    if (clientCert !== undefined) followedContext(tls, { cert: clientCert, key: clientKey, ca: undefined }, () => {});
+    if (clientCert !== undefined) followedContext(tls, { cert: clientCert, key: clientKey, verifies: false }, () => {});
     this.#isAllowed = allowanceOf(tls);
     this.#revocations = new Revocations(tls, (cause) => events.unreadable({ use: 'revocation', crl, cause }));
     this.#checksAddresses = checksAddresses && tls.skipAddressCheck !== true;
@@ -77,11 +80,13 @@ export class Handshakes {
     // This server never listens. `begin` passes it the connections.
     this.#server = createServer({
       requestCert,
-      rejectUnauthorized: true,
+      // `#secured` judges certificates, by Go's rules instead of OpenSSL's.
+      rejectUnauthorized: false,
       handshakeTimeout: timeoutMs,
       ALPNCallback: ({ protocols }) => events.protocols().find((protocol) => protocols.includes(protocol)),
     });
     this.#server.on('secureConnection', (socket) => void this.#secured(socket));
+    if (requestCert) this.#server.on('keylog', (line, socket) => noteSecret(socket, 'server', line));
     this.#server.on('tlsClientError', (error, socket) => this.#failed(error, socket));
   }
 
@@ -112,12 +117,15 @@ export class Handshakes {
   }
 
   #start(socket: Socket): void {
-    // Node's `setSecureContext` would drop `allowPartialTrustChain`.
-    Reflect.set(this.#server, '_sharedCreds', this.#context.value);
+    // Node's `setSecureContext` takes no finished context.
+    Reflect.set(this.#server, '_sharedCreds', this.#context.value.secureContext);
     this.#server.emit('connection', socket);
   }
 
-  /** The handshake is complete, and an authority that we trust has signed the client's certificate if it has one. */
+  /**
+   * The handshake is complete, so the client has the key of its certificate, if it has one. Nothing else is verified yet,
+   * and nothing reads from the socket until it is passed to `secured`.
+   */
   async #secured(socket: TLSSocket): Promise<void> {
     const beneath = socketBeneath(socket);
     const lost = () => {
@@ -125,27 +133,34 @@ export class Handshakes {
       socket.destroy();
     };
     socket.on('error', lost).on('close', lost);
-    const certificate = socket.getPeerX509Certificate();
-    const error = certificate && (await this.#refusalOf(certificate, beneath));
-    if (!this.#underWay.delete(beneath)) return;
+    const verdict = this.#requiresCertificates ? this.#judge(socket) : undefined;
+    const { leaf } = verdict ?? {};
+    // An alert must not wait, so nothing is awaited before a refusal. etcd sends none for a wrong address either.
+    const error = verdict?.ok === false ? verdict.error : leaf && (await this.#originFault(leaf.raw, beneath));
+    if (!this.#underWay.delete(beneath)) return void socket.destroy();
+    if (error !== undefined)
+      return this.#refuse(socket, { error, ...(leaf && { certificate: new X509Certificate(leaf.raw) }) });
     socket.off('error', lost).off('close', lost);
-    if (error !== undefined) return this.#refuse(socket, { error, ...(certificate && { certificate }) });
-    if (certificate !== undefined && this.#namesUsers) identify(socket, commonNameOf(certificate));
+    if (leaf !== undefined && this.#namesUsers) identify(socket, leaf.subject.commonName);
     this.#events.secured(socket);
   }
 
-  async #refusalOf(certificate: X509Certificate, { remoteAddress }: Socket): Promise<string | undefined> {
-    if (!this.#isAllowed(certificate)) return notAllowed;
-    const origin =
-      this.#checksAddresses && remoteAddress !== undefined
-        ? await originFault(certificate, remoteAddress.replace(/^::ffff:/, ''))
-        : undefined;
-    return origin ?? this.#revocations.refusalOf(certificate);
+  #judge(socket: TLSSocket): Verdict {
+    const rules = { trusted: this.#context.value.trusted, isAllowed: this.#isAllowed, revocations: this.#revocations };
+    const verdict = presentedChains.judged(socket, (chain) => judgeChain(chain, rules));
+    if (!verdict.ok) sendAlert(socket, 'server', verdict.alert);
+    forgetSecret(socket);
+    return verdict;
+  }
+
+  async #originFault(certificate: Buffer, { remoteAddress }: Socket): Promise<string | undefined> {
+    if (!this.#checksAddresses || remoteAddress === undefined) return undefined;
+    return originFault(new X509Certificate(certificate), remoteAddress.replace(/^::ffff:/, ''));
   }
 
   #failed(error: TlsError, socket: TLSSocket): void {
     if (!this.#underWay.delete(socketBeneath(socket))) return;
-    this.#refuse(socket, { error: tlsErrorText(error, socket.authorizationError) });
+    this.#refuse(socket, { error: tlsErrorText(error) });
   }
 
   #refuse(socket: TLSSocket, why: Pick<FailedHandshake, 'error' | 'certificate'>): void {
@@ -161,9 +176,4 @@ export class Handshakes {
   }
 }
 
-/** Returns the accepted socket beneath a TLS socket. Returns any other socket itself. */
-export function socketBeneath(socket: Socket): Socket {
-  // Node has no public API for this.
-  const beneath: unknown = Reflect.get(socket, '_parent');
-  return beneath instanceof Socket ? beneath : socket;
-}
+export { socketBeneath };

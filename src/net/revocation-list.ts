@@ -5,6 +5,7 @@
  * file. Source: RFC 5280, section 5.1.
  */
 import { type Bytes, plainBytes } from '../base/bytes.js';
+import { readPem } from './x509/pem.js';
 
 const malformed = 'x509: malformed crl';
 const tag = { integer: 0x02, sequence: 0x30, utcTime: 0x17, generalizedTime: 0x18 } as const;
@@ -14,7 +15,7 @@ interface Element {
   readonly content: Bytes;
 }
 
-/** Returns the serial numbers in upper-case hex, as `X509Certificate` has them. Accepts DER, and unlike etcd also PEM. */
+/** Returns the serial numbers in upper-case hex. Accepts DER, and unlike etcd also PEM. */
 export function revokedSerials(file: Bytes): ReadonlySet<string> {
   const serials = new Set<string>();
   for (const list of listsIn(file)) {
@@ -32,13 +33,10 @@ export const serialText = (hex: string): string => hex.replace(/^0+/, '').toUppe
 
 function listsIn(file: Bytes): readonly Bytes[] {
   if (file[0] === tag.sequence) return [file];
-  const blocks = [
-    ...Buffer.from(file)
-      .toString('latin1')
-      .matchAll(/-----BEGIN X509 CRL-----([^-]*)-----END X509 CRL-----/g),
-  ];
-  if (blocks.length === 0) throw new Error(malformed);
-  return blocks.map(([, base64 = '']) => plainBytes(Buffer.from(base64, 'base64')));
+  const { blocks: all, isWhole } = readPem(file);
+  const blocks = all.filter(({ label }) => label === 'X509 CRL');
+  if (blocks.length === 0 || !isWhole) throw new Error(malformed);
+  return blocks.map(({ bytes }) => plainBytes(bytes));
 }
 
 /** Returns the entries for the single certificates: the sequence that follows the dates, if there is one. */

@@ -1,17 +1,28 @@
-/** Makes the OpenSSL context of connections from certificates, and makes it again when those have been replaced. */
+/** Makes what connections need from the files with certificates, and makes it again when those have been replaced. */
 import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import type { Bytes } from '../base/bytes.js';
+import { readAuthorities, readKeyPair } from './certificate-files.js';
 import { openSslCiphers } from './cipher-suites.js';
 import { FileBacked, type FileOrContent, pathOf } from './file-backed.js';
+import { systemAuthorities, systemBundle } from './system-authorities.js';
 import { contextErrorText } from './tls-errors.js';
 import type { TlsSettings } from './tls-settings.js';
+import type { Certificate } from './x509/parse.js';
+import { writePem } from './x509/pem.js';
+import { CertificatePool } from './x509/verify.js';
 
 export interface ContextFiles {
   readonly cert: FileOrContent | undefined;
   readonly key: FileOrContent | undefined;
-  /** If undefined, Node's own list of authorities applies. */
-  readonly ca: FileOrContent | undefined;
+  /** If undefined, the system's authorities apply. */
+  readonly ca?: FileOrContent | undefined;
+  /** Whether the other side's certificate is verified. If not, the system's authorities are not read. */
+  readonly verifies: boolean;
+}
+
+export interface TlsContext {
+  readonly secureContext: SecureContext;
+  readonly trusted: CertificatePool;
 }
 
 /**
@@ -26,35 +37,60 @@ const secureOptions = () => constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_REN
  */
 export function followedContext(
   tls: TlsSettings,
-  { cert, key, ca }: ContextFiles,
+  { cert, key, ca, verifies }: ContextFiles,
   failed: (cause: unknown) => void,
-): FileBacked<SecureContext> {
+): FileBacked<TlsContext> {
   checkPairs(tls);
   const { cipherSuites = [], minVersion = 'TLSv1.2', maxVersion = 'TLSv1.3' } = tls;
-  const versions = { ciphers: openSslCiphers(cipherSuites), minVersion, maxVersion };
+  const versions = { ciphers: atGoLevel(openSslCiphers(cipherSuites)), minVersion, maxVersion };
+  const usesSystem = verifies && ca === undefined;
+  const named = (file: FileOrContent | undefined, content: Uint8Array) => ({
+    name: pathOf(file) ?? 'the given text',
+    content,
+  });
   return new FileBacked(
-    [cert, key, ca],
-    ([certificate, privateKey, authorities]) => {
-      if (certificate !== undefined) checkCertificate(pemLabels(certificate));
-      if (privateKey !== undefined) checkKey(pemLabels(privateKey));
-      if (authorities !== undefined) checkAuthorities(authorities, pathOf(ca) ?? 'the given text');
+    [cert, key, usesSystem ? systemBundle() : ca],
+    ([certificate, privateKey, bundle]) => {
+      const own = certificate && privateKey && readKeyPair(named(cert, certificate), named(key, privateKey));
+      const authorities = usesSystem ? systemAuthorities(bundle) : bundle ? readAuthorities(named(ca, bundle)) : [];
       try {
-        return createSecureContext({
-          ...(certificate && { cert: Buffer.from(certificate) }),
-          ...(privateKey && { key: Buffer.from(privateKey) }),
-          ...(authorities && { ca: Buffer.from(authorities) }),
+        const secureContext = createSecureContext({
+          ...own,
           ...versions,
+          // OpenSSL names these to clients, and completes our own chain from them. Its verdict on others is not used.
+          ca: withoutLoops(authorities).map(({ raw }) => writePem({ label: 'CERTIFICATE', bytes: raw })),
           secureOptions: secureOptions(),
           honorCipherOrder: true,
-          // As in Go, an intermediate authority can be trusted without the one that signed it.
           allowPartialTrustChain: true,
         });
+        return { secureContext, trusted: new CertificatePool(authorities) };
       } catch (cause) {
         throw new Error(contextErrorText(cause), { cause });
       }
     },
     failed,
   );
+}
+
+/** Level 1 allows RSA keys from 1024 bits on, as Go does. Node 24 has level 2. OpenSSL takes it with TLS 1.2's suites. */
+const atGoLevel = (ciphers: string): string => (/(^|:)(?!TLS_)/.test(ciphers) ? `${ciphers}:@SECLEVEL=1` : ciphers);
+
+/** Leaves out authorities that have signed each other, because `getPeerCertificate` would follow them forever. */
+function withoutLoops(authorities: readonly Certificate[]): readonly Certificate[] {
+  const isRoot = ({ subject, issuer, keyId, issuerKeyId = keyId }: Certificate) =>
+    subject.id === issuer.id && issuerKeyId === keyId;
+  const signed = new Map(
+    authorities.filter((each) => !isRoot(each)).map((each) => [each, new X509Certificate(each.raw)]),
+  );
+  return authorities.filter((authority) => {
+    const start = signed.get(authority);
+    if (start === undefined) return true;
+    const issuersOf = (child: X509Certificate) =>
+      [...signed.values()].filter((each) => each !== child && child.checkIssued(each));
+    const above = new Set(issuersOf(start));
+    for (const each of above) for (const issuer of issuersOf(each)) above.add(issuer);
+    return !above.has(start);
+  });
 }
 
 /** The errors are etcd's. */
@@ -65,36 +101,4 @@ function checkPairs({ cert, key, clientCert, clientKey }: TlsSettings): void {
   if ((clientCert === undefined) === (clientKey === undefined)) return;
   const given = `key: ${shown(clientKey)}, cert: ${shown(clientCert)}]`;
   throw new Error(`ClientKeyFile and ClientCertFile must both be present or both absent: ${given}`);
-}
-
-/** Returns the labels of all whole blocks: `CERTIFICATE`, `EC PRIVATE KEY`. */
-const pemLabels = (file: Bytes): readonly string[] =>
-  [
-    ...Buffer.from(file)
-      .toString('latin1')
-      .matchAll(/-----BEGIN ([^-]+)-----[^-]*-----END /g),
-  ].map(([, label = '']) => label);
-
-/** The errors of both checks are Go's. */
-function checkCertificate(labels: readonly string[]): void {
-  if (labels.length === 0) throw new Error('tls: failed to find any PEM data in certificate input');
-  if (labels.includes('CERTIFICATE')) return;
-  const isKey = labels.some((label) => label.endsWith('PRIVATE KEY'));
-  const found = isKey ? ', but did find a private key; PEM inputs may have been switched' : '';
-  throw new Error(`tls: failed to find certificate PEM data in certificate input${found}`);
-}
-
-function checkKey(labels: readonly string[]): void {
-  if (labels.length === 0) throw new Error('tls: failed to find any PEM data in key input');
-  if (!labels.some((label) => label.endsWith('PRIVATE KEY')))
-    throw new Error('tls: found a certificate rather than a key in the PEM for the private key');
-}
-
-/** OpenSSL ignores what it cannot read, and would then trust nobody. */
-function checkAuthorities(file: Bytes, name: string): void {
-  const text = Buffer.from(file).toString('latin1');
-  const blocks = text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
-  const isWhole = blocks.length > 0 && blocks.length === text.split('-----BEGIN ').length - 1;
-  if (!isWhole) throw new Error(`${name} contains no certificate, or something else than certificates`);
-  for (const block of blocks) new X509Certificate(block);
 }

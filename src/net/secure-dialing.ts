@@ -2,15 +2,14 @@
  * How this member connects to others: from which address, and over TLS. It presents its certificate, and verifies theirs
  * as etcd does.
  */
-import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { ConnectionOptions, SecureContext } from 'node:tls';
+import type { DetailedPeerCertificate } from 'node:tls';
 import type { Logger } from '../base/logger.js';
-import { hostFault } from './certificate-hosts.js';
-import { allowanceOf, notAllowed } from './certificate-rules.js';
+import { allowanceOf, type CertificateRules, judgeChain } from './certificate-rules.js';
 import type { FileBacked } from './file-backed.js';
-import { followedContext } from './secure-context.js';
-import { systemAuthorities } from './system-authorities.js';
+import { linkedChain, presentedChains } from './presented-chain.js';
+import { followedContext, type TlsContext } from './secure-context.js';
+import type { SecureOptions } from './secure-socket.js';
 import { hasCertificate, type TlsSettings } from './tls-settings.js';
 import { warnOfFiles } from './tls-warnings.js';
 
@@ -19,8 +18,8 @@ export class SecureDialing {
   readonly from: { readonly localAddress?: string };
   readonly #tls: TlsSettings;
   readonly #log: Logger;
-  readonly #isAllowed: (certificate: X509Certificate) => boolean;
-  #context: FileBacked<SecureContext> | undefined;
+  readonly #isAllowed: CertificateRules['isAllowed'];
+  #context: FileBacked<TlsContext> | undefined;
   #domain: string | undefined;
 
   /** Throws if the settings contradict each other, or if a file cannot be read. */
@@ -42,32 +41,31 @@ export class SecureDialing {
     if (this.#tls.ca === undefined) this.#domain = domain;
   }
 
-  /** Options for `connect` of `node:tls` and `request` of `node:https`. */
-  to(dialled: string): ConnectionOptions {
+  /** Options for `connectSecurely`. */
+  to(dialled: string): SecureOptions {
     this.#context ??= this.#followed();
+    const { secureContext, trusted } = this.#context.value;
     const host = this.#domain ?? dialled;
+    // The name to ask for (SNI) must not be an address.
+    const options = { secureContext, servername: isIP(host) === 0 ? host : '' };
+    if (this.#tls.isSelfSigned === true) return { ...options, rejectUnauthorized: false };
+    const rules = { trusted, host, isAllowed: this.#isAllowed };
     return {
-      secureContext: this.#context.value,
-      // The name to ask for (SNI). It must not be an address.
-      servername: isIP(host) === 0 ? host : '',
-      rejectUnauthorized: this.#tls.isSelfSigned !== true,
-      checkServerIdentity: (_, { raw }) => {
-        const certificate = new X509Certificate(raw);
-        const fault = hostFault(certificate, host) ?? (this.#isAllowed(certificate) ? undefined : notAllowed);
-        return fault === undefined ? undefined : new Error(`tls: failed to verify certificate: ${fault}`);
+      ...options,
+      judge: (socket) => presentedChains.judged(socket, (chain) => judgeChain(chain, rules)),
+      // Node's own functions ignore `judge`. With them, a certificate must pass OpenSSL's rules and then ours.
+      rejectUnauthorized: true,
+      checkServerIdentity: (_, leaf) => {
+        const verdict = judgeChain(linkedChain(leaf as DetailedPeerCertificate), rules);
+        return verdict.ok ? undefined : new Error(verdict.error);
       },
     };
   }
 
-  #followed(): FileBacked<SecureContext> {
-    const {
-      clientCert,
-      clientKey,
-      isSelfSigned,
-      ca = isSelfSigned === true ? undefined : systemAuthorities(),
-    } = this.#tls;
+  #followed(): FileBacked<TlsContext> {
+    const { clientCert, clientKey, isSelfSigned, ca } = this.#tls;
     const { cert, key } = clientCert === undefined ? this.#tls : { cert: clientCert, key: clientKey };
-    return followedContext(this.#tls, { cert, key, ca }, (cause) =>
+    return followedContext(this.#tls, { cert, key, ca, verifies: isSelfSigned !== true }, (cause) =>
       warnOfFiles(this.#log, { use: 'client', cert, key, cause }),
     );
   }

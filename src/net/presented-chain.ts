@@ -1,0 +1,71 @@
+/**
+ * The certificates that the other side of a handshake has presented.
+ *
+ * Only `getPeerX509Certificate` returns all of them, but before Node 24 it leaks the memory of all but the first.
+ * `getPeerCertificate` does not leak, but returns only those that OpenSSL takes for the leaf's issuers. On those
+ * versions of Node, the complete list is therefore read once for each owner, and refused connections may leak only a
+ * fixed amount. After that, a new owner gets in only if the issuers that OpenSSL has found are enough.
+ */
+import { createHash } from 'node:crypto';
+import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
+
+/** In DER, the leaf first. */
+export type Chain = readonly Buffer[];
+
+const nodeLeaks = Number.parseInt(process.versions.node, 10) < 24;
+const rememberedMax = 4096;
+/** OpenSSL needs about this much for a certificate, and twice its size. */
+const overheadBytes = 4096;
+
+export class PresentedChains {
+  /** The complete lists, by a hash of the linked ones. The most recently used is the last. */
+  readonly #remembered = new Map<string, Chain>();
+  #spareBytes: number;
+
+  constructor(
+    readonly leaks = nodeLeaks,
+    spareBytes = 16 << 20,
+  ) {
+    this.#spareBytes = spareBytes;
+  }
+
+  /** Returns what `judge` says of the socket's chain. Call it once for a socket, because Node hands the list out once. */
+  judged<Verdict extends { readonly ok: boolean }>(socket: TLSSocket, judge: (chain: Chain) => Verdict): Verdict {
+    if (!this.leaks) return judge(completeChain(socket));
+    const linked = linkedChain(socket.getPeerCertificate(true));
+    const id = createHash('sha256').update(Buffer.concat(linked)).digest('base64');
+    const known = this.#remembered.get(id);
+    const likely = judge(known ?? linked);
+    if (known !== undefined && likely.ok) this.#remember(id, known);
+    if (likely.ok ? known !== undefined : this.#spareBytes <= 0) return likely;
+    const complete = completeChain(socket);
+    const verdict = judge(complete);
+    if (verdict.ok || likely.ok) this.#remember(id, complete);
+    if (!verdict.ok) for (const { length } of complete.slice(1)) this.#spareBytes -= overheadBytes + 2 * length;
+    return verdict;
+  }
+
+  #remember(id: string, chain: Chain): void {
+    this.#remembered.delete(id);
+    this.#remembered.set(id, chain);
+    const [oldest = id] = this.#remembered.keys();
+    if (this.#remembered.size > rememberedMax) this.#remembered.delete(oldest);
+  }
+}
+
+/** All connections share one, because the memory is that of the process. */
+export const presentedChains = new PresentedChains();
+
+function completeChain(socket: TLSSocket): Chain {
+  const chain: Buffer[] = [];
+  for (let each = socket.getPeerX509Certificate(); each !== undefined; each = each.issuerCertificate)
+    chain.push(each.raw);
+  return chain;
+}
+
+/** Takes what `getPeerCertificate(true)` returns. It may end with certificates that we trust, and that were not sent. */
+export function linkedChain(leaf: DetailedPeerCertificate): Chain {
+  const chain = new Set<DetailedPeerCertificate>();
+  for (let each = leaf; each?.raw !== undefined && !chain.has(each); each = each.issuerCertificate) chain.add(each);
+  return [...chain].map(({ raw }) => raw);
+}

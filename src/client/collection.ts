@@ -27,6 +27,7 @@ import type { Space } from './kv/space.js';
 import { Txn } from './kv/txn.js';
 import { Mirror } from './mirror.js';
 import type { ClientParts } from './parts.js';
+import type { Limits } from './time-limit.js';
 import { untilLeft } from './until-left.js';
 import { follow, type Step } from './watch/follow.js';
 import { Watch, type WatchOptions } from './watch/watch.js';
@@ -151,8 +152,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
 
   /**
    * Yields all that exists, and then all that changes, for as long as you read. After `reset`, a put follows for each
-   * existing pair; after `current`, the changes. If the changes were compacted before they could be read, all begins
-   * again with `reset`. `mirror` keeps the result in a map.
+   * existing pair; after `current`, the changes. If the changes were compacted before they could be read, or the
+   * cluster was restored from a backup, all begins again with `reset`. `mirror` keeps the result in a map.
    */
   follow(keys: Keys, options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<Step<Read>, undefined> {
     return this.#follow(keys, options.signal, () => {});
@@ -165,7 +166,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
       begun(watch);
       return watch;
     };
-    return untilLeft((signal) => follow({ caller: parts.caller, space, keys, watch }, signal), signal);
+    const followed = { caller: parts.caller, space, keys, watch, lastReset: () => parts.watches.lastReset };
+    return untilLeft((signal) => follow(followed, signal), signal);
   }
 
   /**
@@ -174,8 +176,11 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *     using config = etcd.mirror({ prefix: 'config/' });
    *     await config.ready;
    *     config.get('config/colour')?.text();
+   *
+   * `signal` ends the mirror. `timeoutMs` limits only the wait for `ready`.
    */
-  mirror(keys: Keys, options: { readonly signal?: AbortSignal } = {}): Mirror<Read> {
-    return new Mirror((begun) => this.#follow(keys, options.signal, begun), options.signal);
+  mirror(keys: Keys, { signal, timeoutMs }: Limits = {}): Mirror<Read> {
+    const lastError = () => this.parts.monitor.lastError;
+    return new Mirror((begun) => this.#follow(keys, signal, begun), signal, { timeoutMs, lastError });
   }
 }

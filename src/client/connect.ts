@@ -1,5 +1,6 @@
 /** Opens a client. */
 import { Channel } from './channel/channel.js';
+import { type AuthCredentials, checkCredentials } from './channel/credentials.js';
 import type { ChannelOptions } from './channel/options.js';
 import { Etcd, type EtcdOptions } from './etcd.js';
 
@@ -7,10 +8,16 @@ import { Etcd, type EtcdOptions } from './etcd.js';
 export type Endpoints = string | readonly string[] | Required<Pick<ChannelOptions, 'srv'>>;
 
 export interface ConnectOptions
-  extends Omit<ChannelOptions, 'endpoints' | 'srv' | 'user' | 'password' | 'authToken'>,
+  extends Omit<
+      ChannelOptions,
+      'endpoints' | 'srv' | 'user' | 'password' | 'authToken' | 'credentials' | 'detectsHistoryReset'
+    >,
     EtcdOptions {
-  /** The user as whom all calls are made. The client logs in by itself, also when its token has expired. */
-  readonly auth?: { readonly user: string; readonly password: string } | { readonly token: string } | undefined;
+  /**
+   * The user as whom all calls are made. The client logs in by itself, also when its token has expired. A function is
+   * called before each login, so the password or the token can change while the client runs.
+   */
+  readonly auth?: AuthCredentials | (() => AuthCredentials | Promise<AuthCredentials>) | undefined;
 }
 
 /**
@@ -27,16 +34,11 @@ export interface ConnectOptions
 export function connect(place: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   const credentials = auth === undefined ? {} : credentialsOf(auth);
   const found = typeof place === 'object' && 'srv' in place ? place : { endpoints: place };
-  return new Etcd(new Channel({ ...options, ...credentials, ...found }), options);
+  return new Etcd(new Channel({ ...options, ...credentials, ...found, detectsHistoryReset: true }), options);
 }
 
-/** A variable of the environment that is not set must not lead to calls without a user. */
-function credentialsOf(auth: NonNullable<ConnectOptions['auth']>) {
-  if ('token' in auth) {
-    if (!auth.token) throw new TypeError('auth has an empty token');
-    return { authToken: auth.token };
-  }
-  if (!auth.user) throw new TypeError('auth has no user');
-  if (!auth.password) throw new TypeError(`auth has no password for the user '${auth.user}'`);
-  return auth;
+function credentialsOf(auth: NonNullable<ConnectOptions['auth']>): ChannelOptions {
+  if (typeof auth === 'function') return { credentials: auth };
+  const checked = checkCredentials(auth);
+  return 'token' in checked ? { authToken: checked.token } : checked;
 }

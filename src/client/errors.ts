@@ -30,8 +30,9 @@ export interface ErrorContext extends ErrorOptions {
  *   single call means that it has not.
  * - `unreachable`: no endpoint has accepted a connection in time, so nothing was sent.
  * - `clientClosed`: the client was closed before or during the call.
+ * - `historyReset`: the cluster was restored from a backup, or replaced by another one.
  */
-export type ClientErrorName = 'outcomeUnknown' | 'unreachable' | 'clientClosed';
+export type ClientErrorName = 'outcomeUnknown' | 'unreachable' | 'clientClosed' | 'historyReset';
 
 /**
  * A call that failed, with gRPC's code and etcd's text. The message adds where that was.
@@ -70,20 +71,24 @@ export class EtcdError extends Error {
    *     if (cause instanceof EtcdError && cause.is('outcomeUnknown')) await lookWhatHasHappened();
    */
   is(...wanted: readonly (ErrorName | ClientErrorName)[]): boolean {
-    return wanted.some((name) => name === this.error || this.#isIn(name));
+    return wanted.some((name) => name === this.error || this.#isClientError(name));
   }
 
-  #isIn(situation: ErrorName | ClientErrorName): boolean {
-    if (situation === 'outcomeUnknown') return this.#context.isOutcomeUnknown === true;
-    if (situation === 'unreachable') return this.text.startsWith(unreachableText);
-    return situation === 'clientClosed' && this.text === closedText;
+  #isClientError(name: ErrorName | ClientErrorName): boolean {
+    if (name === 'outcomeUnknown') return this.#context.isOutcomeUnknown === true;
+    if (name === 'unreachable') return this.text.startsWith(unreachableText);
+    if (name === 'historyReset') return this.text.startsWith(historyResetText);
+    return name === 'clientClosed' && this.text === closedText;
   }
 
   /** The same error with the present stack, and with more of what the client was doing. */
   here(context: ErrorContext): EtcdError {
-    return new EtcdError(this.code, this.text, { ...this.#context, ...context });
+    const cause = this.cause === undefined ? {} : { cause: this.cause };
+    return new EtcdError(this.code, this.text, { ...this.#context, ...cause, ...context });
   }
 }
+
+export const historyResetText = 'the cluster was restored from a backup or replaced';
 
 const closedText = 'the client is closed';
 
@@ -112,7 +117,7 @@ function messageOf(code: GrpcCode, text: string, context: ErrorContext): string 
   const where = endpoint === undefined ? call : `${call ?? 'call'} at ${endpoint}`;
   const facts = [where, attempts > 1 ? `${attempts} attempts` : undefined].filter((fact) => fact !== undefined);
   const reason = cause instanceof EtcdError ? cause.text : cause instanceof Error ? cause.message : text;
-  const why = reason === text ? '' : `: ${reason}`;
+  const why = text.includes(reason) ? '' : `: ${reason}`;
   const before = purpose === undefined ? '' : `${purpose}: `;
   return `${before}${text || codeNames[code]}${facts.length === 0 ? '' : ` (${facts.join(', ')})`}${why}`;
 }

@@ -5,6 +5,7 @@ import { Cluster } from './admin/cluster.js';
 import { Maintenance } from './admin/maintenance.js';
 import { CallSites } from './call-sites.js';
 import type { Caller, CallOptions } from './caller.js';
+import { Monitor } from './channel/monitor.js';
 import type { Key } from './kv/keys.js';
 import { revisionOf } from './kv/requests.js';
 import { wholeSpace } from './kv/space.js';
@@ -15,6 +16,8 @@ import { WatchHub } from './watch/hub.js';
 
 /** A `Caller` that can be closed. */
 export interface ClosableCaller extends Caller {
+  /** Without one, the client reports no events. */
+  readonly monitor?: Monitor;
   close(): void;
 }
 
@@ -36,7 +39,12 @@ export class Etcd extends Namespace implements AsyncDisposable {
 
   constructor(channel: ClosableCaller, { namespace = '', ordered = false }: EtcdOptions = {}) {
     const caller = new CallSites(ordered ? new OrderedReads(channel) : channel);
-    const parts = { caller, watches: new WatchHub(caller), keeper: new LeaseKeeper(caller) };
+    const { monitor = new Monitor() } = channel;
+    const parts = { caller, monitor, watches: new WatchHub(caller, monitor), keeper: new LeaseKeeper(caller, monitor) };
+    monitor.on('historyReset', (error) => {
+      parts.keeper.reset(error);
+      parts.watches.reset(error);
+    });
     super(parts, wholeSpace.inner(namespace, wholeSpace.codec));
     this.#channel = channel;
   }
@@ -72,7 +80,7 @@ export class Etcd extends Namespace implements AsyncDisposable {
    * Ends all watches and calls, and closes the connections. Leases, and the locks that depend on them, are not revoked:
    * they end after their time. Release them before, so that others need not wait.
    *
-   * If a wait for a lock was just given up, this waits up to a second until its key has left the line.
+   * If a wait for a lock was just given up, this waits up to a second until its key is deleted.
    */
   async close(): Promise<void> {
     const { watches, keeper } = this.parts;

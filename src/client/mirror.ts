@@ -1,8 +1,10 @@
 /** A copy of some keys in memory that keeps itself up to date. */
 import { EventEmitter } from 'node:events';
+import { type Bytes, equalBytes } from '../base/bytes.js';
+import { abortable } from './abortable.js';
 import { clientClosed, EtcdError } from './errors.js';
 import type { Pair } from './kv/pair.js';
-import { type Limits, signalOf } from './time-limit.js';
+import { explainTimeout, type Limits, signalOf } from './time-limit.js';
 import type { Change } from './watch/change.js';
 import { WatchCompactedError } from './watch/compacted.js';
 import type { Step } from './watch/follow.js';
@@ -14,6 +16,13 @@ const progressMsMax = 2_000;
 
 /** Yields the steps of `follow`, and tells of each watch that they come from. */
 export type Following<Value> = (begun: (watch: Watch<Value>) => void) => AsyncIterator<Step<Value>, undefined>;
+
+interface MirrorLimits {
+  /** For the first listing. */
+  readonly timeoutMs?: number | undefined;
+  /** Why the client cannot work at the moment. */
+  lastError?(): unknown;
+}
 
 export interface MirrorEvents<Value> {
   /**
@@ -28,8 +37,8 @@ export interface MirrorEvents<Value> {
 }
 
 /**
- * The pairs of a range as a read-only `Map` from keys to pairs. It follows the cluster by itself, over restarts and
- * compactions. While the cluster cannot be reached, it stays as it was.
+ * The pairs of a range as a read-only `Map` from keys to pairs. It follows the cluster by itself, over restarts,
+ * compactions and restores. While the cluster cannot be reached, it stays as it was.
  *
  *     using config = etcd.mirror({ prefix: 'config/' });
  *     await config.ready;
@@ -45,6 +54,7 @@ export class Mirror<Value = Uint8Array>
   #pairs = new Map<string, Pair<Value>>();
   readonly #steps: AsyncIterator<Step<Value>, undefined>;
   readonly #signal: AbortSignal | undefined;
+  readonly #limits: MirrorLimits;
   /** Resolves when the mirror is complete for the first time. */
   readonly ready: Promise<void>;
   /** That of the last listing, or of the last change. */
@@ -59,8 +69,9 @@ export class Mirror<Value = Uint8Array>
   #isClosed = false;
 
   /** An abort of `signal` ends the steps, as the caller wants it. */
-  constructor(following: Following<Value>, signal?: AbortSignal) {
+  constructor(following: Following<Value>, signal?: AbortSignal, limits: MirrorLimits = {}) {
     super();
+    this.#limits = limits;
     this.#signal = signal;
     this.#steps = following((watch) => this.#watches(watch));
     this.ready = this.#begin();
@@ -68,13 +79,23 @@ export class Mirror<Value = Uint8Array>
     this.ready.catch((cause: unknown) => this.#goals.end(cause));
   }
 
-  /** The map is as the keys were at this revision. It never shows a part of a transaction. */
+  /**
+   * The map is as the keys were at this revision. It never shows a part of a transaction. After a restore, this is 0 until
+   * the keys have been read again.
+   */
   get revision(): number {
+    if (this.#watch?.wasReset === true) return 0;
     return Math.max(this.#revision, this.#watch?.revision ?? 0);
   }
 
   async #begin(): Promise<void> {
-    if (!(await this.#list())) throw this.#ending();
+    try {
+      if (!(await abortable(this.#list(), signalOf({ timeoutMs: this.#limits.timeoutMs })))) throw this.#ending();
+    } catch (cause) {
+      explainTimeout(cause, this.#limits.lastError?.());
+      void this.#steps.return?.();
+      throw cause;
+    }
     void this.#follow();
   }
 
@@ -97,11 +118,13 @@ export class Mirror<Value = Uint8Array>
     const old = this.#pairs;
     this.#pairs = listed;
     this.#incoming = [];
+    if (this.#watch?.wasReset === true) this.#listedFor = 0;
+    this.#watch = undefined;
     this.#reach(revision);
     const isLast = true;
     for (const [key, pair] of listed) {
       const previous = old.get(key);
-      if (previous?.modRevision === pair.modRevision) continue;
+      if (previous !== undefined && isSame(previous, pair)) continue;
       const { keyBytes, modRevision } = pair;
       this.#tell({ type: 'put', key, keyBytes, revision: modRevision, isLast, pair, previous });
     }
@@ -113,7 +136,7 @@ export class Mirror<Value = Uint8Array>
 
   #reach(revision: number): void {
     this.#revision = revision;
-    this.#goals.reached(revision);
+    if (this.#watch?.wasReset !== true) this.#goals.reached(revision);
   }
 
   #tell(change: Change<Value>): void {
@@ -207,7 +230,10 @@ export class Mirror<Value = Uint8Array>
     if (this.revision >= revision) return;
     const reached = this.#goals.wait(revision, signalOf(limits));
     this.#askProgress(revision);
-    await reached;
+    await reached.catch((cause: unknown) => {
+      explainTimeout(cause, this.#limits.lastError?.());
+      throw cause;
+    });
   }
 
   /** The steps go on with this watch. */
@@ -249,3 +275,7 @@ export class Mirror<Value = Uint8Array>
     this.close();
   }
 }
+
+/** After a restore, the same revision may have put something else. */
+const isSame = (a: Pair<unknown>, b: Pair<unknown>): boolean =>
+  a.modRevision === b.modRevision && a.lease === b.lease && equalBytes(a.valueBytes as Bytes, b.valueBytes as Bytes);

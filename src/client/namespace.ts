@@ -1,6 +1,8 @@
 /** A part of the key space with all that one can do in it. */
 import type { CallOptions } from './caller.js';
+import type { ClientEvents, ClientListener, ConnectionState } from './channel/monitor.js';
 import { Collection } from './collection.js';
+import type { EtcdError } from './errors.js';
 import { jsonCodec, type StandardSchema } from './kv/codec.js';
 import type { Key } from './kv/keys.js';
 import { runStm, type Stm, type StmOptions } from './kv/stm.js';
@@ -85,5 +87,42 @@ export class Namespace extends Collection {
   /** Names an election, to take part in it or to watch it. */
   election(name: string): Election {
     return new Election(this, name);
+  }
+
+  /** Whether the client is connected to a member. */
+  get state(): ConnectionState {
+    return this.parts.monitor.state;
+  }
+
+  /** Why the client cannot connect or log in, or is repeating a call. Undefined once the cluster has answered again. */
+  get lastError(): EtcdError | undefined {
+    return this.parts.monitor.lastError;
+  }
+
+  /**
+   * Listens for one of the `ClientEvents`. All namespaces of a client share them.
+   *
+   *     etcd.on('disconnect', ({ endpoint, reason }) => console.warn(endpoint, reason));
+   */
+  on<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): this {
+    this.parts.monitor.on(name, listener);
+    return this;
+  }
+
+  /** Listens for the next event with this name. */
+  once<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): this {
+    this.parts.monitor.once(name, listener);
+    return this;
+  }
+
+  /** Removes a listener. */
+  off<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): this {
+    this.parts.monitor.off(name, listener);
+    return this;
+  }
+
+  /** The same as `off`, under the name that `once` and `on` of `node:events` call. */
+  removeListener<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): this {
+    return this.off(name, listener);
   }
 }

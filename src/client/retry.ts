@@ -1,8 +1,11 @@
 /** Trying again what may succeed later, for as long as somebody wants it. Single calls are repeated in `channel/`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { grpcCode } from '../wire/grpc/service.js';
+import { abortable } from './abortable.js';
 import { backoffMs } from './channel/backoff.js';
 import { EtcdError } from './errors.js';
+import { listenForAbort } from './listen-for-abort.js';
+import { explainTimeout, type Limits, limitsOf, signalOf } from './time-limit.js';
 
 /** The first attempt after a success may follow at once. Then the waits grow. */
 export class Backoff {
@@ -37,16 +40,36 @@ export function isPassing(cause: unknown): boolean {
   return passing.has(cause.code) && !cause.text.includes('larger than max');
 }
 
-/** Repeats a call until it succeeds or cannot. Rejects with the reason of the signal when that is aborted. */
-export async function retry<Result>(call: () => Promise<Result>, signal?: AbortSignal): Promise<Result> {
+/**
+ * Repeats a call until it succeeds, or fails with an error that will not pass. Rejects with the reason of the signal when
+ * that is aborted. After `timeoutMs` it rejects with `contextDeadlineExceeded`, whose message and `cause` name the last
+ * failure. Pass the signal that `call` gets to the client, so that the limits also end an attempt.
+ *
+ *     const pair = await retry((signal) => etcd.get('config/colour', { signal }), { timeoutMs: 60_000 });
+ */
+export async function retry<Result>(
+  call: (signal: AbortSignal | undefined) => Promise<Result>,
+  limits?: AbortSignal | Limits,
+): Promise<Result> {
+  const given = limitsOf(limits);
+  const signal = signalOf(given);
   const backoff = new Backoff();
-  for (;;) {
-    try {
-      return await call();
-    } catch (cause) {
-      signal?.throwIfAborted();
-      if (!isPassing(cause)) throw cause;
-      await backoff.pause(signal);
+  let last: unknown;
+  const explain = () => explainTimeout(signal?.reason, last);
+  try {
+    for (;;) {
+      try {
+        // With only a signal, an attempt is awaited, because its caller may have to undo it.
+        return await (given.timeoutMs ? abortable(call(signal), signal) : call(signal));
+      } catch (cause) {
+        signal?.throwIfAborted();
+        if (!isPassing(cause)) throw cause;
+        if (last === undefined && signal !== undefined) listenForAbort(signal, explain);
+        last = cause;
+        await backoff.pause(signal);
+      }
     }
+  } finally {
+    signal?.removeEventListener('abort', explain);
   }
 }

@@ -10,10 +10,33 @@ export interface Limits {
   readonly timeoutMs?: number | undefined;
 }
 
+/** The errors of time limits that have run out, until somebody has said why. */
+const unexplained = new WeakSet<object>();
+
 /** A signal that aborts when the caller's does, or with `contextDeadlineExceeded` when the time is over. */
 export function signalOf({ signal, timeoutMs = 0 }: Limits): AbortSignal | undefined {
   if (timeoutMs === 0 || timeoutMs > timerMsMax) return signal;
   const late = new AbortController();
-  setTimeout(() => late.abort(EtcdError.of('contextDeadlineExceeded')), timeoutMs).unref();
+  setTimeout(() => {
+    const error = EtcdError.of('contextDeadlineExceeded');
+    unexplained.add(error);
+    late.abort(error);
+  }, timeoutMs).unref();
   return anyOf(late.signal, signal);
+}
+
+/** For functions that take a signal or limits. */
+export const limitsOf = (given: AbortSignal | Limits = {}): Limits => ('aborted' in given ? { signal: given } : given);
+
+/**
+ * If `reason` is the error of a time limit, adds the failure that has kept the wait from ending. The error is changed in
+ * place, because it is the reason of a signal, which all who wait on that signal throw. Other reasons belong to the user.
+ */
+export function explainTimeout(reason: unknown, cause: unknown): void {
+  if (!(reason instanceof EtcdError && cause instanceof Error) || cause === reason) return;
+  if (!unexplained.delete(reason)) return;
+  const { message, stack = '' } = reason;
+  reason.cause = cause;
+  reason.message = `${message}: ${cause.message}`;
+  reason.stack = stack.replace(message, () => reason.message);
 }

@@ -4,6 +4,7 @@ import type { CallHead, ClientCall, ClientEvents } from '../../wire/grpc/client.
 import type { GrpcCode } from '../../wire/grpc/service.js';
 import { type ErrorContext, EtcdError } from '../errors.js';
 import { listenForAbort } from '../listen-for-abort.js';
+import { explainTimeout } from '../time-limit.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
 import type { Traits } from './traits.js';
@@ -20,6 +21,8 @@ export interface Terms {
   readonly timeoutMs: number;
   /** The client makes the call for itself, so the process need not live until it ends. */
   readonly isBackground?: boolean;
+  /** The call is a part of the check for a restore, so it does not wait for that. */
+  readonly isCheck?: boolean;
 }
 
 export abstract class Call implements ClientEvents {
@@ -38,6 +41,9 @@ export abstract class Call implements ClientEvents {
   /** The link and the token of the last attempt. */
   link: Link | undefined = undefined;
   token = '';
+  /** What `History` knew when the last attempt began. */
+  epoch = 0;
+  seenRevision = 0;
   lastError: EtcdError | undefined = undefined;
   protected current: ClientCall | undefined = undefined;
   protected isDone = false;
@@ -59,6 +65,11 @@ export abstract class Call implements ClientEvents {
     const usualMs = timeoutMs === dispatcher.usualTimeoutMs ? timeoutMs : 0;
     this.begunMs = this.hasWaited ? dispatcher.nowMs() : this.madeMs;
     const leftMs = this.hasWaited && timeoutMs > 0 ? Math.max(1, this.deadlineMs - this.begunMs) : timeoutMs;
+    // An attempt that is still open may be answered first, with a revision from when it was sent.
+    if (this.attempts === 0 || this.epoch !== dispatcher.history?.epoch) {
+      this.epoch = dispatcher.history?.epoch ?? 0;
+      this.seenRevision = dispatcher.history?.revision ?? 0;
+    }
     this.attempts++;
     this.link = link;
     this.token = token;
@@ -89,6 +100,7 @@ export abstract class Call implements ClientEvents {
   /** The signal was aborted. */
   handleEvent(): void {
     if (this.isDone) return;
+    explainTimeout(this.terms.signal?.reason, this.dispatcher.obstacleOf(this));
     this.finish();
     this.cancelAttempts();
     this.aborted(this.terms.signal?.reason);

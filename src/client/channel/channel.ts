@@ -22,6 +22,7 @@ import { Credentials } from './credentials.js';
 import { Dispatcher } from './dispatcher.js';
 import { type Endpoint, endpointsOf } from './endpoint.js';
 import { Links } from './links.js';
+import { Monitor } from './monitor.js';
 import { type ChannelOptions, channelDefaults, checkTimes } from './options.js';
 import { SrvSource } from './srv-source.js';
 import { StreamCall } from './stream-call.js';
@@ -34,6 +35,8 @@ const silenceMsMax = 2_000;
 const noOptions: CallOptions = {};
 
 export class Channel implements Caller, Disposable {
+  /** The state of the connections, and events. */
+  readonly monitor = new Monitor();
   readonly #options: ChannelOptions;
   readonly #dialer = new Dialer(undefined, false);
   readonly #dialing: SecureDialing;
@@ -50,15 +53,19 @@ export class Channel implements Caller, Disposable {
     this.#options = options;
     this.#dialing = new SecureDialing(options.tls ?? {}, options.log ?? silentLogger);
     this.#limits = { ...clientDefaults, keepalive: keepaliveOf(options) };
-    this.#links = new Links(
-      (endpoint, lost) => this.#dial(endpoint, lost),
-      () => this.#dispatcher.pump(),
-    );
+    this.#links = new Links((endpoint, lost) => this.#dial(endpoint, lost), {
+      dialing: () => this.monitor.dialing(),
+      connected: (link) => this.#dispatcher.connected(link),
+      failed: (link) => this.#dispatcher.notConnected(link),
+      disconnected: (link, reason) => this.#dispatcher.disconnected(link, reason),
+    });
     this.#dispatcher = new Dispatcher({
       usualTimeoutMs: options.requestTimeoutMs ?? channelDefaults.requestTimeoutMs,
       dialTimeoutMs: options.dialTimeoutMs ?? channelDefaults.dialTimeoutMs,
       links: this.#links,
       credentials: new Credentials(options),
+      monitor: this.monitor,
+      detectsHistoryReset: options.detectsHistoryReset === true,
       tick: (nowMs) => this.#dialer.tick(nowMs),
       resume: (nowMs) => this.#dialer.resume(nowMs),
     });

@@ -8,23 +8,31 @@
  * Nothing here takes time for a call that succeeds at once: there is one timer for all calls, and it runs only while
  * there are some.
  */
-import { AuthenticateRequest, AuthenticateResponse, maintenanceService, type StatusResponse } from '../../gen/api.js';
+import type { Bytes } from '../../base/bytes.js';
+import type { Init, Method } from '../../base/message-table.js';
+import { authService, maintenanceService, type StatusResponse } from '../../gen/api.js';
+import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import { clientClosed, EtcdError, unreachable } from '../errors.js';
+import type { HistoryResetError } from '../history-reset-error.js';
 import { backoffMs } from './backoff.js';
-import type { Call } from './call.js';
+import type { Call, Terms } from './call.js';
 import type { Credentials } from './credentials.js';
+import { History, type HistoryHost } from './history.js';
 import { LeaderSearch } from './leader-search.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
+import { Login } from './login.js';
+import type { Monitor } from './monitor.js';
 import { Pulse } from './pulse.js';
 import type { Repeat } from './repeats.js';
 import type { RequestCall } from './request-call.js';
 import { Silence } from './silence.js';
-import { login, traitsOf } from './traits.js';
+import { traitsOf } from './traits.js';
 import { type Answered, UnaryCall } from './unary-call.js';
 
-const ownTerms = { needsLeader: false, link: undefined, signal: undefined } as const;
+/** The check for a restore holds other calls back, so it gives up soon, and is repeated later. */
+const checkTerms = { timeoutMs: 3_000, isBackground: true, isCheck: true } as const;
 
 /** A token that is refused again and again is not worth more logins. With their pauses, these take a quarter of a minute. */
 const loginsMax = 20;
@@ -34,6 +42,8 @@ export interface DispatcherOptions {
   readonly dialTimeoutMs: number;
   readonly links: Links;
   readonly credentials: Credentials;
+  readonly monitor: Monitor;
+  readonly detectsHistoryReset: boolean;
   /** Time passes for the connections. */
   readonly tick: (nowMs: number) => void;
   /** The same after a pause without calls, in which it stood still. */
@@ -43,6 +53,8 @@ export interface DispatcherOptions {
 export class Dispatcher {
   readonly usualTimeoutMs: number;
   readonly credentials: Credentials;
+  readonly monitor: Monitor;
+  readonly history: History | undefined;
   readonly #dialTimeoutMs: number;
   readonly #links: Links;
   readonly #tick: (nowMs: number) => void;
@@ -50,15 +62,18 @@ export class Dispatcher {
   readonly #pulse = new Pulse({
     beat: () => this.#beat(),
     quickened: (hadStopped) => (hadStopped ? this.#resume : this.#tick)(this.nowMs()),
+    rested: () => this.monitor.rested(),
   });
   readonly #calls = new Set<Call>();
   readonly #leaderSearch: LeaderSearch;
   readonly #silence: Silence;
   #waiting: Call[] = [];
-  #login: Promise<void> | undefined;
+  readonly #login: Login;
   #isClosed = false;
 
-  constructor({ usualTimeoutMs, dialTimeoutMs, links, credentials, tick, resume }: DispatcherOptions) {
+  constructor(options: DispatcherOptions) {
+    const { usualTimeoutMs, dialTimeoutMs, links, credentials, monitor, tick, resume } = options;
+    this.monitor = monitor;
     this.usualTimeoutMs = usualTimeoutMs;
     this.credentials = credentials;
     this.#dialTimeoutMs = dialTimeoutMs;
@@ -67,6 +82,17 @@ export class Dispatcher {
     this.#resume = resume;
     this.#silence = new Silence(links);
     this.#leaderSearch = new LeaderSearch(links, (link) => this.#askStatus(link));
+    this.#login = new Login(credentials, monitor, {
+      authenticate: async (name, password, timeoutMs) =>
+        (await this.#callOwn(authService.authenticate, { name, password }, { timeoutMs })).token,
+      ended: (error) => this.#loginEnded(error),
+    });
+    const history: HistoryHost = {
+      call: (method, request) => this.#callOwn(method, request, checkTerms),
+      reset: (error) => this.#historyReset(error),
+      released: () => this.pump(),
+    };
+    this.history = options.detectsHistoryReset ? new History(history) : undefined;
   }
 
   nowMs(): number {
@@ -87,16 +113,25 @@ export class Dispatcher {
   }
 
   /** Called with each response. */
-  answered({ header }: Answered): void {
-    if (header !== undefined) this.#leaderSearch.sawTerm(header.raftTerm);
+  answered(call: Call, request: Bytes, response: Answered): void {
+    this.monitor.lastError = undefined;
+    if (response.header === undefined) return;
+    // An endpoint that the user has named for one call may belong to another cluster.
+    if (call.terms.link === undefined) this.history?.see(call, call.terms.traits.path, request, response);
+    this.#leaderSearch.sawTerm(response.header.raftTerm);
   }
 
   /** An attempt has failed. `error` is what the user gets if there is no other. */
   failed(call: Call, repeat: Repeat, error: EtcdError): void {
+    // The server may notice first that the time is over.
+    const isLate = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
+    if (isLate) this.credentials.timedOut(call.token, this.nowMs());
     if (!this.#allows(call, repeat, error)) return call.fail(error);
     call.lastError = error;
-    call.notBeforeMs = this.nowMs() + backoffMs(call.attempts - 1);
+    const delayMs = backoffMs(call.attempts - 1);
+    call.notBeforeMs = this.nowMs() + delayMs;
     this.#wait(call);
+    this.monitor.retrying(error, delayMs);
   }
 
   #allows(call: Call, repeat: Repeat, error: EtcdError): boolean {
@@ -124,9 +159,10 @@ export class Dispatcher {
   }
 
   /** The token for a call, or undefined if the user has to log in before it. */
-  #tokenFor({ terms: { token, traits } }: Call): string | undefined {
+  #tokenFor({ terms: { token, traits, needsLeader } }: Call): string | undefined {
     if (token !== undefined || !traits.needsToken) return token ?? '';
-    return this.credentials.isReady ? this.credentials.token : undefined;
+    const { isReady, isSuspect } = this.credentials;
+    return isReady && !(isSuspect && needsLeader) ? this.credentials.token : undefined;
   }
 
   /** Returns false if the call has to wait. */
@@ -135,6 +171,7 @@ export class Dispatcher {
     const token = this.#tokenFor(call);
     if (token === undefined) {
       // If it fails, this call does too.
+      call.waitingSinceMs = 0;
       this.logIn().catch(() => {});
       return false;
     }
@@ -142,6 +179,10 @@ export class Dispatcher {
     const link = wanted ?? this.#links.choose(traits.isWrite);
     if (link === undefined || !link.isOpen) {
       if (call.waitingSinceMs === 0) call.waitingSinceMs = this.nowMs();
+      return false;
+    }
+    if (this.history?.isHolding === true && waitsForCheck(call.terms)) {
+      call.waitingSinceMs = 0;
       return false;
     }
     call.begin(link, token);
@@ -180,8 +221,13 @@ export class Dispatcher {
   }
 
   #late(call: Call): EtcdError {
-    const cause = call.waitingSinceMs > 0 ? this.#unreachable(call) : call.lastError;
+    const cause = this.obstacleOf(call);
     return EtcdError.of('contextDeadlineExceeded', { ...call.context(), ...(cause && { cause }) });
+  }
+
+  /** What has kept a call from succeeding so far, if that is known. */
+  obstacleOf(call: Call): EtcdError | undefined {
+    return call.waitingSinceMs > 0 ? this.#unreachable(call) : (call.lastError ?? this.monitor.lastError);
   }
 
   #unreachable(call: Call): EtcdError {
@@ -206,49 +252,61 @@ export class Dispatcher {
 
   // Calls that the client makes for itself
 
-  #askStatus(link: Link): Promise<StatusResponse> {
-    const { path, request, response } = maintenanceService.status;
-    const terms = { ...ownTerms, traits: traitsOf(path), link, timeoutMs: this.#dialTimeoutMs, isBackground: true };
+  #callOwn<Request, Response>(
+    method: Method<Request, Response>,
+    request: Init<Request>,
+    own: Partial<Terms> & Pick<Terms, 'timeoutMs'>,
+  ): Promise<Response> {
+    const terms = { needsLeader: true, link: undefined, signal: undefined, traits: traitsOf(method.path), ...own };
     return new Promise((resolve, reject) => {
-      this.submit(new UnaryCall(this, terms, encode(request, {}), response, resolve, reject));
+      this.submit(new UnaryCall(this, terms, encode(method.request, request), method.response, resolve, reject));
     });
   }
 
-  /** Resolves when calls can be made as the user. All that wait meanwhile share one login. */
+  #askStatus(link: Link): Promise<StatusResponse> {
+    const terms = { needsLeader: false, link, timeoutMs: this.#dialTimeoutMs, isBackground: true };
+    return this.#callOwn(maintenanceService.status, {}, terms);
+  }
+
+  /** Resolves when calls can be made as the user. */
   logIn(timeoutMs = this.usualTimeoutMs): Promise<void> {
-    if (this.credentials.isReady) return Promise.resolve();
-    this.#login ??= this.#authenticate(timeoutMs).then(
-      (token) => this.#loggedIn(token),
-      (cause: unknown) => this.#notLoggedIn(cause),
-    );
-    return this.#login;
+    return this.#login.run(timeoutMs);
   }
 
-  async #authenticate(timeoutMs: number): Promise<string> {
-    const { user: name, password } = this.credentials;
-    const terms = { ...ownTerms, traits: traitsOf(login), needsLeader: true, timeoutMs };
-    const request = encode(AuthenticateRequest, { name, password });
-    const { token } = await new Promise<AuthenticateResponse>((resolve, reject) => {
-      this.submit(new UnaryCall(this, terms, request, AuthenticateResponse, resolve, reject));
-    });
-    return token;
+  #loginEnded(cause: EtcdError | undefined): void {
+    if (cause === undefined) return this.pump();
+    for (const call of this.#waiting) {
+      if (this.#tokenFor(call) !== undefined) continue;
+      call.fail(new EtcdError(cause.code, cause.text, { ...call.context(), cause }));
+    }
   }
 
-  #loggedIn(token: string): void {
-    this.#login = undefined;
-    this.credentials.loggedIn(token);
+  #historyReset(error: HistoryResetError): void {
+    this.#leaderSearch.reset();
+    this.monitor.emit('historyReset', error);
+  }
+
+  // Connections
+
+  connected(link: Link): void {
+    const { all } = this.#links;
+    if (all.includes(link)) {
+      const isOnly = all.every((other) => other === link || !other.isOpen);
+      if (isOnly && this.monitor.state !== 'connecting') this.credentials.suspect();
+      this.history?.connected(isOnly);
+    }
+    this.monitor.connected(link.endpoint.url);
     this.pump();
   }
 
-  #notLoggedIn(cause: unknown): void {
-    this.#login = undefined;
-    if (!(cause instanceof EtcdError)) throw cause;
-    // Like etcd's clients, this ignores a login that the cluster does not need.
-    if (cause.is('authNotEnabled')) return this.#loggedIn('');
-    for (const call of this.#waiting) {
-      if (call.terms.traits.needsToken) call.fail(new EtcdError(cause.code, cause.text, { ...call.context(), cause }));
-    }
-    throw cause;
+  notConnected({ endpoint, faultText }: Link): void {
+    if (!this.#links.all.some(({ isOpen }) => isOpen)) this.monitor.lastError = unreachable(this.#links.faultsOf(), {});
+    this.monitor.emit('connectError', { endpoint: endpoint.url, reason: faultText });
+    this.pump();
+  }
+
+  disconnected({ endpoint }: Link, reason: string): void {
+    this.monitor.disconnected(endpoint.url, reason, this.#calls.size > 0);
   }
 
   /** Ends all calls. */
@@ -257,5 +315,9 @@ export class Dispatcher {
     for (const call of this.#calls) call.fail(clientClosed(call.context()));
     this.#waiting = [];
     this.#pulse.stop();
+    this.monitor.closed();
   }
 }
+
+const waitsForCheck = ({ needsLeader, traits, link, isCheck }: Terms): boolean =>
+  needsLeader && traits.needsToken && link === undefined && isCheck !== true;

@@ -26,6 +26,13 @@ export class LeaderSearch {
     if (term > this.#seenTerm) this.#seenTerm = term;
   }
 
+  /** A restored cluster counts its terms from the start. */
+  reset(): void {
+    this.#seenTerm = 0;
+    this.#searchedTerm = 0;
+    this.#links.leader = undefined;
+  }
+
   /** Called for each write. */
   beginIfNeeded(): void {
     if (this.#searchedTerm >= this.#seenTerm || this.#isSearching || this.#links.all.length < 2) return;

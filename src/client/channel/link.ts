@@ -8,6 +8,14 @@ import type { Endpoint } from './endpoint.js';
 /** Makes connections. `lost` is called once when a connection takes no more calls. */
 export type Connect = (endpoint: Endpoint, lost: (reason: string) => void) => Promise<ClientConnection>;
 
+export interface LinkEvents {
+  dialing(): void;
+  connected(link: Link): void;
+  /** No connection could be made. */
+  failed(link: Link): void;
+  disconnected(link: Link, reason: string): void;
+}
+
 /** Others are tried if a connection takes longer than this. */
 const promptMs = 250;
 /** How long others are preferred to a member that could not serve. */
@@ -40,8 +48,7 @@ export class Link {
   constructor(
     readonly endpoint: Endpoint,
     readonly connect: Connect,
-    /** The link has got a connection, or could not get one. */
-    readonly changed: () => void,
+    readonly events: LinkEvents,
   ) {}
 
   /** Why there is no connection, with a guess if `http` and `https` may be mixed up. */
@@ -74,6 +81,7 @@ export class Link {
   dial(nowMs: number): void {
     this.#isDialling = true;
     this.#dialledMs = nowMs;
+    this.events.dialing();
     const lost = (reason: string) => this.#lost(connection, reason);
     let connection: ClientConnection | undefined;
     this.connect(this.endpoint, lost).then(
@@ -96,13 +104,13 @@ export class Link {
     this.connection = connection;
     this.memberId = undefined;
     this.#failures = 0;
-    this.changed();
+    this.events.connected(this);
   }
 
   #failed(fault: string): void {
     this.fault = fault;
     this.#restsUntilMs = performance.now() + backoffMs(this.#failures++);
-    this.changed();
+    this.events.failed(this);
   }
 
   /** A connection that was lost is made again at once, unless that fails. */
@@ -110,6 +118,7 @@ export class Link {
     if (connection === undefined || this.connection !== connection) return;
     this.connection = undefined;
     this.fault = reason;
+    this.events.disconnected(this, reason);
   }
 
   shun(fault: string, nowMs: number): void {
@@ -138,9 +147,10 @@ export class Link {
 
   /** The endpoint is not used any more. Open calls are served to their end. */
   leave(): void {
-    this.connection?.drain();
-    this.connection = undefined;
+    const { connection } = this;
     this.#hasLeft = true;
+    this.#lost(connection, 'the endpoint is no longer used');
+    connection?.drain();
   }
 
   tick(nowMs: number): void {

@@ -5,7 +5,7 @@
  * cannot serve is shunned for a while, but used if there is no other.
  */
 import type { Endpoint } from './endpoint.js';
-import { type Connect, Link } from './link.js';
+import { type Connect, Link, type LinkEvents } from './link.js';
 import type { SrvSource } from './srv-source.js';
 
 export class Links {
@@ -15,13 +15,13 @@ export class Links {
   #home = 0;
   leader: Link | undefined;
   readonly #connect: Connect;
-  readonly #changed: () => void;
+  readonly #events: LinkEvents;
   /** Where endpoints come from, if they are not given. */
   source: SrvSource | undefined;
 
-  constructor(connect: Connect, changed: () => void) {
+  constructor(connect: Connect, events: LinkEvents) {
     this.#connect = connect;
-    this.#changed = changed;
+    this.#events = events;
   }
 
   get all(): readonly Link[] {
@@ -33,7 +33,7 @@ export class Links {
     const before = new Map(this.#links.map((link) => [link.endpoint.url, link]));
     const home = this.#links[this.#home];
     this.#links = endpoints.map(
-      (endpoint) => before.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#changed),
+      (endpoint) => before.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#events),
     );
     for (const link of before.values()) if (!this.#links.includes(link)) link.leave();
     this.#home = Math.max(0, home === undefined ? 0 : this.#links.indexOf(home));
@@ -44,7 +44,7 @@ export class Links {
   at(endpoint: Endpoint): Link {
     const usual = this.#links.find(({ endpoint: { url } }) => url === endpoint.url);
     if (usual !== undefined) return usual;
-    const link = this.#others.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#changed);
+    const link = this.#others.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#events);
     this.#others.set(endpoint.url, link);
     return link;
   }

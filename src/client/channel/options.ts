@@ -2,6 +2,7 @@
 import type { Logger } from '../../base/logger.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import type { TlsSettings } from '../../net/tls-settings.js';
+import type { AuthCredentials } from './credentials.js';
 
 export interface ChannelOptions {
   /**
@@ -34,6 +35,13 @@ export interface ChannelOptions {
   readonly password?: string | undefined;
   /** A token to send instead of a login. */
   readonly authToken?: string | undefined;
+  /** Called before each login, instead of `user`, `password` and `authToken`. */
+  readonly credentials?: (() => AuthCredentials | Promise<AuthCredentials>) | undefined;
+  /**
+   * Emits `historyReset` when the cluster was restored from a backup or replaced. That takes a read or two after each
+   * reconnection. Default: false, as in etcd's own clients.
+   */
+  readonly detectsHistoryReset?: boolean | undefined;
   /** How long a call waits for a connection, if no endpoint can be reached. Default 5 seconds. */
   readonly dialTimeoutMs?: number | undefined;
   /**

@@ -16,6 +16,8 @@ export interface PulseEvents {
   beat(): void;
   /** The timer beats fast again, after it was slow or had stopped. Meanwhile, clocks have fallen behind. */
   quickened(hadStopped: boolean): void;
+  /** The timer has stopped, because there have been no calls for a while. */
+  rested?(): void;
 }
 
 export class Pulse {
@@ -65,7 +67,10 @@ export class Pulse {
   readonly #tick = (): void => {
     this.#calmBeats = this.#calls > 0 ? 0 : this.#calmBeats + 1;
     const isCalm = this.#calmBeats >= calmBeatsMax;
-    if (isCalm && this.#streams === 0) return this.stop();
+    if (isCalm && this.#streams === 0) {
+      this.stop();
+      return this.#events.rested?.();
+    }
     this.#wait(isCalm ? slowMs : fastMs);
     this.#events.beat();
   };

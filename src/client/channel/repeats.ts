@@ -99,6 +99,10 @@ const reads = ({ requestRange, requestTxn }: RequestOp): boolean =>
   requestRange !== undefined ||
   (requestTxn !== undefined && [...requestTxn.success, ...requestTxn.failure].every(reads));
 
+/** Whether a stream without a token was refused because the cluster has users now. etcd before 3.6 denies a watch. */
+export const isTokenMissed = (reason: string): boolean =>
+  reason.includes(errors.userEmpty.text) || reason.includes(errors.permissionDenied.text);
+
 /** Whether a watch was canceled, or a stream has ended, because of the token. `reason` may contain more than the text. */
 export const isTokenRefused = (reason: string): boolean =>
   reason.includes(errors.invalidAuthToken.text) || reason.includes(errors.authOldRevision.text);

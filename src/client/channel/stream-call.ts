@@ -1,5 +1,8 @@
-/** A stream to one member. What is sent before there is a connection is kept until then. */
-import type { Bytes } from '../../base/bytes.js';
+/**
+ * A stream to one member. What is sent is kept until the first response: there may be no connection yet, and if the
+ * member refuses the token, the stream begins again after a login.
+ */
+import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
@@ -9,11 +12,13 @@ import { EtcdError } from '../errors.js';
 import { Call, type Terms } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
-import { isTokenRefused } from './repeats.js';
+import { isTokenMissed, isTokenRefused } from './repeats.js';
+import type { Answered } from './unary-call.js';
 
 export class StreamCall<Request, Response> extends Call implements Stream<Request> {
   override readonly isStream = true;
-  #early: Bytes[] = [];
+  /** Undefined after the first response. */
+  #sent: Bytes[] | undefined = [];
   #isHalfClosed = false;
   #isPaused = false;
 
@@ -31,8 +36,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     this.current = call;
     if (call === undefined) return;
     if (this.#isPaused) call.pause();
-    for (const message of this.#early) call.send(message, 0, message.length, true);
-    this.#early = [];
+    for (const message of this.#sent ?? []) call.send(message, 0, message.length, true);
     if (this.#isHalfClosed) call.halfClose();
   }
 
@@ -45,7 +49,11 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
       return this.#end(this.errorOf(grpcCode.internal, String(cause)));
     }
     if (isCanceledWatch(response) && this.#losesToken(response.cancelReason)) return;
-    this.events.message(response);
+    this.#sent = undefined;
+    this.dispatcher.answered(this, noBytes, response as Answered);
+    // From now on, only a revision that falls within the stream is suspicious.
+    this.seenRevision = (response as Answered).header?.revision || this.seenRevision;
+    if (!this.isDone) this.events.message(response);
   }
 
   /** The member does not answer any more. */
@@ -54,7 +62,12 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   }
 
   override ended(_call: ClientCall, code: GrpcCode, text: string): void {
-    if (this.isDone || this.#losesToken(text)) return;
+    if (this.isDone) return;
+    if (this.#sent !== undefined && this.#needsLogin(text)) {
+      this.current = undefined;
+      return this.dispatcher.failed(this, 'loggedIn', this.errorOf(code, text));
+    }
+    if (this.#losesToken(text)) return;
     if (code !== grpcCode.ok) {
       const error = this.errorOf(code, text);
       // The next stream goes to a member that may know a leader.
@@ -65,11 +78,15 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     this.events.ended(undefined);
   }
 
+  #needsLogin(reason: string): boolean {
+    if (this.terms.token !== undefined || !this.dispatcher.credentials.canLogIn) return false;
+    return isTokenRefused(reason) || (this.token === '' && isTokenMissed(reason));
+  }
+
   /** A stream keeps the token with which it began. When that is refused, only a new stream can have another one. */
   #losesToken(reason: string): boolean {
-    const { credentials } = this.dispatcher;
-    if (this.terms.token !== undefined || !credentials.canLogIn || !isTokenRefused(reason)) return false;
-    credentials.refused(this.token);
+    if (!this.#needsLogin(reason)) return false;
+    this.dispatcher.credentials.refused(this.token);
     this.#end(this.errorOf(grpcCode.unavailable, `the stream has lost its token: ${reason}`));
     return true;
   }
@@ -94,8 +111,8 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   send(request: Init<Request>): void {
     if (this.isDone) return;
     const message = encode(this.method.request, request);
-    if (this.current === undefined) this.#early.push(message);
-    else this.current.send(message, 0, message.length, true);
+    if (this.current === undefined || this.dispatcher.credentials.canLogIn) this.#sent?.push(message);
+    this.current?.send(message, 0, message.length, true);
   }
 
   halfClose(): void {

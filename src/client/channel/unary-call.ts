@@ -58,7 +58,7 @@ export class UnaryCall<Response> extends RequestCall {
     if (code === grpcCode.ok && this.#response !== undefined) {
       this.finish();
       if (this.slow.length > 0) this.cancelAttempts();
-      this.dispatcher.answered(this.#response as Answered);
+      this.dispatcher.answered(this, this.request, this.#response as Answered);
       this.resolve(this.#response);
       return;
     }

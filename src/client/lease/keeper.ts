@@ -6,7 +6,9 @@
  */
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
 import type { Caller, Stream } from '../caller.js';
-import { isClientClosed } from '../errors.js';
+import type { Monitor } from '../channel/monitor.js';
+import { type EtcdError, isClientClosed } from '../errors.js';
+import type { HistoryResetError } from '../history-reset-error.js';
 import { Backoff } from '../retry.js';
 import { expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
 import { Removals } from './removals.js';
@@ -27,12 +29,14 @@ interface Renewal {
 export class LeaseKeeper {
   readonly removals = new Removals();
   readonly #caller: Caller;
+  readonly #monitor: Monitor;
   readonly #renewals = new Map<bigint, Renewal>();
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
   readonly #backoff = new Backoff();
   #retry: NodeJS.Timeout | undefined;
 
-  constructor(caller: Caller) {
+  constructor(caller: Caller, monitor: Monitor) {
+    this.#monitor = monitor;
     this.#caller = caller;
   }
 
@@ -70,7 +74,7 @@ export class LeaseKeeper {
   #act(renewal: Renewal): void {
     const { lease } = renewal;
     if (performance.now() >= lease.endMs) {
-      this.release(lease, notRenewed());
+      this.release(lease, notRenewed(this.#monitor.lastError));
     } else if (renewal.isAnswered) this.#ask(renewal);
     else {
       this.#stream?.cancel('unanswered');
@@ -93,7 +97,7 @@ export class LeaseKeeper {
       },
       ended: (error) => {
         if (isClientClosed(error)) this.close();
-        else if (this.#stream === stream) this.#lost();
+        else if (this.#stream === stream) this.#lost(error);
       },
     });
     return stream;
@@ -112,12 +116,21 @@ export class LeaseKeeper {
   }
 
   /** All leases are renewed on a new stream, because nobody knows which requests the last one has delivered. */
-  #lost(): void {
+  #lost(error?: EtcdError): void {
     this.#stream = undefined;
-    this.#retry ??= setTimeout(() => {
+    if (this.#retry !== undefined) return;
+    const delayMs = this.#backoff.delayMs();
+    this.#retry = setTimeout(() => {
       this.#retry = undefined;
       for (const renewal of this.#renewals.values()) this.#ask(renewal);
-    }, this.#backoff.delayMs());
+    }, delayMs);
+    if (error !== undefined && !error.is('contextCanceled')) this.#monitor.retrying(error, delayMs);
+  }
+
+  /** Ends all leases. One that is in the backup still exists, but without the keys that were attached to it later. */
+  reset(cause: HistoryResetError): void {
+    for (const { lease } of [...this.#renewals.values()])
+      this.release(lease, new LeaseEndedError('lost', cause.message, { cause }));
   }
 
   close(): void {

@@ -11,8 +11,9 @@ export class LeaseEndedError extends Error {
     /** `lost`: it has expired, was revoked by somebody else, or can no longer be trusted to live. */
     readonly how: 'lost' | 'revoked' | 'closed',
     text: string,
+    options?: ErrorOptions,
   ) {
-    super(text);
+    super(text, options);
   }
 }
 
@@ -111,4 +112,8 @@ export class Lease implements AsyncDisposable {
 }
 
 export const expired = (): LeaseEndedError => new LeaseEndedError('lost', 'the lease has expired or was revoked');
-export const notRenewed = (): LeaseEndedError => new LeaseEndedError('lost', 'the lease could not be renewed in time');
+
+export function notRenewed(cause?: Error): LeaseEndedError {
+  const why = cause === undefined ? '' : `: ${cause.message}`;
+  return new LeaseEndedError('lost', `the lease could not be renewed in time${why}`, cause && { cause });
+}

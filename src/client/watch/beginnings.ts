@@ -10,8 +10,8 @@ import { retry } from '../retry.js';
 import type { Watcher } from './watcher.js';
 
 export interface BeginningsEvents {
-  /** The watch can be created. */
-  placed(watcher: Watcher): void;
+  /** `revision` is the current one of the cluster. */
+  found(watcher: Watcher, revision: number): void;
   failed(watcher: Watcher, cause: unknown): void;
 }
 
@@ -61,10 +61,7 @@ export class Beginnings {
     const { signal } = abandoned;
     try {
       const { header } = await retry(() => this.#caller.call(kvService.range, request, { signal }), signal);
-      for (const watcher of watchers) {
-        watcher.place((header?.revision ?? 0) + 1);
-        this.#events.placed(watcher);
-      }
+      for (const watcher of watchers) this.#events.found(watcher, header?.revision ?? 0);
     } catch (cause) {
       this.#refused(watchers, cause);
     } finally {

@@ -28,6 +28,8 @@ export interface Followed<Value> {
   readonly space: Space<never, Value>;
   readonly keys: Keys;
   watch(options: WatchOptions): Watch<Value>;
+  /** The last time that the history went back. */
+  lastReset(): unknown;
 }
 
 export async function* follow<Value>(
@@ -38,15 +40,19 @@ export async function* follow<Value>(
   for (;;) {
     try {
       yield { type: 'reset' };
+      const reset = followed.lastReset();
       const revision = yield* existing(followed, signal);
+      // The pages may be from both sides of a restore.
+      if (followed.lastReset() !== reset) continue;
       yield { type: 'current', revision };
+      if (followed.lastReset() !== reset) continue;
       backoff.succeeded();
       yield* followed.watch({ revision: revision + 1, signal });
       return;
     } catch (cause) {
-      // After a compaction, nobody knows which keys were deleted, so all are listed again.
-      const isCompacted = cause instanceof EtcdError && cause.is('compacted');
-      if (signal.aborted || !(isCompacted || isPassing(cause))) throw cause;
+      // After a compaction or a restore, nobody knows which keys were deleted, so all are listed again.
+      const isGone = cause instanceof EtcdError && cause.is('compacted', 'futureRevision', 'historyReset');
+      if (signal.aborted || !(isGone || isPassing(cause))) throw cause;
       await backoff.pause(signal);
     }
   }

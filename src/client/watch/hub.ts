@@ -8,7 +8,9 @@
  */
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Caller } from '../caller.js';
+import type { Monitor } from '../channel/monitor.js';
 import { clientClosed, type EtcdError, isClientClosed } from '../errors.js';
+import type { HistoryResetError } from '../history-reset-error.js';
 import { Backoff, isPassing } from '../retry.js';
 import { Beginnings } from './beginnings.js';
 import { WatchStream } from './stream.js';
@@ -24,6 +26,9 @@ const progressMsMax = 5_000;
 
 export class WatchHub implements WatcherHost {
   readonly #caller: Caller;
+  readonly monitor: Monitor;
+  /** The last time that the history went back. */
+  lastReset: HistoryResetError | undefined;
   readonly #watchers = new Set<Watcher>();
   readonly #beginnings: Beginnings;
   #stream: WatchStream<Watcher> | undefined;
@@ -36,11 +41,12 @@ export class WatchHub implements WatcherHost {
   readonly #left: (() => void) | undefined;
   #progress: NodeJS.Timeout | undefined;
 
-  constructor(caller: Caller, left?: () => void) {
+  constructor(caller: Caller, monitor: Monitor, left?: () => void) {
+    this.monitor = monitor;
     this.#caller = caller;
     this.#left = left;
     this.#beginnings = new Beginnings(caller, {
-      placed: (watcher) => this.attach(watcher),
+      found: (watcher, revision) => this.#place(watcher, revision),
       failed: (watcher, cause) => this.#fail(watcher, cause),
     });
   }
@@ -50,8 +56,31 @@ export class WatchHub implements WatcherHost {
     if (this.#isClosed) return watcher.fail(clientClosed());
     watcher.host = this;
     this.#watchers.add(watcher);
+    if (this.#mayBeLost(watcher.nextRevision)) watcher.isPlaced = false;
     if (!watcher.isPlaced) this.#beginnings.add(watcher);
     else if (!watcher.isFull) this.attach(watcher);
+  }
+
+  /** A revision from before a restore may lie in the future now. The server would wait for it in silence. */
+  #mayBeLost(next: number | undefined): boolean {
+    if (this.lastReset === undefined || next === undefined) return false;
+    return next > this.lastReset.revision + 1 && next <= this.lastReset.previousRevision + 1;
+  }
+
+  /** `revision` is the current one of the cluster. */
+  #place(watcher: Watcher, revision: number): void {
+    if ((watcher.nextRevision ?? 0) > revision + 1) return this.#fail(watcher, this.lastReset);
+    watcher.place(revision + 1);
+    this.attach(watcher);
+  }
+
+  /** Ends all watches that depend on a revision of the old history. */
+  reset(error: HistoryResetError): void {
+    this.lastReset = error;
+    for (const own of this.#apart.values()) own.reset(error);
+    this.#stream?.close();
+    this.#stream = undefined;
+    for (const watcher of this.#watchers) if (watcher.nextRevision !== undefined) this.#fail(watcher, error);
   }
 
   remove(watcher: Watcher): void {
@@ -74,7 +103,7 @@ export class WatchHub implements WatcherHost {
     await watcher.begun.catch(() => {});
     if (this.#watchers.has(watcher)) {
       this.remove(watcher);
-      const hub = new WatchHub(this.#caller, () => this.#apart.delete(watcher));
+      const hub = new WatchHub(this.#caller, this.monitor, () => this.#apart.delete(watcher));
       this.#apart.set(watcher, hub);
       hub.add(watcher);
     }
@@ -129,6 +158,7 @@ export class WatchHub implements WatcherHost {
       // A server that accepts a watch and cancels it must not be asked in a loop.
       const delayMs = cause?.is('watchCanceled') === true ? canceledMs : this.#backoff.delayMs();
       this.#retry = setTimeout(() => this.#open(), delayMs);
+      if (cause !== undefined) this.monitor.retrying(cause, delayMs);
       return;
     }
     for (const watcher of this.#watchers) this.#fail(watcher, cause);

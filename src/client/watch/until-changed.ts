@@ -1,21 +1,25 @@
-/** Waits for the next change of something that was read. It survives every loss of the connection, and every compaction. */
+/** Waits for the next change of something that was read. It survives every loss of the connection, every compaction and a restore. */
+
+import { HistoryResetError } from '../history-reset-error.js';
 import type { Key, Keys } from '../kv/keys.js';
 import type { Namespace } from '../namespace.js';
 import { retry } from '../retry.js';
+import { type Limits, limitsOf, signalOf } from '../time-limit.js';
 import type { Change } from './change.js';
 import { WatchCompactedError } from './compacted.js';
 import type { WatchOptions } from './watch.js';
 
 /**
  * Resolves to the first change from `revision` on, or to undefined if there may have been one that the cluster has
- * forgotten. Then only another read can tell. Rejects with the reason of the signal.
+ * forgotten, or if it was restored from a backup. Then only another read can tell. Rejects with the reason of the signal,
+ * or when no change has come within `timeoutMs`.
  */
 export async function untilChanged(keys: Namespace, what: Keys, options: WatchOptions): Promise<Change | undefined> {
-  using watch = keys.watch(what, options);
+  using watch = keys.watch(what, { ...options, signal: signalOf(options), timeoutMs: undefined });
   try {
     return (await watch.next()).value;
   } catch (cause) {
-    if (cause instanceof WatchCompactedError) return undefined;
+    if (cause instanceof WatchCompactedError || cause instanceof HistoryResetError) return undefined;
     throw cause;
   }
 }
@@ -28,7 +32,8 @@ export interface SeenKey {
 }
 
 /** Resolves when a key was deleted that somebody has seen, also if it was created again since. */
-export async function untilDeleted(keys: Namespace, seen: SeenKey, signal?: AbortSignal): Promise<void> {
+export async function untilDeleted(keys: Namespace, seen: SeenKey, limits?: AbortSignal | Limits): Promise<void> {
+  const signal = signalOf(limitsOf(limits));
   const { key, createRevision } = seen;
   for (let { revision } = seen; ; ) {
     if (await untilChanged(keys, key, { revision: revision + 1, only: 'delete', signal })) return;

@@ -1,10 +1,11 @@
 /** A watch as its reader has it. */
 import { WatchCreateRequestFilterType } from '../../gen/api.js';
+import { abortable } from '../abortable.js';
 import type { Keys } from '../kv/keys.js';
 import { revisionOf } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
 import { listenForAbort } from '../listen-for-abort.js';
-import { type Limits, signalOf } from '../time-limit.js';
+import { explainTimeout, type Limits, signalOf } from '../time-limit.js';
 import { type Change, changeOf } from './change.js';
 import type { WatchHub } from './hub.js';
 import { Watcher } from './watcher.js';
@@ -18,6 +19,8 @@ export interface WatchOptions {
   readonly previous?: boolean | undefined;
   /** Aborting it ends the watch at once. Its reader gets the signal's reason as an error. */
   readonly signal?: AbortSignal | undefined;
+  /** The watch fails if it has not begun after this time. Once it has, there is no limit. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
 }
 
 const filters = { put: [WatchCreateRequestFilterType.NODELETE], delete: [WatchCreateRequestFilterType.NOPUT] } as const;
@@ -28,7 +31,7 @@ const filters = { put: [WatchCreateRequestFilterType.NODELETE], delete: [WatchCr
  *     for await (const { type, key, pair } of etcd.watch({ prefix: 'config/' })) console.log(type, key, pair?.text());
  *
  * It goes on by itself after any loss of the connection. It fails if the cluster no longer has the changes that it must
- * report (`WatchCompactedError`), or if the user may not read the keys.
+ * report (`WatchCompactedError`), if it was restored from a backup (`HistoryResetError`), or if the user may not read the keys.
  */
 export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<Value>>, Disposable {
   readonly #hub: WatchHub;
@@ -47,7 +50,14 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
     else {
       if (signal !== undefined) listenForAbort(signal, this.#abort);
       hub.add(this.#watcher);
+      const late = signalOf({ timeoutMs: options.timeoutMs });
+      if (late !== undefined) abortable(this.ready, late).catch((cause: unknown) => this.#end(cause));
     }
+  }
+
+  /** @internal */
+  get wasReset(): boolean {
+    return this.#watcher.wasReset;
   }
 
   /**
@@ -74,7 +84,10 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   reached(revision: number, limits: Limits = {}): Promise<void> {
     const reached = this.#watcher.reached(revision, signalOf(limits));
     if (this.#watcher.needsProgress) void this.#hub.askProgress(this.#watcher);
-    return reached;
+    return reached.catch((cause: unknown) => {
+      explainTimeout(cause, this.#hub.monitor.lastError);
+      throw cause;
+    });
   }
 
   /**
@@ -114,6 +127,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   readonly #abort = () => this.#end(this.#signal?.reason);
 
   #end(cause: unknown): void {
+    explainTimeout(cause, this.#hub.monitor.lastError);
     this.#signal?.removeEventListener('abort', this.#abort);
     this.#hub.remove(this.#watcher);
     this.#watcher.close(cause);

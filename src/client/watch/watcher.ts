@@ -8,6 +8,7 @@
 import type { Init } from '../../base/message-table.js';
 import type { Event, WatchCreateRequest, WatchResponse } from '../../gen/api.js';
 import { Feed } from '../feed.js';
+import { HistoryResetError } from '../history-reset-error.js';
 import type { Span } from '../kv/keys.js';
 import type { Reported } from './change.js';
 import { Position } from './position.js';
@@ -29,6 +30,10 @@ const eventBytes = 200;
 export class Watcher {
   readonly question: Question;
   host: WatcherHost;
+  /** The server can be asked for the watch. */
+  isPlaced: boolean;
+  /** The watch has ended because the history went back. */
+  wasReset = false;
   /** Undefined until the watch knows at which revision it begins. */
   #position: Position | undefined;
   readonly #events = new Feed<Reported>();
@@ -46,6 +51,7 @@ export class Watcher {
   constructor(host: WatcherHost, question: Question, revision: number | undefined) {
     this.host = host;
     this.question = question;
+    this.isPlaced = revision !== undefined;
     if (revision !== undefined) this.#position = new Position(revision);
     this.begun = new Promise((resolve, reject) => {
       this.#begin = resolve;
@@ -64,12 +70,14 @@ export class Watcher {
     return this.#isFull;
   }
 
-  get isPlaced(): boolean {
-    return this.#position !== undefined;
+  /** The first revision that has not arrived completely. */
+  get nextRevision(): number | undefined {
+    return this.#position?.next;
   }
 
   place(revision: number): void {
     this.#position ??= new Position(revision);
+    this.isPlaced = true;
   }
 
   /** The reader has taken all events up to this revision, and is done with them. */
@@ -84,7 +92,7 @@ export class Watcher {
 
   /** Resolves when the reader is done with all events up to a revision. */
   async reached(revision: number, signal: AbortSignal | undefined): Promise<void> {
-    if (revision > this.#revision) await this.#goals.wait(revision, signal);
+    if (revision > this.#revision || this.wasReset) await this.#goals.wait(revision, signal);
   }
 
   /** The reader asks for the next event, so it is done with all before that. */
@@ -144,6 +152,7 @@ export class Watcher {
 
   /** The watch cannot go on. Its reader gets the events that are left, and then the error. */
   fail(cause: unknown): void {
+    this.wasReset = cause instanceof HistoryResetError;
     this.#refuse(cause);
     this.#goals.end(cause);
     this.#pushLatest(false);

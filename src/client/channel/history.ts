@@ -1,0 +1,196 @@
+/**
+ * Notices that the history of the cluster has gone back, because it was restored from a backup or replaced.
+ *
+ * Two things in a response prove it: another cluster id, and a linearizable response with a lower revision than the client
+ * had seen *before it sent the request*. So the order in which responses arrive does not matter. A lower revision in any
+ * other response may come from a member that lags. It only causes a check, as each new connection does: a linearizable
+ * read, which is compared with what the client had seen by then.
+ */
+import { type Bytes, concatBytes } from '../../base/bytes.js';
+import type { Init, Method } from '../../base/message-table.js';
+import { kvService, RangeRequest, type RequestOp, type ResponseHeader, TxnRequest } from '../../gen/api.js';
+import { decode } from '../../wire/proto/table-codec.js';
+import { EtcdError } from '../errors.js';
+import { HistoryResetError } from '../history-reset-error.js';
+import { isResultOf, LastWrite, type Write } from './last-write.js';
+
+/** A member that lags causes a check at most this often. */
+const checkIntervalMs = 1_000;
+
+export interface HistoryHost {
+  /** Makes a call that does not wait for the check. */
+  call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response>;
+  reset(error: HistoryResetError): void;
+  /** `isHolding` has become false. */
+  released(): void;
+}
+
+/** What `History` must know of a call. */
+export interface Observed {
+  /** The values of `epoch` and `revision` when the request was sent. */
+  readonly epoch: number;
+  readonly seenRevision: number;
+}
+
+/** What the client had seen at some moment. */
+interface Seen {
+  readonly revision: number;
+  readonly write: Write | undefined;
+  /** The first response with the highest term. */
+  readonly term: ResponseHeader | undefined;
+}
+
+export class History {
+  /** The number of resets so far. */
+  epoch = 0;
+  /** The highest revision in any response since the last reset. */
+  revision = 0;
+  /** Calls wait for the check, so that nothing is built on the new history before the old one is given up. */
+  isHolding = false;
+  readonly #host: HistoryHost;
+  #clusterId = 0n;
+  #term: ResponseHeader | undefined = undefined;
+  #lastWrite = new LastWrite();
+  #unchecked: Seen | undefined = undefined;
+  #isChecking = false;
+  #timer: NodeJS.Timeout | undefined = undefined;
+
+  constructor(host: HistoryHost) {
+    this.#host = host;
+  }
+
+  /** Called with each response, before the caller gets it. */
+  see(call: Observed, path: string, request: Bytes, response: { readonly header?: ResponseHeader | undefined }): void {
+    const { header } = response;
+    // Some responses of proxies have an empty header.
+    if (header === undefined || header.clusterId === 0n || call.epoch !== this.epoch) return;
+    const { clusterId, revision } = header;
+    if (clusterId !== this.#clusterId) this.#sawCluster(header);
+    else if (revision < call.seenRevision && revision > 0) {
+      if (showsCurrentRevision(path, request)) this.#reset(wentBack(call.seenRevision, revision), header);
+      else this.#unchecked ??= this.#seen();
+    }
+    if (revision > this.revision) this.revision = revision;
+    if (header.raftTerm > (this.#term?.raftTerm ?? 0)) this.#term = header;
+    this.#lastWrite.see(path, request, response, revision);
+    if (this.#unchecked !== undefined) this.#checkSoon();
+  }
+
+  #sawCluster(header: ResponseHeader): void {
+    const [before, now] = [this.#clusterId, header.clusterId];
+    this.#clusterId = now;
+    if (before !== 0n) this.#reset(`its id has changed from ${before.toString(16)} to ${now.toString(16)}`, header);
+  }
+
+  /** A connection was made. `isOnly`: there is no other, as after a restore. */
+  connected(isOnly: boolean): void {
+    if (this.revision === 0) return;
+    this.#unchecked ??= this.#seen();
+    this.isHolding ||= isOnly;
+    void this.#check();
+  }
+
+  #seen(): Seen {
+    return { revision: this.revision, write: this.#lastWrite.write, term: this.#term };
+  }
+
+  #checkSoon(): void {
+    if (this.#timer === undefined) void this.#check();
+  }
+
+  async #check(): Promise<void> {
+    const seen = this.#unchecked;
+    if (this.#isChecking || seen === undefined) return;
+    const { epoch } = this;
+    this.#isChecking = true;
+    this.#unchecked = undefined;
+    let isDone = true;
+    try {
+      const { header, difference } = await this.#compare(seen);
+      if (difference !== undefined && epoch === this.epoch) this.#reset(difference, header);
+    } catch {
+      // The next connection or response repeats the check.
+      isDone = false;
+      if (epoch === this.epoch) this.#unchecked = seen;
+    }
+    this.#isChecking = false;
+    this.isHolding = false;
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => {
+      this.#timer = undefined;
+      if (isDone) void this.#check();
+    }, checkIntervalMs).unref();
+    this.#host.released();
+  }
+
+  async #compare({ revision, write, term }: Seen) {
+    const header = await this.#currentHeader(write);
+    let difference: string | undefined;
+    if (header === undefined) return { header, difference };
+    if (header.revision < revision) difference = wentBack(revision, header.revision);
+    // Members may be in different terms, but the term of one member never falls.
+    else if (header.memberId === term?.memberId && header.raftTerm < term.raftTerm)
+      difference = `its Raft term has gone back from ${term.raftTerm} to ${header.raftTerm}`;
+    else if (write !== undefined && (await this.#hasLost(write)))
+      difference = `its revision ${write.modRevision} is not the one that this client has seen`;
+    return { header, difference };
+  }
+
+  async #currentHeader(write: Write | undefined): Promise<ResponseHeader | undefined> {
+    try {
+      return (await this.#host.call(kvService.range, { ...spanOf(write?.key ?? anyKey), countOnly: true })).header;
+    } catch (cause) {
+      if (!isDenied(cause)) throw cause;
+      // This changes nothing and needs no permission, but goes through the log.
+      return (await this.#host.call(kvService.txn, { success: [{ requestTxn: {} }] })).header;
+    }
+  }
+
+  async #hasLost(write: Write): Promise<boolean> {
+    const { key, modRevision: revision } = write;
+    try {
+      return !isResultOf(write, (await this.#host.call(kvService.range, { key, revision })).kvs[0]);
+    } catch (cause) {
+      if (isDenied(cause)) return false;
+      if (!(cause instanceof EtcdError && cause.is('compacted'))) throw cause;
+      const [pair] = (await this.#host.call(kvService.range, { key, keysOnly: true })).kvs;
+      return pair !== undefined && pair.modRevision < revision;
+    }
+  }
+
+  #reset(detail: string, header: ResponseHeader | undefined): void {
+    const error = new HistoryResetError(detail, this.revision, header?.revision ?? 0);
+    this.epoch++;
+    this.revision = error.revision;
+    this.#term = header;
+    this.#lastWrite = new LastWrite();
+    this.#unchecked = undefined;
+    this.#host.reset(error);
+  }
+}
+
+const anyKey: Bytes = new Uint8Array(1);
+
+const wentBack = (from: number, to: number) => `its revision has gone back from ${from} to ${to}`;
+
+const isDenied = (cause: unknown) => cause instanceof EtcdError && cause.is('permissionDenied', 'userEmpty');
+
+/**
+ * Whether the response must have the current revision. A proxy that leases keys answers reads of single keys, and
+ * transactions of such reads, from its cache: the value is current, but the header is old.
+ */
+function showsCurrentRevision(path: string, request: Bytes): boolean {
+  if (path === kvService.range.path) {
+    const { serializable, rangeEnd } = decode(RangeRequest, request);
+    return !serializable && rangeEnd.length > 0;
+  }
+  if (path !== kvService.txn.path) return path === kvService.put.path || path === kvService.deleteRange.path;
+  const { compare, success, failure } = decode(TxnRequest, request);
+  return hasWrite(success) && (compare.length === 0 || hasWrite(failure));
+}
+
+const hasWrite = (operations: readonly RequestOp[]): boolean =>
+  operations.some(({ requestPut, requestDeleteRange }) => requestPut ?? requestDeleteRange);
+
+/** One key as a range, so that no cache answers for it. */
+const spanOf = (key: Bytes) => ({ key, rangeEnd: concatBytes([key, anyKey]) });

@@ -1,0 +1,92 @@
+/**
+ * The latest change of a key that a client has seen, in any response.
+ *
+ * History never changes, so the cluster must still know of this change. If a restore has lost any change that the client
+ * has seen, it has lost this one. That reveals a restored cluster even after its revision has passed the old one.
+ */
+import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
+import {
+  type KeyValue,
+  kvService,
+  PutRequest,
+  type RangeResponse,
+  TxnRequest,
+  type TxnResponse,
+  type WatchResponse,
+  watchService,
+} from '../../gen/api.js';
+import { decode } from '../../wire/proto/table-codec.js';
+
+/** As in a watch event, a deletion has the version 0. An empty value may have been left out. */
+export type Write = Pick<KeyValue, 'key' | 'value' | 'modRevision' | 'version'>;
+
+/** Copying a longer value would slow reads down. */
+const copiedBytesMax = 64;
+
+export class LastWrite {
+  #revision = 0;
+  #write: Write | undefined = undefined;
+  /** A request is decoded only if somebody asks for the write, which is rare. */
+  #request: Bytes = noBytes;
+  /** If the request is a transaction: the operations that were applied. */
+  #branch: 'success' | 'failure' | undefined = undefined;
+
+  /** `revision` is the one in the header of the response. */
+  see(path: string, request: Bytes, response: object, revision: number): void {
+    if (revision <= this.#revision) return;
+    if (path === kvService.put.path) this.#wrote(revision, request, undefined);
+    else if (path === kvService.range.path) this.#read(response as RangeResponse);
+    else if (path === kvService.txn.path) this.#committed(revision, request, response as TxnResponse);
+    else if (path === watchService.watch.path) this.#sawPair((response as WatchResponse).events.at(-1)?.kv);
+  }
+
+  #wrote(revision: number, request: Bytes, branch: 'success' | 'failure' | undefined): void {
+    this.#revision = revision;
+    this.#write = undefined;
+    this.#request = request;
+    this.#branch = branch;
+  }
+
+  #read({ kvs }: RangeResponse): void {
+    let latest = kvs[0];
+    for (const pair of kvs) if (pair.modRevision > (latest?.modRevision ?? 0)) latest = pair;
+    this.#sawPair(latest);
+  }
+
+  #committed(revision: number, request: Bytes, { responses, succeeded }: TxnResponse): void {
+    for (const { responsePut, responseRange } of responses) {
+      if (responsePut !== undefined) return this.#wrote(revision, request, succeeded ? 'success' : 'failure');
+      if (responseRange !== undefined) this.#read(responseRange);
+    }
+  }
+
+  /** The bytes are copied, because the application may overwrite them, and the response may be large. */
+  #sawPair(pair: KeyValue | undefined): void {
+    if (pair === undefined || pair.modRevision <= this.#revision) return;
+    const { key, value, modRevision, version } = pair;
+    this.#revision = modRevision;
+    this.#request = noBytes;
+    this.#write = {
+      key: key.slice(),
+      value: value.length > copiedBytesMax ? noBytes : value.slice(),
+      modRevision,
+      version,
+    };
+  }
+
+  /** Undefined if the client has seen no change. */
+  get write(): Write | undefined {
+    if (this.#revision === 0 || this.#write !== undefined) return this.#write;
+    const put =
+      this.#branch === undefined
+        ? decode(PutRequest, this.#request)
+        : decode(TxnRequest, this.#request)[this.#branch].findLast(({ requestPut }) => requestPut)?.requestPut;
+    return put && { key: put.key, value: put.value, modRevision: this.#revision, version: 1 };
+  }
+}
+
+/** Whether `pair`, which was read at the revision of `write`, is what that has left behind. */
+export function isResultOf(write: Write, pair: KeyValue | undefined): boolean {
+  if (write.version === 0) return pair === undefined;
+  return pair?.modRevision === write.modRevision && (write.value.length === 0 || equalBytes(write.value, pair.value));
+}

@@ -1,0 +1,63 @@
+/** Gets a token when calls need one. All calls that wait meanwhile share one login. */
+
+import { grpcCode } from '../../wire/grpc/service.js';
+import { EtcdError } from '../errors.js';
+import type { Credentials } from './credentials.js';
+import type { Monitor } from './monitor.js';
+
+export interface LoginHost {
+  /** Resolves to a token. */
+  authenticate(user: string, password: string, timeoutMs: number): Promise<string>;
+  /** Without an error, calls can be made now. */
+  ended(error?: EtcdError): void;
+}
+
+export class Login {
+  readonly #credentials: Credentials;
+  readonly #monitor: Monitor;
+  readonly #host: LoginHost;
+  #running: Promise<void> | undefined;
+
+  constructor(credentials: Credentials, monitor: Monitor, host: LoginHost) {
+    this.#credentials = credentials;
+    this.#monitor = monitor;
+    this.#host = host;
+  }
+
+  /** Resolves when calls can be made as the user. */
+  run(timeoutMs: number): Promise<void> {
+    if (this.#credentials.isReady && !this.#credentials.isSuspect) return Promise.resolve();
+    this.#running ??= this.#tokenOf(timeoutMs).then(
+      ({ user, token }) => this.#succeeded(user, token),
+      (cause: unknown) => this.#failed(cause),
+    );
+    return this.#running;
+  }
+
+  async #tokenOf(timeoutMs: number) {
+    const given = await this.#credentials.current(timeoutMs);
+    if ('token' in given) return { user: undefined, token: given.token };
+    return { user: given.user, token: await this.#host.authenticate(given.user, given.password, timeoutMs) };
+  }
+
+  #succeeded(user: string | undefined, token: string): void {
+    this.#running = undefined;
+    this.#credentials.loggedIn(token);
+    if (token !== '') this.#monitor.emit('login', { user });
+    this.#host.ended();
+  }
+
+  #failed(cause: unknown): void {
+    this.#running = undefined;
+    if (!(cause instanceof EtcdError)) throw cause;
+    // Like etcd's clients, this ignores a login that the cluster does not need.
+    if (cause.is('authNotEnabled')) return this.#succeeded(undefined, '');
+    // With this code, watches and waits try again instead of ending.
+    const isRotating = cause.is('authFailed') && this.#credentials.mayBeRotating;
+    const error = isRotating ? new EtcdError(grpcCode.unavailable, cause.text, { cause }) : cause;
+    this.#monitor.lastError = error;
+    this.#monitor.emit('loginError', error);
+    this.#host.ended(error);
+    throw error;
+  }
+}

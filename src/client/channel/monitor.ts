@@ -1,0 +1,113 @@
+/** The state of a client's connections, and the events that it reports. */
+import { EventEmitter } from 'node:events';
+import type { EtcdError } from '../errors.js';
+import type { HistoryResetError } from '../history-reset-error.js';
+
+/**
+ * - `idle`: there is no connection, and nothing has asked for one. The next call connects.
+ * - `connecting`: the first connection is being made.
+ * - `connected`: there is a connection to at least one member.
+ * - `reconnecting`: all connections were lost, and a call, a watch or a lease needs a new one.
+ * - `closed`: the client was closed.
+ */
+export type ConnectionState = 'idle' | 'connecting' | 'connected' | 'reconnecting' | 'closed';
+
+/** The events of a client. None of them needs a listener. */
+export interface ClientEvents {
+  /** `state` has changed. */
+  state: [state: ConnectionState];
+  /** A connection to a member was made. */
+  connect: [event: { readonly endpoint: string }];
+  /** A connection to a member was lost. */
+  disconnect: [event: { readonly endpoint: string; readonly reason: string }];
+  /** An attempt to connect has failed. The client tries again as long as it needs a connection. */
+  connectError: [event: { readonly endpoint: string; readonly reason: string }];
+  /** A call or a stream has failed, and will be made again. */
+  retry: [event: { readonly error: EtcdError; readonly delayMs: number }];
+  /** The client has a new token. `user` is undefined if the `auth` callback has returned the token. */
+  login: [event: { readonly user: string | undefined }];
+  /** A login has failed. */
+  loginError: [error: EtcdError];
+  /** The cluster was restored from a backup, or replaced. Watches have failed, and leases and locks have ended. */
+  historyReset: [error: HistoryResetError];
+  /** The client was closed. */
+  close: [];
+}
+
+export type ClientListener<Name extends keyof ClientEvents> = (...event: ClientEvents[Name]) => void;
+
+export class Monitor {
+  /** Why the client cannot work at the moment. The next response clears it. */
+  lastError: EtcdError | undefined = undefined;
+  readonly #emitter = new EventEmitter().setMaxListeners(0);
+  #state: ConnectionState = 'idle';
+  #connections = 0;
+  #hasConnected = false;
+
+  get state(): ConnectionState {
+    return this.#state;
+  }
+
+  on<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): void {
+    this.#emitter.on(name, listener as () => void);
+  }
+
+  once<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): void {
+    this.#emitter.once(name, listener as () => void);
+  }
+
+  off<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): void {
+    this.#emitter.off(name, listener as () => void);
+  }
+
+  /** A listener that throws must disturb neither the client nor other listeners. It becomes an unhandled rejection. */
+  emit<Name extends keyof ClientEvents>(name: Name, ...event: ClientEvents[Name]): void {
+    if (this.#state === 'closed' && name !== 'state' && name !== 'close') return;
+    for (const listener of this.#emitter.rawListeners(name)) {
+      try {
+        listener(...event);
+      } catch (cause) {
+        void Promise.reject(cause);
+      }
+    }
+  }
+
+  dialing(): void {
+    if (this.#connections === 0) this.#enter(this.#hasConnected ? 'reconnecting' : 'connecting');
+  }
+
+  connected(endpoint: string): void {
+    this.#connections++;
+    this.#hasConnected = true;
+    this.#enter('connected');
+    this.emit('connect', { endpoint });
+  }
+
+  /** `isNeeded`: calls or streams are open. */
+  disconnected(endpoint: string, reason: string, isNeeded: boolean): void {
+    if (--this.#connections === 0) this.#enter(isNeeded ? 'reconnecting' : 'idle');
+    this.emit('disconnect', { endpoint, reason });
+  }
+
+  /** There have been no calls for a while, so nothing tries to connect. */
+  rested(): void {
+    if (this.#connections === 0) this.#enter('idle');
+  }
+
+  retrying(error: EtcdError, delayMs: number): void {
+    this.lastError = error;
+    this.emit('retry', { error, delayMs });
+  }
+
+  closed(): void {
+    if (this.#state === 'closed') return;
+    this.#enter('closed');
+    this.emit('close');
+  }
+
+  #enter(state: ConnectionState): void {
+    if (this.#state === state || this.#state === 'closed') return;
+    this.#state = state;
+    this.emit('state', state);
+  }
+}

@@ -1,6 +1,7 @@
 /** Keys and values of one kind. The whole of etcd is one, and so is each namespace. */
 import { kvService } from '../gen/api.js';
 import type { CallOptions } from './caller.js';
+import { expiringPut } from './kv/expiring-put.js';
 import { isOneKey, type Key, type KeyRange, type Keys } from './kv/keys.js';
 import { KeyRef, RangeRef } from './kv/operation.js';
 import { pagesOf } from './kv/pages.js';
@@ -22,12 +23,13 @@ import {
   putResult,
   type ReadOptions,
   rangeRequest,
+  type TtlOptions,
 } from './kv/requests.js';
 import type { Space } from './kv/space.js';
 import { Txn } from './kv/txn.js';
 import { Mirror } from './mirror.js';
 import type { ClientParts } from './parts.js';
-import type { Limits } from './time-limit.js';
+import { type Limits, sharedLimit } from './time-limit.js';
 import { untilLeft } from './until-left.js';
 import { follow, type Step } from './watch/follow.js';
 import { Watch, type WatchOptions } from './watch/watch.js';
@@ -78,10 +80,17 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     return count;
   }
 
-  /** Writes a value, whether the key exists or not. */
-  async put(key: Key, value: Written, options: PutOptions & CallOptions = {}): Promise<PutResult<Read>> {
+  /**
+   * Writes a value, whether the key exists or not.
+   *
+   *     await etcd.put('sessions/ada', token, { ttlSeconds: 60 });
+   */
+  async put(key: Key, value: Written, options: PutOptions & TtlOptions & CallOptions = {}): Promise<PutResult<Read>> {
     const request = putRequest(this.space, this.space.span(key), value, options);
-    const response = await this.parts.caller.call(kvService.put, request, options);
+    const { caller } = this.parts;
+    const response = await (options.ttlSeconds === undefined
+      ? caller.call(kvService.put, request, options)
+      : expiringPut(caller, request, options.ttlSeconds, options));
     return putResult(this.space, response, response.header?.revision ?? 0);
   }
 
@@ -119,15 +128,16 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     change: (old: Pair<Read> | undefined) => Written | undefined | Promise<Written | undefined>,
     options: CallOptions = {},
   ): Promise<PutResult<Read> | undefined> {
-    const spot = this.at(key);
-    let old = await this.get(key, options);
+    const ref = this.at(key);
+    const remaining = sharedLimit(options);
+    let old = await this.get(key, remaining());
     for (;;) {
       const value = await change(old);
       if (value === undefined) return undefined;
-      const done = await new Txn(this.parts.caller, [spot.modRevision.equals(old?.modRevision ?? 0)], [], [])
-        .then(spot.put(value, { ignoreLease: old !== undefined }))
-        .else(spot.get())
-        .commit(options);
+      const done = await new Txn(this.parts.caller, [ref.modRevision.equals(old?.modRevision ?? 0)], [], [])
+        .then(ref.put(value, { ignoreLease: old !== undefined }))
+        .else(ref.get())
+        .commit(remaining());
       if (done.succeeded) return done.results[0];
       [old] = done.results;
     }
@@ -154,12 +164,14 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    * Yields all that exists, and then all that changes, for as long as you read. After `reset`, a put follows for each
    * existing pair; after `current`, the changes. If the changes were compacted before they could be read, or the
    * cluster was restored from a backup, all begins again with `reset`. `mirror` keeps the result in a map.
+   *
+   * `timeoutMs` limits only the time until the first `current`.
    */
-  follow(keys: Keys, options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<Step<Read>, undefined> {
-    return this.#follow(keys, options.signal, () => {});
+  follow(keys: Keys, limits: Limits = {}): AsyncIterableIterator<Step<Read>, undefined> {
+    return this.#follow(keys, limits, () => {});
   }
 
-  #follow(keys: Keys, signal: AbortSignal | undefined, begun: (watch: Watch<Read>) => void) {
+  #follow(keys: Keys, { signal, timeoutMs }: Limits, begun: (watch: Watch<Read>) => void) {
     const { space, parts } = this;
     const watch = (options: WatchOptions) => {
       const watch = this.watch(keys, options);
@@ -167,7 +179,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
       return watch;
     };
     const followed = { caller: parts.caller, space, keys, watch, lastReset: () => parts.watches.lastReset };
-    return untilLeft((signal) => follow(followed, signal), signal);
+    return untilLeft((signal) => follow(followed, signal, timeoutMs), signal);
   }
 
   /**
@@ -179,8 +191,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *
    * `signal` ends the mirror. `timeoutMs` limits only the wait for `ready`.
    */
-  mirror(keys: Keys, { signal, timeoutMs }: Limits = {}): Mirror<Read> {
+  mirror(keys: Keys, limits: Limits = {}): Mirror<Read> {
     const lastError = () => this.parts.monitor.lastError;
-    return new Mirror((begun) => this.#follow(keys, signal, begun), signal, { timeoutMs, lastError });
+    return new Mirror((begun) => this.#follow(keys, limits, begun), limits.signal, lastError);
   }
 }

@@ -3,6 +3,7 @@ import { Channel } from './channel/channel.js';
 import { type AuthCredentials, checkCredentials } from './channel/credentials.js';
 import type { ChannelOptions } from './channel/options.js';
 import { Etcd, type EtcdOptions } from './etcd.js';
+import { checkConnectOptions } from './mistyped-options.js';
 
 /** Where the cluster is: URLs of some members, or a domain whose SRV records name them. */
 export type Endpoints = string | readonly string[] | Required<Pick<ChannelOptions, 'srv'>>;
@@ -32,6 +33,7 @@ export interface ConnectOptions
  * certificate is invalid, or if `auth` lacks something.
  */
 export function connect(place: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
+  checkConnectOptions(options);
   const credentials = auth === undefined ? {} : credentialsOf(auth);
   const found = typeof place === 'object' && 'srv' in place ? place : { endpoints: place };
   return new Etcd(new Channel({ ...options, ...credentials, ...found, detectsHistoryReset: true }), options);

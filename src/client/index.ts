@@ -23,7 +23,7 @@ export * from './deprecated.js';
 export { type ClientErrorName, type ErrorName, EtcdError, isClientClosed } from './errors.js';
 export { Etcd, type EtcdOptions } from './etcd.js';
 export { HistoryResetError } from './history-reset-error.js';
-export { InvalidValueError, type StandardSchema } from './kv/codec.js';
+export { type Codec, InvalidValueError, jsonCodec, type StandardSchema } from './kv/codec.js';
 export type { Comparison } from './kv/comparison.js';
 export type { Key, KeyRange, Keys } from './kv/keys.js';
 export type { KeyRef, Operation, RangeRef } from './kv/operation.js';
@@ -38,6 +38,7 @@ export type {
   PutOptions,
   PutResult,
   ReadOptions,
+  TtlOptions,
 } from './kv/requests.js';
 export type { Isolation, Stm, StmOptions } from './kv/stm.js';
 export type { Txn, TxnResult } from './kv/txn.js';

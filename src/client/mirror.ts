@@ -1,7 +1,6 @@
 /** A copy of some keys in memory that keeps itself up to date. */
 import { EventEmitter } from 'node:events';
 import { type Bytes, equalBytes } from '../base/bytes.js';
-import { abortable } from './abortable.js';
 import { clientClosed, EtcdError } from './errors.js';
 import type { Pair } from './kv/pair.js';
 import { explainTimeout, type Limits, signalOf } from './time-limit.js';
@@ -16,13 +15,6 @@ const progressMsMax = 2_000;
 
 /** Yields the steps of `follow`, and tells of each watch that they come from. */
 export type Following<Value> = (begun: (watch: Watch<Value>) => void) => AsyncIterator<Step<Value>, undefined>;
-
-interface MirrorLimits {
-  /** For the first listing. */
-  readonly timeoutMs?: number | undefined;
-  /** Why the client cannot work at the moment. */
-  lastError?(): unknown;
-}
 
 export interface MirrorEvents<Value> {
   /**
@@ -54,7 +46,8 @@ export class Mirror<Value = Uint8Array>
   #pairs = new Map<string, Pair<Value>>();
   readonly #steps: AsyncIterator<Step<Value>, undefined>;
   readonly #signal: AbortSignal | undefined;
-  readonly #limits: MirrorLimits;
+  /** Why the client cannot work at the moment. */
+  readonly #lastError: (() => unknown) | undefined;
   /** Resolves when the mirror is complete for the first time. */
   readonly ready: Promise<void>;
   /** That of the last listing, or of the last change. */
@@ -69,9 +62,9 @@ export class Mirror<Value = Uint8Array>
   #isClosed = false;
 
   /** An abort of `signal` ends the steps, as the caller wants it. */
-  constructor(following: Following<Value>, signal?: AbortSignal, limits: MirrorLimits = {}) {
+  constructor(following: Following<Value>, signal?: AbortSignal, lastError?: () => unknown) {
     super();
-    this.#limits = limits;
+    this.#lastError = lastError;
     this.#signal = signal;
     this.#steps = following((watch) => this.#watches(watch));
     this.ready = this.#begin();
@@ -89,13 +82,7 @@ export class Mirror<Value = Uint8Array>
   }
 
   async #begin(): Promise<void> {
-    try {
-      if (!(await abortable(this.#list(), signalOf({ timeoutMs: this.#limits.timeoutMs })))) throw this.#ending();
-    } catch (cause) {
-      explainTimeout(cause, this.#limits.lastError?.());
-      void this.#steps.return?.();
-      throw cause;
-    }
+    if (!(await this.#list())) throw this.#ending();
     void this.#follow();
   }
 
@@ -231,7 +218,7 @@ export class Mirror<Value = Uint8Array>
     const reached = this.#goals.wait(revision, signalOf(limits));
     this.#askProgress(revision);
     await reached.catch((cause: unknown) => {
-      explainTimeout(cause, this.#limits.lastError?.());
+      explainTimeout(cause, this.#lastError?.());
       throw cause;
     });
   }

@@ -71,8 +71,8 @@ export class Namespace extends Collection {
    *
    *     await using lock = await etcd.lock('jobs/42', { signal });
    *
-   * The names of locks are no paths: somebody who holds `jobs/42` also keeps others from `jobs`. So does every other key
-   * with a lease whose name begins with `jobs/`, such as those of a recipe called `jobs`.
+   * The locks `jobs` and `jobs/42` are independent, but a Go program that locks `jobs` waits for both. Any other key
+   * directly below `jobs/` that has a lease counts as a holder of `jobs`. While the cluster cannot be reached, this waits.
    */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return new Lock(await new WaitQueue(this, name).wait('', options));

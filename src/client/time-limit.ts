@@ -25,6 +25,18 @@ export function signalOf({ signal, timeoutMs = 0 }: Limits): AbortSignal | undef
   return anyOf(late.signal, signal);
 }
 
+/** Returns a function that gives the options for each of several calls, which share one `timeoutMs`. */
+export function sharedLimit<Options extends Limits>(options: Options): () => Options {
+  const { timeoutMs = 0 } = options;
+  if (timeoutMs === 0 || timeoutMs > timerMsMax) return () => options;
+  const deadlineMs = performance.now() + timeoutMs;
+  return () => {
+    const leftMs = Math.ceil(deadlineMs - performance.now());
+    if (leftMs <= 0) throw EtcdError.of('contextDeadlineExceeded');
+    return { ...options, timeoutMs: leftMs };
+  };
+}
+
 /** For functions that take a signal or limits. */
 export const limitsOf = (given: AbortSignal | Limits = {}): Limits => ('aborted' in given ? { signal: given } : given);
 

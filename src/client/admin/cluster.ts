@@ -1,6 +1,7 @@
 /** The members of the cluster. */
 import { clusterService, type Member as MemberMessage } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
+import { checkMemberOptions } from '../mistyped-options.js';
 import { printable } from '../printable.js';
 
 export interface Member {
@@ -34,6 +35,7 @@ export class Cluster {
     peerUrls: readonly string[],
     options: { readonly isLearner?: boolean } & CallOptions = {},
   ): Promise<Member> {
+    checkMemberOptions(options);
     const request = { peerURLs: peerUrls, isLearner: options.isLearner };
     const { member } = await this.#caller.call(clusterService.memberAdd, request, options);
     return memberOf(member as MemberMessage);

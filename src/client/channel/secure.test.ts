@@ -54,7 +54,7 @@ describe('a member that requires certificates', () => {
     match(await why({ tls: { ca: authority.cert } }), /certificate required/);
     match(
       await why({ tls: { ...ofAlice, cert: mallory.cert, key: mallory.key } }),
-      /it may not accept our certificate/,
+      /remote error: tls: |it may not accept our certificate/,
     );
   });
 

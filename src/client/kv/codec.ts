@@ -66,7 +66,7 @@ export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>)
 
 function checked<Read>(schema: StandardSchema<unknown, Read>, value: unknown): Read {
   const result = schema['~standard'].validate(value);
-  if (result instanceof Promise) throw new TypeError('the schema of a collection must not be asynchronous');
+  if (result instanceof Promise) throw new TypeError('a schema must not be asynchronous');
   if (result.issues !== undefined) throw new InvalidValueError(result.issues);
   return result.value;
 }

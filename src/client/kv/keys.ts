@@ -53,9 +53,10 @@ function kindOf(thing: unknown): string {
 export function spanOf(keys: Keys, within: Bytes): Span {
   if (isOneKey(keys) || typeof keys !== 'object' || keys === null)
     return { key: absolute(keys, within), rangeEnd: noBytes };
+  checkRange(keys);
   if (keys.prefix !== undefined) {
     if (keys.from !== undefined || keys.to !== undefined)
-      throw new TypeError('keys have either a prefix, or from and to');
+      throw new TypeError('a range must have either a prefix, or from and to');
     const prefix = absolute(keys.prefix, within);
     return { key: orZero(prefix), rangeEnd: rangeEndOfPrefix(prefix) };
   }
@@ -64,6 +65,15 @@ export function spanOf(keys: Keys, within: Bytes): Span {
   const rangeEnd = absolute(keys.to, within);
   // Nothing comes before the smallest key. To etcd, though, an empty end means a single key, and a zero byte means no end.
   return compareBytes(rangeEnd, zero) <= 0 ? nothing : { key, rangeEnd };
+}
+
+/** Without its `to`, a range goes on to the last key. So a property with a wrong name must not be ignored. */
+function checkRange(range: KeyRange): void {
+  if (Array.isArray(range)) throw new TypeError('keys must be a string, bytes or a range, not an array');
+  for (const name in range) {
+    if (name === 'prefix' || name === 'from' || name === 'to') continue;
+    throw new TypeError(`a range has no property '${name}': it must be { prefix }, { from, to } or { from }`);
+  }
 }
 
 function absolute(key: Key, within: Bytes): Bytes {

@@ -106,6 +106,8 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
   }
 
   put(value: Written, options: PutOptions = {}): Operation<PutResult<Read>> {
+    if ('ttlSeconds' in options && options.ttlSeconds !== undefined)
+      throw new TypeError("a put in a transaction has no option 'ttlSeconds': grant a lease, and pass it as 'lease'");
     const { space, span } = this;
     return {
       request: { requestPut: putRequest(space, span, value, options) },

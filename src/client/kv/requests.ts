@@ -11,6 +11,7 @@ import {
   RangeRequestSortTarget,
   type RangeResponse,
 } from '../../gen/api.js';
+import { checkDeleteOptions, checkPutOptions } from '../mistyped-options.js';
 import type { Span } from './keys.js';
 import type { Pair } from './pair.js';
 import type { Space } from './space.js';
@@ -65,6 +66,14 @@ export interface PutOptions {
   readonly ignoreValue?: boolean | undefined;
   /** Keeps the present lease, and changes only the value. Without it, a put without `lease` ends the attachment. */
   readonly ignoreLease?: boolean | undefined;
+}
+
+export interface TtlOptions {
+  /**
+   * Deletes the key after this time. The key gets a lease of its own, which nobody renews. It cannot be combined with
+   * `lease` or `ignoreLease`.
+   */
+  readonly ttlSeconds?: number | undefined;
 }
 
 export type AttachOptions = Pick<PutOptions, 'previous'>;
@@ -135,6 +144,7 @@ export function listing<R>(space: Space<never, R>, response: RangeResponse, revi
 }
 
 export function putRequest<W>(space: Space<W, unknown>, span: Span, value: W, options: PutOptions): Init<PutRequest> {
+  checkPutOptions(options);
   const { lease, previous, ignoreValue, ignoreLease } = options;
   return {
     key: span.key,
@@ -161,8 +171,9 @@ export function putResult<R>(space: Space<never, R>, { prevKv }: PutResponse, re
   return { revision, previous: prevKv && space.pair(prevKv) };
 }
 
-export function deleteRequest(span: Span, { previous }: DeleteOptions): Init<DeleteRangeRequest> {
-  return { ...span, prevKv: previous };
+export function deleteRequest(span: Span, options: DeleteOptions): Init<DeleteRangeRequest> {
+  checkDeleteOptions(options);
+  return { ...span, prevKv: options.previous };
 }
 
 export function deleteResult<R>(

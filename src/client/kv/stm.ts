@@ -1,6 +1,7 @@
 /** Software transactional memory: code that reads and writes keys as if nobody else did. */
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
+import { sharedLimit } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
 import type { KeyRef, Operation } from './operation.js';
 import type { Txn } from './txn.js';
@@ -17,60 +18,59 @@ export interface StmOptions extends CallOptions {
   readonly isolation?: Isolation | undefined;
 }
 
-type AnySpot = KeyRef<never, unknown>;
+type AnyRef = KeyRef<never, unknown>;
 
 interface Write {
   readonly operation: Operation<unknown>;
   /** What a read after it returns. */
   readonly value: unknown;
-  readonly spot: AnySpot;
+  readonly ref: AnyRef;
 }
 
 /** What the code of an `stm` call reads and writes through. Keys are named by `etcd.at(key)`, or `at` of a collection. */
 export class Stm {
   readonly #txn: () => Txn;
-  readonly #options: StmOptions;
+  /** The options for the next call. */
+  readonly #options: () => StmOptions;
+  readonly #isSerializable: boolean;
   readonly #reads = new Map<string, { readonly value: unknown; readonly unchanged: Comparison }>();
   readonly #writes = new Map<string, Write>();
   /** The revision of the first read. With `serializable`, all others wait for it and see the same. */
   #first: Promise<number> | undefined;
 
-  constructor(txn: () => Txn, options: StmOptions) {
+  constructor(txn: () => Txn, options: () => StmOptions) {
     this.#txn = txn;
     this.#options = options;
-  }
-
-  get #isSerializable(): boolean {
-    return this.#options.isolation !== 'repeatableReads';
+    this.#isSerializable = options().isolation !== 'repeatableReads';
   }
 
   /** Returns the value of a key, or undefined if there is no such key. It sees the writes that were made before it. */
-  async get<Read>(spot: KeyRef<never, Read>): Promise<Read | undefined> {
-    const written = this.#writes.get(spot.id);
-    const known = written ?? this.#reads.get(spot.id) ?? (await this.#read(spot));
+  async get<Read>(ref: KeyRef<never, Read>): Promise<Read | undefined> {
+    const written = this.#writes.get(ref.id);
+    const known = written ?? this.#reads.get(ref.id) ?? (await this.#read(ref));
     return known.value as Read | undefined;
   }
 
-  async #read(spot: AnySpot) {
+  async #read(ref: AnyRef) {
     const revision = this.#isSerializable && this.#first !== undefined ? await this.#first : undefined;
-    const reading = this.#txn().then(spot.get({ revision })).commit(this.#options);
+    const reading = this.#txn().then(ref.get({ revision })).commit(this.#options());
     if (this.#first === undefined) {
       this.#first = reading.then((done) => done.revision);
       // The read itself reports its failure.
       this.#first.catch(() => {});
     }
     const [pair] = (await reading).results;
-    const read = { value: pair?.value, unchanged: spot.modRevision.equals(pair?.modRevision ?? 0) };
-    this.#reads.set(spot.id, read);
+    const read = { value: pair?.value, unchanged: ref.modRevision.equals(pair?.modRevision ?? 0) };
+    this.#reads.set(ref.id, read);
     return read;
   }
 
-  put<Written, Read>(spot: KeyRef<Written, Read>, value: Written): void {
-    this.#writes.set(spot.id, { spot, operation: spot.put(value), value: spot.readBack(value) });
+  put<Written, Read>(ref: KeyRef<Written, Read>, value: Written): void {
+    this.#writes.set(ref.id, { ref, operation: ref.put(value), value: ref.readBack(value) });
   }
 
-  delete(spot: AnySpot): void {
-    this.#writes.set(spot.id, { spot, operation: spot.delete(), value: undefined });
+  delete(ref: AnyRef): void {
+    this.#writes.set(ref.id, { ref, operation: ref.delete(), value: undefined });
   }
 
   /** @internal */
@@ -79,12 +79,12 @@ export class Stm {
     const writes = [...this.#writes.values()];
     const first = await this.#first;
     if (this.#isSerializable && first !== undefined)
-      for (const { spot } of writes) conditions.push(spot.modRevision.lessThan(first + 1));
+      for (const { ref } of writes) conditions.push(ref.modRevision.lessThan(first + 1));
     const operations = writes.map(({ operation }) => operation);
     const { succeeded } = await this.#txn()
       .if(...conditions)
       .then(...operations)
-      .commit(this.#options);
+      .commit(this.#options());
     return succeeded;
   }
 }
@@ -95,8 +95,9 @@ export async function runStm<Result>(
   change: (stm: Stm) => Promise<Result> | Result,
   options: StmOptions,
 ): Promise<Result> {
+  const remaining = sharedLimit(options);
   for (;;) {
-    const stm = new Stm(txn, options);
+    const stm = new Stm(txn, remaining);
     try {
       const result = await change(stm);
       if (await stm.commit()) return result;

@@ -3,10 +3,12 @@ import { text } from '../../base/bytes.js';
 import { leaseService } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
 import type { Caller, CallOptions } from '../caller.js';
+import type { Monitor } from '../channel/monitor.js';
 import { EtcdError } from '../errors.js';
 import type { Space } from '../kv/space.js';
 import type { ClientParts } from '../parts.js';
 import { printable } from '../printable.js';
+import { explainTimeout } from '../time-limit.js';
 import type { LeaseKeeper } from './keeper.js';
 import { expired, Lease, LeaseEndedError, type LeaseHost } from './lease.js';
 
@@ -23,9 +25,11 @@ export interface LeaseStatus {
 export class Leases implements LeaseHost {
   readonly #caller: Caller;
   readonly #keeper: LeaseKeeper;
+  readonly #monitor: Monitor;
   readonly #space: Space<never, unknown>;
 
-  constructor({ caller, keeper }: ClientParts, space: Space<never, unknown>) {
+  constructor({ caller, keeper, monitor }: ClientParts, space: Space<never, unknown>) {
+    this.#monitor = monitor;
     this.#caller = caller;
     this.#keeper = keeper;
     this.#space = space;
@@ -51,14 +55,19 @@ export class Leases implements LeaseHost {
   /** Grants a lease and keeps it alive. */
   async keep(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
     const askedMs = performance.now();
-    const granted = await this.#grantWhileWanted(ttlSeconds, options);
+    const granted = await this.#grantAbortably(ttlSeconds, options);
     return this.#kept(granted.id, granted.ttlSeconds, askedMs);
   }
 
   /** If the caller gives up, the cluster may grant the lease nevertheless. Then it is revoked. */
-  #grantWhileWanted(ttlSeconds: number, { signal, ...options }: { readonly id?: bigint } & CallOptions) {
+  async #grantAbortably(ttlSeconds: number, { signal, ...options }: { readonly id?: bigint } & CallOptions) {
     signal?.throwIfAborted();
-    return abortable(this.grant(ttlSeconds, options), signal, ({ id }) => this.revoke(id));
+    try {
+      return await abortable(this.grant(ttlSeconds, options), signal, ({ id }) => this.revoke(id));
+    } catch (cause) {
+      explainTimeout(cause, this.#monitor.lastError);
+      throw cause;
+    }
   }
 
   /** Keeps a lease alive that exists already. Rejects with `leaseNotFound` if it does not. */

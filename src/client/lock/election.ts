@@ -3,11 +3,14 @@ import type { CallOptions } from '../caller.js';
 import type { Pair } from '../kv/pair.js';
 import type { Namespace } from '../namespace.js';
 import { retry } from '../retry.js';
+import { type Limits, signalOf } from '../time-limit.js';
 import { untilLeft } from '../until-left.js';
 import { untilChanged } from '../watch/until-changed.js';
-import { leasedKey } from './leased.js';
+import { isEntry, leasedKey, queueKeysOf } from './leased.js';
 import { LockHandle } from './lock-handle.js';
 import { type Acquired, type LockOptions, WaitQueue } from './wait-queue.js';
+
+type ObserveOptions = Limits & { readonly vacancies?: boolean };
 
 /** The leadership of an election, as long as it is held. */
 export class Leadership extends LockHandle {
@@ -61,27 +64,35 @@ export class Election {
 
   async #look(options: CallOptions) {
     const oldest = { ...options, sortBy: 'createRevision', limit: 1 } as const;
-    const prefix = `${this.#name}/`;
-    const { pairs, revision } = await this.#keys.list({ prefix }, oldest);
+    const queue = queueKeysOf(this.#name);
+    const { pairs, revision } = await this.#keys.list({ prefix: queue.prefix }, oldest);
     const [first] = pairs;
-    const leader = first?.lease === 0n ? await leasedKey(this.#keys, prefix, 'oldest', options) : first;
+    const leader =
+      first === undefined || isEntry(first, queue) ? first : await leasedKey(this.#keys, queue, 'oldest', options);
     return { leader, revision };
   }
 
   /**
    * Yields the leader, and again whenever there is another one or the leader has changed its value. Those that nobody
-   * has read in time are skipped, but never the latest.
+   * has read in time are skipped, but never the latest. With `vacancies`, it yields undefined when nobody leads.
+   * `timeoutMs` limits only the first read.
+   *
+   *     for await (const leader of election.observe({ vacancies: true })) console.log(leader?.text() ?? 'nobody');
    */
-  observe(options: { readonly signal?: AbortSignal } = {}): AsyncIterableIterator<Pair, undefined> {
-    return untilLeft((signal) => this.#observe(signal), options.signal);
+  observe(options?: Limits & { readonly vacancies?: false }): AsyncIterableIterator<Pair, undefined>;
+  observe(options: Limits & { readonly vacancies?: boolean }): AsyncIterableIterator<Pair | undefined, undefined>;
+  observe(options: ObserveOptions = {}): AsyncIterableIterator<Pair | undefined, undefined> {
+    return untilLeft((signal) => this.#observe(signal, options), options.signal);
   }
 
-  async *#observe(signal: AbortSignal): AsyncGenerator<Pair, void, undefined> {
-    let seen = 0;
-    for (;;) {
-      const { leader, revision } = await retry(() => this.#look({ signal }), signal);
-      if (leader !== undefined && leader.modRevision !== seen) {
-        seen = leader.modRevision;
+  async *#observe(signal: AbortSignal, options: ObserveOptions): AsyncGenerator<Pair | undefined, void, undefined> {
+    let seen: string | undefined;
+    for (let limit = signalOf({ signal, timeoutMs: options.timeoutMs }); ; limit = signal) {
+      const { leader, revision } = await retry(() => this.#look({ signal: limit }), limit);
+      // After a restore, the same revision may have put something else.
+      const now = leader === undefined ? '' : `${leader.modRevision} ${leader.key} ${leader.text()}`;
+      if (now !== seen && (leader !== undefined || options.vacancies === true)) {
+        seen = now;
         yield leader;
       }
       await this.#change(leader, revision, signal);

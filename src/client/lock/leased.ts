@@ -1,8 +1,8 @@
 /**
- * Tells the places in a line from other keys with the same prefix.
+ * Tells the entries of a wait queue from other keys with the same prefix.
  *
- * Everybody stands in line with a lease. A key without one is something else, for example a result that was written under
- * the name of a lock, and it would stop the line for ever.
+ * Every entry has a lease. A key without one is something else, for example a result that was written under
+ * the name of a lock, and it would block the queue for ever.
  */
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
@@ -10,10 +10,26 @@ import type { Pair } from '../kv/pair.js';
 import type { FilterOptions } from '../kv/requests.js';
 import type { Namespace } from '../namespace.js';
 
-/** Returns the key with a lease that was created first or last, or undefined if there is none. */
+/** The keys of one wait queue. */
+export interface QueueKeys {
+  readonly prefix: string;
+  /** False for keys with the prefix that belong to something else. */
+  readonly filter: (key: string) => boolean;
+}
+
+/** Go's keys: the name, a slash and the id of a lease. Those with a further slash belong to a longer name. */
+export const queueKeysOf = (name: string): QueueKeys => {
+  const prefix = `${name}/`;
+  const slashes = prefix.split('/').length;
+  return { prefix, filter: (key) => key.split('/').length === slashes };
+};
+
+export const isEntry = ({ lease, key }: Pair, { filter }: QueueKeys): boolean => lease !== 0n && filter(key);
+
+/** Returns the entry that was created first or last, or undefined if there is none. */
 export async function leasedKey(
   keys: Namespace,
-  prefix: string,
+  queue: QueueKeys,
   which: 'oldest' | 'newest',
   options: FilterOptions & CallOptions,
 ): Promise<Pair | undefined> {
@@ -22,8 +38,8 @@ export async function leasedKey(
     try {
       let found: Pair | undefined;
       // With `keysOnly`, etcd 3.7 leaves out the leases too.
-      for await (const pair of keys.range({ prefix }, options)) {
-        if (pair.lease === 0n) continue;
+      for await (const pair of keys.range({ prefix: queue.prefix }, options)) {
+        if (!isEntry(pair, queue)) continue;
         if (found === undefined || (pair.createRevision - found.createRevision) * sign < 0) found = pair.detached();
       }
       return found;

@@ -11,7 +11,8 @@ export class LockHandle implements AsyncDisposable {
   protected readonly place: WaitQueueEntry;
   readonly #won: Acquired;
   readonly #controller = new AbortController();
-  #released: Promise<void> | undefined;
+  /** There is nothing left to release. */
+  #isGone = false;
 
   constructor(won: Acquired) {
     this.#won = won;
@@ -41,6 +42,8 @@ export class LockHandle implements AsyncDisposable {
   /**
    * Greater than that of every earlier holder. Send it along when you write to another system, and let that refuse
    * numbers smaller than the greatest it has seen: then a holder that has lost its place without knowing does no harm.
+   *
+   * It is a revision, so a restore from a backup sets it back, unless that is made with `--bump-revision`.
    */
   get fencingToken(): number {
     return this.place.revision;
@@ -73,21 +76,20 @@ export class LockHandle implements AsyncDisposable {
     if (this.#controller.signal.aborted) return;
     this.#end(new LockEndedError('lost', `'${this.key}' is no longer held: ${why}`, { cause }));
     // Something may be left in the cluster, but nobody has to wait until it is gone.
-    this.#released = Promise.resolve();
+    this.#isGone = true;
     this.#won.leave().catch(() => {});
   }
 
   /**
    * Gives the place to the next in line. If the cluster cannot be reached, this rejects: with a lease of yours only
    * when that has ended, or after `timeoutMs`. The next one comes at the latest when the lease has ended.
-   * If the place is lost already, there is nothing to do.
+   * If the place is lost already, there is nothing to do. After a failure, you can call it again.
    */
-  release(options?: CallOptions): Promise<void> {
-    if (this.#released === undefined) {
-      this.#end(new LockEndedError('released', `'${this.key}' was released`));
-      this.#released = this.#won.leave(options);
-    }
-    return this.#released;
+  async release(options?: CallOptions): Promise<void> {
+    if (this.#isGone) return;
+    this.#end(new LockEndedError('released', `'${this.key}' was released`));
+    await this.#won.leave(options);
+    this.#isGone = true;
   }
 
   /**

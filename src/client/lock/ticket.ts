@@ -11,7 +11,7 @@ import { EtcdError } from '../errors.js';
 import type { Lease } from '../lease/lease.js';
 import type { Namespace } from '../namespace.js';
 import { retry } from '../retry.js';
-import { signalOf } from '../time-limit.js';
+import { explainTimeout, signalOf } from '../time-limit.js';
 import { untilChanged } from '../watch/until-changed.js';
 import { WaitQueueEntry } from './wait-queue-entry.js';
 
@@ -69,8 +69,15 @@ export class Ticket {
     if (this.#leaving === undefined) {
       this.#leaving = lease.finishBeforeClose(this.#deleteOwn());
       lease.places.leave(line, key, this.#leaving);
+      // The next call tries again.
+      this.#leaving.catch(() => {
+        this.#leaving = undefined;
+      });
     }
-    await abortable(this.#leaving, anyOf(lease.signal, options && signalOf(options)));
+    await abortable(this.#leaving, anyOf(lease.signal, options && signalOf(options))).catch((cause: unknown) => {
+      explainTimeout(cause, this.#keys.lastError);
+      throw cause;
+    });
   }
 
   async #deleteOwn(): Promise<void> {

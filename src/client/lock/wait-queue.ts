@@ -7,11 +7,12 @@
 import { anyOf } from '../../base/any-of.js';
 import type { CallOptions } from '../caller.js';
 import { type Lease, LeaseEndedError } from '../lease/lease.js';
+import { checkLockOptions } from '../mistyped-options.js';
 import type { Namespace } from '../namespace.js';
 import { retry } from '../retry.js';
-import { type Limits, signalOf } from '../time-limit.js';
+import { explainTimeout, type Limits, signalOf } from '../time-limit.js';
 import { type SeenKey, untilDeleted } from '../watch/until-changed.js';
-import { leasedKey } from './leased.js';
+import { isEntry, leasedKey, type QueueKeys, queueKeysOf } from './leased.js';
 import { LockEndedError } from './lock-ended-error.js';
 import { type Taken, Ticket } from './ticket.js';
 import { WaitQueueEntry } from './wait-queue-entry.js';
@@ -30,7 +31,14 @@ export interface LockOptions extends Limits {
 export interface WaitOptions {
   /** The key of the place. Default: one for each lease. */
   readonly key?: string;
-  /** Older keys with this prefix come first. Default: all in the line. */
+  /** Older keys with this prefix come first. Default: the name of the queue and a slash. */
+  readonly prefix?: string;
+  /**
+   * Which keys with the prefix belong to this queue. Default: all if `key` or `prefix` is given, and otherwise those
+   * without a further slash, so that `jobs` does not wait for `jobs/42`.
+   */
+  readonly filter?: (key: string) => boolean;
+  /** @deprecated Use `prefix`. */
   readonly rivals?: string;
 }
 
@@ -60,18 +68,20 @@ export class WaitQueue {
   readonly #keys: Namespace;
   readonly #name: string;
   readonly #key: string | undefined;
-  readonly #rivals: string;
+  readonly #queue: QueueKeys;
 
-  constructor(keys: Namespace, name: string, { key, rivals = `${name}/` }: WaitOptions = {}) {
+  constructor(keys: Namespace, name: string, { key, rivals, prefix = rivals, filter }: WaitOptions = {}) {
     this.#keys = keys;
     this.#name = name;
     this.#key = key;
-    this.#rivals = rivals;
+    const usual = queueKeysOf(name);
+    const isUsual = key === undefined && prefix === undefined;
+    this.#queue = { prefix: prefix ?? usual.prefix, filter: filter ?? (isUsual ? usual.filter : () => true) };
   }
 
   /** Resolves when all that came earlier have left, or when `turn` does. Leaves nothing behind if that fails. */
   wait(value: string, options: LockOptions, turn?: WaitCondition): Promise<Acquired> {
-    return this.#join(value, options, async (won, isFirst, ended) => {
+    return this.#join(value, options, true, async (won, isFirst, ended) => {
       if (turn !== undefined) await turn(won.place, ended);
       else if (!isFirst) await this.#becomeFirst(won.place, ended);
       return alive(won);
@@ -80,7 +90,7 @@ export class WaitQueue {
 
   /** Resolves to undefined if somebody else is first. */
   takeIfFree(value: string, options: LockOptions): Promise<Acquired | undefined> {
-    return this.#join(value, options, async (won, isFirst, ended) => {
+    return this.#join(value, options, false, async (won, isFirst, ended) => {
       if (isFirst || (await this.#predecessor(won.place, ended)) === undefined) return alive(won);
       await won.leave();
       return undefined;
@@ -92,19 +102,21 @@ export class WaitQueue {
    * longer than the lease lives. As long as nothing is held, that does no harm, so the wait begins again at the end of the
    * line.
    */
-  async #join<Result>(value: string, options: LockOptions, joined: Joined<Result>): Promise<Result> {
+  async #join<Result>(value: string, options: LockOptions, waits: boolean, joined: Joined<Result>): Promise<Result> {
+    checkLockOptions(options);
     const { ttlSeconds = defaultTtlSeconds, lease: given } = options;
     const signal = signalOf(options);
     signal?.throwIfAborted();
     if (given !== undefined) return this.#stand({ value, lease: given, ownsLease: false, signal }, joined);
-    let lease = await this.#keys.lease(ttlSeconds, { signal });
+    const grant = () => this.#keys.lease(ttlSeconds, { signal });
+    let lease = await (waits ? retry(grant, signal) : grant());
     for (;;) {
       try {
         return await this.#stand({ value, lease, ownsLease: true, signal }, joined);
       } catch (cause) {
         const { reason } = lease.signal;
         if (signal?.aborted || !(reason instanceof LeaseEndedError) || reason.how !== 'lost') throw cause;
-        lease = await retry(() => this.#keys.lease(ttlSeconds, { signal }), signal);
+        lease = await retry(grant, signal);
       }
     }
   }
@@ -118,6 +130,7 @@ export class WaitQueue {
       const { place, isFirst } = await ticket.take(() => this.#put(key, value, lease), ended);
       return await joined({ place, leave }, isFirst, ended);
     } catch (cause) {
+      explainTimeout(cause, this.#keys.lastError);
       const hadEnded = !lease.isAlive;
       // Nobody waits for this. If it fails, the key ends with the lease.
       leave().catch(() => {});
@@ -134,7 +147,7 @@ export class WaitQueue {
     const keys = this.#keys;
     const spot = keys.at(key);
     const put = spot.put(value, { lease });
-    const oldest = keys.at({ prefix: this.#rivals }).list({ sortBy: 'createRevision', limit: 1 });
+    const oldest = keys.at({ prefix: this.#queue.prefix }).list({ sortBy: 'createRevision', limit: 1 });
     // If the key exists, it is left from an attempt whose answer was lost. Another put would change its `modRevision`, by
     // which Go programs sort some lines.
     const putOther = keys.txn().if(spot.value.equals(value)).else(put);
@@ -160,13 +173,13 @@ export class WaitQueue {
   async #predecessor(place: WaitQueueEntry, signal: AbortSignal): Promise<SeenKey | undefined> {
     const newest = { sortBy: 'createRevision', order: 'descending', limit: 1 } as const;
     const earlier = { maxCreateRevision: place.revision - 1 };
-    const older = this.#keys.at({ prefix: this.#rivals }).list({ ...newest, ...earlier });
+    const older = this.#keys.at({ prefix: this.#queue.prefix }).list({ ...newest, ...earlier });
     const txn = this.#keys.txn().if(place.isKept).then(older);
     const { succeeded, results, revision } = await retry(() => txn.commit({ signal }), signal);
     if (!succeeded) throw new LockEndedError('lost', `'${place.key}' was deleted`);
     let [before] = results[0].pairs;
-    if (before?.lease === 0n) {
-      const find = () => leasedKey(this.#keys, this.#rivals, 'newest', { ...earlier, signal });
+    if (before !== undefined && !isEntry(before, this.#queue)) {
+      const find = () => leasedKey(this.#keys, this.#queue, 'newest', { ...earlier, signal });
       before = await retry(find, signal);
     }
     return before && { key: before.keyBytes, createRevision: before.createRevision, revision };

@@ -7,6 +7,7 @@ import { pagesOf } from '../kv/pages.js';
 import { rangeRequest } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
 import { Backoff, isPassing } from '../retry.js';
+import { explainTimeout, signalOf } from '../time-limit.js';
 import type { Change, Put } from './change.js';
 import type { Watch, WatchOptions } from './watch.js';
 
@@ -35,15 +36,19 @@ export interface Followed<Value> {
 export async function* follow<Value>(
   followed: Followed<Value>,
   signal: AbortSignal,
+  timeoutMs?: number,
 ): AsyncGenerator<Step<Value>, void, undefined> {
+  // Only the first listing has a time limit.
+  let limit = signalOf({ signal, timeoutMs }) ?? signal;
   const backoff = new Backoff();
   for (;;) {
     try {
       yield { type: 'reset' };
       const reset = followed.lastReset();
-      const revision = yield* existing(followed, signal);
+      const revision = yield* existing(followed, limit);
       // The pages may be from both sides of a restore.
       if (followed.lastReset() !== reset) continue;
+      limit = signal;
       yield { type: 'current', revision };
       if (followed.lastReset() !== reset) continue;
       backoff.succeeded();
@@ -52,8 +57,11 @@ export async function* follow<Value>(
     } catch (cause) {
       // After a compaction or a restore, nobody knows which keys were deleted, so all are listed again.
       const isGone = cause instanceof EtcdError && cause.is('compacted', 'futureRevision', 'historyReset');
-      if (signal.aborted || !(isGone || isPassing(cause))) throw cause;
-      await backoff.pause(signal);
+      if (limit.aborted || !(isGone || isPassing(cause))) throw cause;
+      await backoff.pause(limit).catch((reason: unknown) => {
+        explainTimeout(reason, cause);
+        throw reason;
+      });
     }
   }
 }

@@ -5,6 +5,7 @@ import type { Keys } from '../kv/keys.js';
 import { revisionOf } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
 import { listenForAbort } from '../listen-for-abort.js';
+import { checkWatchOptions } from '../mistyped-options.js';
 import { explainTimeout, type Limits, signalOf } from '../time-limit.js';
 import { type Change, changeOf } from './change.js';
 import type { WatchHub } from './hub.js';
@@ -40,6 +41,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   readonly #signal: AbortSignal | undefined;
 
   constructor(hub: WatchHub, space: Space<never, Value>, keys: Keys, options: WatchOptions) {
+    checkWatchOptions(options);
     const { revision, only, previous = false, signal } = options;
     this.#hub = hub;
     this.#space = space;

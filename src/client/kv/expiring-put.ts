@@ -1,0 +1,30 @@
+/** A put whose key expires. etcd has only leases for that, so it takes two calls. */
+import { inspect } from 'node:util';
+import type { Init } from '../../base/message-table.js';
+import { kvService, leaseService, type PutRequest, type PutResponse } from '../../gen/api.js';
+import type { Caller, CallOptions } from '../caller.js';
+import { EtcdError } from '../errors.js';
+import { disposalMsMax } from '../lease/lease.js';
+import { sharedLimit } from '../time-limit.js';
+
+export async function expiringPut(
+  caller: Caller,
+  request: Init<PutRequest>,
+  ttlSeconds: number,
+  options: CallOptions,
+): Promise<PutResponse> {
+  if (!(Number.isFinite(ttlSeconds) && ttlSeconds > 0))
+    throw new TypeError(`ttlSeconds must be a positive number, not ${inspect(ttlSeconds)}`);
+  if (request.lease !== undefined || request.ignoreLease)
+    throw new TypeError('ttlSeconds cannot be combined with lease or ignoreLease');
+  const remaining = sharedLimit(options);
+  const { ID } = await caller.call(leaseService.leaseGrant, { TTL: Math.ceil(ttlSeconds) }, remaining());
+  try {
+    return await caller.call(kvService.put, { ...request, lease: ID }, remaining());
+  } catch (cause) {
+    // If the put may have been applied, revoking its lease would delete the key.
+    if (cause instanceof EtcdError && cause !== options.signal?.reason && !cause.is('outcomeUnknown'))
+      caller.call(leaseService.leaseRevoke, { ID }, { ...options, timeoutMs: disposalMsMax }).catch(() => {});
+    throw cause;
+  }
+}

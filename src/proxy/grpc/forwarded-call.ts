@@ -15,6 +15,7 @@ import { RequestCall } from '../../client/channel/request-call.js';
 import type { EtcdError } from '../../client/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
+import type { Answer } from './cache/range-cache.js';
 import type { Mapping } from './mapping.js';
 
 /** Responses live until their status arrives, which is usually at once. */
@@ -34,14 +35,14 @@ export interface Route {
 }
 
 /** The request is as the cluster got it. */
-export type Settled = (client: ClientSide, request: Bytes, answer: Bytes | undefined) => void;
+export type Settled = (client: ClientSide, request: Bytes, answer: Answer | undefined) => void;
 
 export class ForwardedCall extends RequestCall {
   override readonly isStream: boolean;
   readonly #client: ClientSide;
   readonly #route: Route;
   readonly #beganMs: number;
-  #answer: Bytes | undefined = undefined;
+  #answer: Answer | undefined = undefined;
   /** The client has been sent something, so the call cannot begin again. */
   #isAnswered = false;
   /** More parts of a large message will follow. */
@@ -96,7 +97,7 @@ export class ForwardedCall extends RequestCall {
     const { mapping, kind } = this.#route;
     const answer = mapping === undefined ? received.copy(bytes, start, end) : mapping.response(bytes.slice(start, end));
     if (kind === 'unary') {
-      this.#answer = answer;
+      this.#answer = { bytes: answer, source: call.connection.http2 };
       return;
     }
     this.#isAnswered = true;
@@ -138,7 +139,7 @@ export class ForwardedCall extends RequestCall {
     this.finish();
     this.#settle();
     if (this.#isAnswered || this.isStream) this.#client.end();
-    else if (this.#answer !== undefined) this.#client.reply(this.#answer);
+    else if (this.#answer !== undefined) this.#client.reply(this.#answer.bytes);
     else this.#client.fail(grpcCode.internal, 'the server has sent no response');
   }
 

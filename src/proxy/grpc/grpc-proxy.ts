@@ -14,6 +14,7 @@ import { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import { Etcd } from '../../client/etcd.js';
 import { Gateway } from '../../gateway/gateway.js';
+import type { Serve } from '../../http/exchange.js';
 import { countMethods, grpcFamilies } from '../../http/grpc-metrics.js';
 import { plainHandler } from '../../http/http2.js';
 import type { Family } from '../../http/metrics-text.js';
@@ -94,8 +95,7 @@ export class GrpcProxy {
     const pages = pageRoutes({
       cluster: this.#cluster,
       proxy: self,
-      endpoints: () => channel.endpoints,
-      dialing,
+      members: { caller: channel, endpoints: () => channel.endpoints, dialing },
       families: () => [
         ...grpcFamilies(counters.methods, false),
         ...proxyFamilies(this.watches, this.#services.cache),
@@ -104,7 +104,7 @@ export class GrpcProxy {
     });
     const httpLimits = http1Limits(calls.messageBytesMax);
     const http1 = (routes: Routes) => new Http1Server(router(routes), httpLimits, turn);
-    const routes = new Map([...pages, ...(options.pages ?? []), ['/v3/', this.#gateway.serve] as const]);
+    const routes = new Map([...pages, ...(options.pages ?? []), ...gatewayRoutes(this.#gateway)]);
     const plain = plainHandler(router(routes), httpLimits);
     const warnings = tlsWarnings(log, 'client');
     this.#clients = new Listener({ turn, warnings, ...(connections && { connections }) });
@@ -149,6 +149,19 @@ export class GrpcProxy {
     await this.#options.self?.close();
     await this.#cluster.close();
   }
+}
+
+/** As at a member, the JSON API also has its path of etcd 3.3. */
+function gatewayRoutes({ serve }: Gateway): Routes {
+  const serveOld: Serve = (exchange) => {
+    const { head } = exchange;
+    exchange.head = { ...head, path: head.path.replace('/v3beta/', '/v3/'), escapedPath: undefined };
+    return serve(exchange);
+  };
+  return new Map([
+    ['/v3/', serve],
+    ['/v3beta/', serveOld],
+  ]);
 }
 
 /** A response in parts is reported twice, so its beginning does not count. */

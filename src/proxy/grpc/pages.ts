@@ -1,55 +1,53 @@
-/** What the proxy serves over HTTP: the metrics and the health of the cluster, and its own below `/proxy/`. */
+/**
+ * What the proxy serves over HTTP: the version, the metrics and the health of the cluster, and its own metrics and health
+ * below `/proxy/`.
+ */
 import { jsonText } from '../../base/json.js';
 import { EtcdError } from '../../client/errors.js';
 import type { Etcd } from '../../client/etcd.js';
-import { errorResponse, type Handler, textType } from '../../http/message.js';
+import { errorResponse, type Handler, type HttpResponse, textType } from '../../http/message.js';
 import type { Family } from '../../http/metrics-text.js';
 import { bodilessRoutes, onlyGet, type Routes } from '../../http/router.js';
 import { scrapeHandler } from '../../http/scrape.js';
-import { get } from '../../net/ask.js';
-import type { SecureDialing } from '../../net/secure-dialing.js';
+import { type Members, memberChecks, memberMetrics, memberVersion } from './member-pages.js';
 
 export interface PagesParts {
   readonly cluster: Etcd;
   /** The address that clients use, as one of them. Undefined if the proxy advertises none. */
   readonly proxy: Etcd | undefined;
-  /** The URLs of members. */
-  endpoints(): readonly string[];
-  readonly dialing: SecureDialing;
+  readonly members: Members;
   families(): readonly Family[];
 }
 
 const readMs = 1_000;
 const watchMs = 3_000;
-const scrapeMs = 10_000;
+const passed: HttpResponse = { status: 200, headers: { 'Content-Type': textType }, body: 'ok\n' };
 
-export function pageRoutes({ cluster, proxy, endpoints, dialing, families }: PagesParts): Routes {
-  const ofCluster = () => readFault(cluster);
+export function pageRoutes({ cluster, proxy, members, families }: PagesParts): Routes {
+  const ofCluster = (query: string) => readFault(cluster, new URLSearchParams(query).get('serializable') === 'true');
+  const checks = memberChecks(members, async () => {
+    const fault = await readFault(cluster);
+    return fault === undefined ? passed : errorResponse(503, `[-]linearizable_read failed: ${fault}`);
+  });
   const ofProxy = async () =>
     proxy === undefined ? 'no connection to proxy' : ((await readFault(proxy)) ?? (await watchFault(proxy)));
   return bodilessRoutes([
-    ['/metrics', memberMetrics(endpoints, dialing)],
+    ['/version', memberVersion(members)],
+    ['/metrics', memberMetrics(members)],
+    // A proxy whose cluster is down is alive: restarting it would not help.
+    ['/livez', onlyGet((_, respond) => respond(passed))],
+    ['/livez/', checks],
+    ['/readyz', checks],
+    ['/readyz/', checks],
     ['/health', health(ofCluster)],
     ['/proxy/metrics', scrapeHandler(families, undefined)],
     ['/proxy/health', health(ofProxy)],
   ]);
 }
 
-/** The metrics of one member, which is another one each time. */
-function memberMetrics(endpoints: () => readonly string[], dialing: SecureDialing): Handler {
-  return (_, respond) => {
-    const urls = endpoints();
-    const url = urls[Math.floor(Math.random() * urls.length)] ?? '';
-    get(url, '/metrics', { timeoutMs: scrapeMs, dialing }).then(
-      ({ body }) => respond({ status: 200, headers: { 'Content-Type': 'text/plain; version=0.0.4' }, body }),
-      () => respond(errorResponse(500, 'Internal server error')),
-    );
-  };
-}
-
-function health(fault: () => Promise<string | undefined>): Handler {
-  return onlyGet((_, respond) => {
-    void fault().then((reason) => {
+function health(fault: (query: string) => Promise<string | undefined>): Handler {
+  return onlyGet(({ query }, respond) => {
+    void fault(query).then((reason) => {
       const body = jsonText({ health: String(reason === undefined), reason: reason ?? '' });
       if (reason === undefined) respond({ status: 200, headers: { 'Content-Type': textType }, body });
       else respond(errorResponse(503, body));
@@ -58,9 +56,9 @@ function health(fault: () => Promise<string | undefined>): Handler {
 }
 
 /** A cluster that refuses the read because nobody has logged in is healthy. */
-async function readFault(etcd: Etcd): Promise<string | undefined> {
+async function readFault(etcd: Etcd, serializable = false): Promise<string | undefined> {
   try {
-    await etcd.get('a', { timeoutMs: readMs });
+    await etcd.get('a', { serializable, timeoutMs: readMs });
     return undefined;
   } catch (cause) {
     const isRefusal = cause instanceof EtcdError && cause.is('permissionDenied', 'userEmpty');

@@ -7,7 +7,7 @@ import type { Settled } from '../forwarded-call.js';
 import { tokenOf } from '../identity.js';
 import type { Namespace } from '../namespace.js';
 import { Span } from '../span.js';
-import type { Entry, RangeCache } from './range-cache.js';
+import type { Answer, Entry, RangeCache } from './range-cache.js';
 import { type KvPath, touchedSpans } from './touched-spans.js';
 
 const range = '/etcdserverpb.KV/Range' satisfies KvPath;
@@ -53,7 +53,7 @@ export class CachedMethod implements Method {
     return new Span(sent.key, sent.rangeEnd);
   }
 
-  #settled(call: Call, asked: Bytes, answer: Bytes | undefined): void {
+  #settled(call: Call, asked: Bytes, answer: Answer | undefined): void {
     const entry = this.#asked.get(call);
     if (entry !== undefined) return this.#cache.answered(entry, answer);
     if (this.#cache.size === 0) return;

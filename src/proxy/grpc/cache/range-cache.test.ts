@@ -14,6 +14,8 @@ const spans = [
   ['ab', 'bc'],
 ].map(([key = '', end = '']) => new Span(utf8(key), utf8(end)));
 
+const answerOf = (bytes: Uint8Array) => ({ bytes, source: { open: true } });
+
 test('answers are returned while they are true', () => {
   let hits = 0;
   forSeeds(100, (random) => {
@@ -40,7 +42,7 @@ test('answers are returned while they are true', () => {
       } else {
         const [entry] = asked.keys();
         if (entry === undefined) continue;
-        cache.answered(entry, Uint8Array.of(asked.get(entry)?.writes ?? 0));
+        cache.answered(entry, answerOf(Uint8Array.of(asked.get(entry)?.writes ?? 0)));
         asked.delete(entry);
       }
     }
@@ -51,11 +53,20 @@ test('answers are returned while they are true', () => {
 test('an answer is returned for a second, and only small ones are kept', () => {
   const cache = new RangeCache();
   const [span] = spans as [Span];
-  cache.answered(cache.ask('q', span, 0), Uint8Array.of(1));
+  cache.answered(cache.ask('q', span, 0), answerOf(Uint8Array.of(1)));
   ok(cache.find('q', 1_000));
   equal(cache.find('q', 1_001), undefined);
-  cache.answered(cache.ask('q', span, 0), new Uint8Array(100_000));
+  cache.answered(cache.ask('q', span, 0), answerOf(new Uint8Array(100_000)));
   equal(cache.size, 0);
-  for (let i = 0; i < 5_000; i++) cache.answered(cache.ask(`${i}`, span, 0), Uint8Array.of(1));
+  for (let i = 0; i < 5_000; i++) cache.answered(cache.ask(`${i}`, span, 0), answerOf(Uint8Array.of(1)));
   equal(cache.size, 2_048);
+});
+
+test('an answer ends with the connection that brought it', () => {
+  const cache = new RangeCache();
+  const answer = answerOf(Uint8Array.of(1));
+  cache.answered(cache.ask('q', spans[0] as Span, 0), answer);
+  ok(cache.find('q', 0));
+  answer.source.open = false;
+  equal(cache.find('q', 0), undefined);
 });

@@ -3,7 +3,7 @@
  *
  * An answer is dropped when somebody writes one of its keys through this proxy, reads it with a guarantee or is told of a
  * change, and after a second at the latest, because others write as well. An answer that was asked for before that is not
- * even kept.
+ * even kept. No answer outlives the connection that brought it, because the next one may lead to a restored cluster.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Span } from '../span.js';
@@ -13,11 +13,18 @@ const entriesMax = 2048;
 const answerBytesMax = 16_384;
 const freshMs = 1_000;
 
+/** An answer of the cluster. */
+export interface Answer {
+  readonly bytes: Bytes;
+  /** The connection that it came on. */
+  readonly source: { readonly open: boolean };
+}
+
 export interface Entry {
   readonly name: string;
   readonly span: Span;
   /** Missing while the cluster is asked. */
-  answer: Bytes | undefined;
+  answer: Answer | undefined;
   askedMs: number;
 }
 
@@ -37,14 +44,14 @@ export class RangeCache {
   /** `name` says who asks what. */
   find(name: string, nowMs: number): Bytes | undefined {
     const entry = this.#entries.get(name);
-    if (entry?.answer === undefined || nowMs - entry.askedMs > freshMs) {
+    if (entry?.answer?.source.open !== true || nowMs - entry.askedMs > freshMs) {
       this.misses++;
       return undefined;
     }
     this.hits++;
     this.#entries.delete(name);
     this.#entries.set(name, entry);
-    return entry.answer;
+    return entry.answer.bytes;
   }
 
   /** The cluster is asked. */
@@ -62,10 +69,10 @@ export class RangeCache {
     return entry;
   }
 
-  answered(entry: Entry, answer: Bytes | undefined): void {
+  answered(entry: Entry, answer: Answer | undefined): void {
     if (this.#entries.get(entry.name) !== entry) return;
-    if (answer === undefined || answer.length > answerBytesMax) this.#drop(entry);
-    else entry.answer = answer.slice();
+    if (answer === undefined || answer.bytes.length > answerBytesMax) this.#drop(entry);
+    else entry.answer = { bytes: answer.bytes.slice(), source: answer.source };
   }
 
   /** What is known about these keys may be out of date. */

@@ -98,3 +98,18 @@ test('what a member does not answer is asked of the next one, with growing patie
   deepEqual(givenUp(40_000), []);
   renewals.close();
 });
+
+test('a refused token fails all requests at once, and another refusal only the oldest', async () => {
+  for (const [error, expected] of [
+    ['invalidAuthToken', [1n, 2n, 3n]],
+    ['permissionDenied', [1n]],
+  ] as const) {
+    const { streams, renewals } = cluster();
+    const failed: bigint[] = [];
+    for (const id of [1n, 2n, 3n]) renewals.renew(id, { hasLeft: false, renewed() {}, failed: () => failed.push(id) });
+    await endOfTurn();
+    streams[0]?.events.ended(EtcdError.of(error));
+    deepEqual(failed, expected);
+    renewals.close();
+  }
+});

@@ -9,6 +9,7 @@ import type { Caller, Stream } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
 import { Backoff, isPassing } from '../../../client/retry.js';
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
+import { wantsLogin } from '../identity.js';
 
 /**
  * Leases live for two seconds at least, and their clients renew them after a third of that. The patience grows while nobody
@@ -110,9 +111,11 @@ export class Renewals {
   #ended(error: EtcdError | undefined): void {
     this.#stream = undefined;
     if (error !== undefined && !isPassing(error)) {
-      const [refused] = this.#sent;
-      if (refused !== undefined) this.#sent.delete(refused);
-      for (const renewer of refused?.renewers ?? []) renewer.failed(error);
+      // All requests have the same token, and their clients must log in again before the leases end.
+      for (const refused of [...this.#sent].slice(0, wantsLogin(error) ? undefined : 1)) {
+        this.#sent.delete(refused);
+        for (const renewer of refused.renewers) renewer.failed(error);
+      }
     }
     if (this.#sent.size > 0 && !isClientClosed(error))
       this.#retry = setTimeout(() => this.#begin(), this.#backoff.delayMs());

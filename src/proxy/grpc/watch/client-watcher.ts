@@ -19,6 +19,8 @@ export interface WatcherStream {
   fellBehind(watcher: ClientWatcher): void;
   /** The cluster will send no more events. */
   canceled(watcher: ClientWatcher, why: { readonly cancelReason: string } | { readonly compactRevision: number }): void;
+  /** Ends the stream as a member does that stops, so that the client resumes its watches on a new one. */
+  interrupt(reason: string): void;
   /** The watcher has been sent everything up to this revision. */
   reached(watcher: ClientWatcher, revision: number): void;
 }
@@ -90,6 +92,10 @@ export class ClientWatcher implements Wanted {
 
   progress(revision: number): void {
     if (this.progressNotify && this.isCurrentAt(revision)) this.#stream.reached(this, revision);
+  }
+
+  interrupt(reason: string): void {
+    this.#stream.interrupt(reason);
   }
 
   cancel(why: { readonly cancelReason: string } | { readonly compactRevision: number }): void {

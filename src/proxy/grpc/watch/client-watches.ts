@@ -62,6 +62,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
 
   /** The client may read the keys. `header` has the present revision. */
   #begin(question: Question, header: ResponseHeader | undefined): void {
+    this.#joined.header = header;
     if (question.span.isEmpty) return this.#refuse(errors.watchRangeEmpty.text, header);
     const id = this.#idFor(question.id);
     if (id === undefined) return this.#refuse(errors.watchIdDuplicate.text, header);
@@ -76,8 +77,12 @@ export class ClientWatches implements WatcherStream, WatchClient {
     if (!(cause instanceof EtcdError)) throw cause;
     if (!isPassing(cause)) return this.#refuse(statusText(cause));
     // Its client tries again, perhaps through another proxy.
+    this.interrupt(cause.text);
+  }
+
+  interrupt(reason: string): void {
     this.close();
-    this.#call.fail(grpcCode.unavailable, cause.text);
+    if (!this.#call.ended) this.#call.fail(grpcCode.unavailable, reason);
   }
 
   /** Undefined if the client wants one that is in use. */
@@ -164,6 +169,10 @@ export class ClientWatches implements WatcherStream, WatchClient {
       if (!watcher.isCurrentAt(revision) || watcher.feed?.isAnsweredFor !== true) return false;
     this.#control({ header: { ...this.#joined.header, revision }, watchId: noWatch });
     return true;
+  }
+
+  restored(): void {
+    if (this.#watchers.size > 0) this.interrupt('the cluster has been restored from a backup');
   }
 
   lostLeader(): void {

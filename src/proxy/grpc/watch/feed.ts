@@ -14,7 +14,8 @@ export interface FeedEvents {
   readonly progressRequests: number;
   /** Sends a watcher what it has not had. */
   catchUp(watcher: ClientWatcher): void;
-  received(response: WatchResponse): void;
+  /** Returns false if the response has ended the feed. */
+  received(response: WatchResponse): boolean;
   /** All watchers of the feed have had everything, so they can go on with another one. */
   settled(feed: Feed): void;
 }
@@ -58,6 +59,11 @@ export class Feed implements Served {
     return this.#next;
   }
 
+  /** Whether the cluster has accepted the watch on the present stream. */
+  get isServed(): boolean {
+    return this.#isServed;
+  }
+
   /** Whether answers to progress requests concern this watch. If it has just begun, they may be older than it. */
   get isAnsweredFor(): boolean {
     return this.#isServed && this.#events.progressRequests > this.#requestsBefore;
@@ -95,6 +101,12 @@ export class Feed implements Served {
     return { key, rangeEnd, startRevision: this.#next, prevKv: this.prevKv, progressNotify: true, watchId };
   }
 
+  /** The stream has ended. The next one may lead to a restored cluster, so the events of this one are not sent again. */
+  lost(): void {
+    this.#isServed = false;
+    this.window.beginAt(this.#next);
+  }
+
   created(): void {
     this.#isServed = true;
   }
@@ -105,7 +117,7 @@ export class Feed implements Served {
   }
 
   receive(response: WatchResponse): void {
-    this.#events.received(response);
+    if (!this.#events.received(response)) return;
     const { events, header } = response;
     if (events.length === 0) {
       const revision = header?.revision ?? 0;

@@ -8,8 +8,11 @@
  *     feed from 12    [12 . . . 700]------>                 one that was away for long; soon it joins the others
  *
  * Clients with different tokens never share a feed, because the cluster judges each by its own token.
+ *
+ * Clients do not notice when the proxy has to connect again, except where they must act themselves: if their token is not
+ * accepted any more, or if the cluster has been restored. Then their streams end, as they would at a member.
  */
-import type { Bytes } from '../../../base/bytes.js';
+import { type Bytes, noBytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
 import { Backoff, isPassing } from '../../../client/retry.js';
@@ -19,9 +22,12 @@ import type { ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { statusText } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
 import type { Shared } from '../by-token.js';
+import { wantsLogin } from '../identity.js';
+import { Span } from '../span.js';
 import type { ClientWatcher } from './client-watcher.js';
 import { Entrance } from './entrance.js';
 import { Feed, type FeedEvents } from './feed.js';
+import type { History } from './history.js';
 import type { Windows } from './window.js';
 
 /** Whoever waits for the answer to a progress request, or requires a leader. */
@@ -29,6 +35,16 @@ export interface WatchClient {
   /** Returns false if that is not true of its watches yet. */
   progressed(revision: number): boolean;
   lostLeader(): void;
+  /** The events that its watches have had are not part of the cluster's history any more. */
+  restored(): void;
+}
+
+/** What the watches of all tokens share. */
+export interface WatchParts {
+  readonly windows: Windows;
+  readonly history: History;
+  /** Called with the key of each event. */
+  changed(key: Bytes): void;
 }
 
 /** Feeds without watchers are kept for this long, for clients that connect again. */
@@ -41,6 +57,7 @@ export class JoinedWatches implements FeedEvents, Shared {
   readonly entrance: Entrance;
   readonly #caller: Caller;
   readonly #windows: Windows;
+  readonly #history: History;
   readonly #changed: (key: Bytes) => void;
   /** By the name of their range. */
   readonly #feeds = new Map<string, Set<Feed>>();
@@ -52,15 +69,18 @@ export class JoinedWatches implements FeedEvents, Shared {
   #retry: NodeJS.Timeout | undefined;
   readonly #backoff = new Backoff();
   #leaderless = 0;
+  /** A stream was lost, and the cluster has not been asked since whether it was restored. */
+  #isInDoubt = false;
   readonly clients = new Set<WatchClient>();
   readonly #awaitingProgress = new Set<WatchClient>();
   progressRequests = 0;
   /** The latest one that the cluster has sent. */
   header: ResponseHeader | undefined;
 
-  constructor(caller: Caller, windows: Windows, changed: (key: Bytes) => void) {
+  constructor(caller: Caller, { windows, history, changed }: WatchParts) {
     this.#caller = caller;
-    this.entrance = new Entrance(caller);
+    this.entrance = new Entrance(caller, history);
+    this.#history = history;
     this.#windows = windows;
     this.#changed = changed;
   }
@@ -136,10 +156,12 @@ export class JoinedWatches implements FeedEvents, Shared {
   }
 
   /** From `Feed`. */
-  received({ header, events }: WatchResponse): void {
+  received({ header, events }: WatchResponse): boolean {
+    if (!this.#history.saw(header)) return false;
     for (const { kv } of events) if (kv !== undefined) this.#changed(kv.key);
     this.header = header;
     this.#leaderless = 0;
+    return true;
   }
 
   settled(feed: Feed): void {
@@ -173,6 +195,26 @@ export class JoinedWatches implements FeedEvents, Shared {
     this.#backoff.succeeded();
     // The stream asks nothing before it has a watch.
     if (this.#awaitingProgress.size > 0) this.#askProgress();
+    if (this.#isInDoubt) void this.#checkHistory();
+  }
+
+  /** Asks about a key that the cluster lets this token read. The entrance reports a restore. */
+  async #checkHistory(): Promise<void> {
+    const feed = this.feeds.find(({ isServed }) => isServed);
+    if (feed === undefined) return;
+    this.#isInDoubt = false;
+    try {
+      this.header = await this.entrance.ask(new Span(feed.span.key, noBytes), false);
+    } catch {
+      this.#isInDoubt = true;
+    }
+  }
+
+  /** From `History`. */
+  restored(): void {
+    this.header = undefined;
+    for (const client of this.clients) client.restored();
+    this.close();
   }
 
   #end(): void {
@@ -186,9 +228,12 @@ export class JoinedWatches implements FeedEvents, Shared {
     const watchers = [...feed.watchers];
     for (const watcher of watchers) feed.delete(watcher);
     this.#forget(feed);
+    // These watches were accepted once. Only their clients can log in again.
+    const needsLogin = !feed.isServed && wantsLogin(cause);
     for (const watcher of watchers) {
       const isSame = watcher.span.name === feed.span.name;
-      if (cause instanceof WatchCompactedError && watcher.next < cause.revision)
+      if (needsLogin) watcher.interrupt('the watches have to be resumed after a new login');
+      else if (cause instanceof WatchCompactedError && watcher.next < cause.revision)
         watcher.cancel({ compactRevision: cause.revision });
       else if (cause instanceof WatchCompactedError || !isSame) this.add(watcher);
       else watcher.cancel({ cancelReason: statusText(cause) });
@@ -199,6 +244,9 @@ export class JoinedWatches implements FeedEvents, Shared {
   #lost(cause: EtcdError | undefined): void {
     this.#stream = undefined;
     if (isClientClosed(cause)) return;
+    this.#isInDoubt = true;
+    for (const feed of this.#idle) this.#forget(feed);
+    for (const feed of this.feeds) feed.lost();
     if (cause !== undefined && !isPassing(cause) && cause.code !== grpcCode.canceled) {
       for (const feed of this.feeds) this.#refused(feed, cause);
       return;

@@ -7,6 +7,7 @@ import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
 import { ByToken } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 import { ClientWatches } from './client-watches.js';
+import { History } from './history.js';
 import { JoinedWatches } from './joined-watches.js';
 import { Windows } from './window.js';
 
@@ -26,6 +27,14 @@ export interface WatchFigures {
   readonly windowBytes: number;
 }
 
+/** Each is called before clients are told. */
+export interface WatchNews {
+  /** Called with the key of each event. */
+  changed(key: Bytes): void;
+  /** The cluster has been restored from a backup. */
+  restored(): void;
+}
+
 export class JoiningWatchMethod implements Method {
   readonly kind = 'bidi';
   readonly standing = true;
@@ -33,10 +42,14 @@ export class JoiningWatchMethod implements Method {
   readonly #joined: ByToken<JoinedWatches>;
   readonly #request = new WatchRequest();
 
-  /** `changed` is called with the key of each event, before clients are sent the event. */
-  constructor(caller: Caller, changed: (key: Bytes) => void, bytesMax = windowBytesMax) {
+  constructor(caller: Caller, { changed, restored }: WatchNews, bytesMax = windowBytesMax) {
     this.#windows = new Windows(bytesMax);
-    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, changed));
+    const history = new History(() => {
+      restored();
+      for (const joined of this.#joined.all()) joined.restored();
+    });
+    const shared = { windows: this.#windows, history, changed };
+    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, shared));
   }
 
   open(call: Call): void {

@@ -113,4 +113,10 @@ export class Window {
     this.#isHeld = false;
     while (this.dropOldest()) {}
   }
+
+  /** Forgets everything before this revision, also that some revisions had no events. */
+  beginAt(revision: number): void {
+    this.clear();
+    this.#from = revision;
+  }
 }

@@ -6,12 +6,14 @@
  */
 import { type Parsed, parsed, refused } from '../../base/go-text.js';
 import { nearest } from '../../base/nearest.js';
+import { folded, goFieldKeys, inAnyCase, unsupportedField } from './config-keys.js';
 import { GivenOptions } from './given-options.js';
 import { jsonKind } from './kinds.js';
 import type { Note } from './note.js';
 import type { Option } from './option.js';
 import { anyOption, optionNames } from './options.js';
-import { isTable, readYamlTable, type Table, unmarshal } from './yaml-table.js';
+import { readYamlTable, unmarshal } from './yaml-table.js';
+import { isTable, type Table } from './yaml-values.js';
 
 /** `exitCode` is set where etcd exits in a special way, and undefined for an ordinary refusal. */
 export type FileRefusal = {
@@ -50,17 +52,20 @@ const knownKeys: readonly string[] = [
   ...optionNames.flatMap((name) => anyOption(name).fileKey ?? []),
   ...Object.keys(groupTypes),
 ];
+const goKeys = Object.values(goFieldKeys).flatMap((path) => [path, path.replace(/\..*/, '')]);
 
 /** `path` is where the content is from. */
 export function readConfigFile(content: string, path: string): FileRead {
   const notes: Note[] = [];
   const root = readYamlTable(content, notes);
   if (!root.ok) return root;
+  const field = unsupportedField(root.value);
+  if (field !== undefined) return refused(`${field} is a field in etcd's source code: use a documented key instead`);
   const given = new GivenOptions();
   for (const name of inFileOrder) {
     const option = anyOption(name);
     if (option.fileKey === undefined) continue;
-    const found = lookUp(root.value, option.fileKey);
+    const found = settingAt(root.value, option.fileKey);
     if (!found.ok) return found;
     // Where a string stands for a list, etcd takes an empty string as "not set".
     if (found.value === undefined || found.value === null) continue;
@@ -76,9 +81,9 @@ export function readConfigFile(content: string, path: string): FileRead {
 /** Returns the paths of keys that have a value but no meaning. */
 function unknownKeys(table: Table, prefix: string): readonly string[] {
   return Object.entries(table).flatMap(([key, value]) => {
-    const path = prefix + key.toLowerCase();
+    const path = prefix + folded(key);
     if (value === null) return [];
-    if (!knownKeys.includes(path)) return [prefix + key];
+    if (!knownKeys.includes(path) && !goKeys.includes(path)) return [prefix + key];
     return isTable(value) ? unknownKeys(value, `${path}.`) : [];
   });
 }
@@ -88,6 +93,12 @@ const unrecognized = (key: string): Note => ({
   msg: 'unrecognized key in the configuration file',
   fields: { key, 'did-you-mean': nearest(key, knownKeys) },
 });
+
+function settingAt(root: Table, fileKey: string): Parsed<unknown> {
+  const found = lookUp(root, fileKey);
+  const goKey = goFieldKeys[fileKey];
+  return found.ok && !found.value && goKey !== undefined ? lookUp(root, goKey) : found;
+}
 
 /** Returns the value at a dotted path, or undefined if there is none. */
 function lookUp(root: Table, path: string): Parsed<unknown> {
@@ -99,19 +110,13 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
       const group = walked.join('.');
       const owner = group.includes('transport-security') ? 'configYAML.configJSON' : 'configYAML.Config';
       return refused(
-        `${unmarshal} ${jsonKind(value)} into Go struct field ${owner}.${group} of type ${groupTypes[group]}`,
+        `${unmarshal} ${jsonKind(value)} into Go struct field ${owner}.${group} of type ${groupTypes[group] ?? 'transport.TLSInfo'}`,
       );
     }
     value = inAnyCase(value, key);
     walked.push(key);
   }
   return parsed(value);
-}
-
-function inAnyCase(table: Table, key: string): unknown {
-  if (Object.hasOwn(table, key)) return table[key];
-  const other = Object.keys(table).find((name) => name.toLowerCase() === key);
-  return other === undefined ? undefined : table[other];
 }
 
 /** `fault.why` says only what was found, for example `string`, unless the value is a text that was parsed. */

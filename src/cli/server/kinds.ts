@@ -38,6 +38,7 @@ export interface Kind<T> {
 /** The name of a JSON value's type in Go's errors. */
 export function jsonKind(value: unknown): string {
   if (Array.isArray(value)) return 'array';
+  if (typeof value === 'bigint') return 'number';
   return value !== null && typeof value === 'object'
     ? 'object'
     : value === true || value === false
@@ -68,17 +69,19 @@ export const boolean: Kind<boolean> = {
   print: String,
 };
 
+function wholeNumber(value: unknown, min: bigint, max: bigint): Parsed<number> {
+  if (typeof value !== 'number' && typeof value !== 'bigint') return mismatch(value);
+  const fits = Number.isInteger(Number(value)) && value >= min && value <= max;
+  return fits ? parsed(Number(value)) : refused(`number ${value}`);
+}
+
 function integer(goType: string, min: bigint, max: bigint): Kind<number> {
   return {
     goType,
     textInFile: false,
     boolean: false,
     parse: (text) => parseInteger(text, { min, max }),
-    fromFile: (value) => {
-      if (typeof value !== 'number') return mismatch(value);
-      const fits = Number.isInteger(value) && BigInt(value) >= min && BigInt(value) <= max;
-      return fits ? parsed(value) : refused(`number ${value}`);
-    },
+    fromFile: (value) => wholeNumber(value, min, max),
     print: String,
   };
 }
@@ -100,8 +103,6 @@ export const uint32: Kind<number> = {
   },
 };
 
-const nsMax = 2 ** 63;
-
 /**
  * A duration in milliseconds, possibly fractional. In the configuration file it is a text as in a flag, or a whole number
  * of nanoseconds. etcd takes only the latter.
@@ -117,9 +118,8 @@ export const duration: Kind<number> = {
   fromFile: (value) => {
     const ms = typeof value === 'string' ? parseDurationMs(value) : undefined;
     if (ms !== undefined) return parsed(ms);
-    if (typeof value !== 'number') return mismatch(value);
-    const fits = Number.isInteger(value) && Math.abs(value) < nsMax;
-    return fits ? parsed(value / 1e6) : refused(`number ${value}`);
+    const ns = int64.fromFile(value, 0);
+    return ns.ok ? parsed(ns.value / 1e6) : ns;
   },
   print: printDuration,
 };
@@ -152,8 +152,9 @@ function listOf(parse: (text: string) => readonly string[]): Kind<readonly strin
     boolean: false,
     parse: (text) => parsed(parse(text)),
     fromFile: (value) => {
-      if (isTexts(value)) return parsed(value);
-      return Array.isArray(value) ? mismatch(value.find((item) => typeof item !== 'string')) : mismatch(value);
+      if (!Array.isArray(value)) return mismatch(value);
+      const items: unknown[] = value.map((item) => item ?? '');
+      return isTexts(items) ? parsed(items) : mismatch(items.find((item) => typeof item !== 'string'));
     },
     print: (value) => value.join(','),
   };

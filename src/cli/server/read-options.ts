@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
+import { savedText } from '../../base/saved-text.js';
 import { defaultHost } from '../../net/default-host.js';
 import { type FileContent, type Settled, startOf } from './server-config.js';
 
@@ -25,7 +26,8 @@ export function readOptions(argv: readonly string[]): Settled | undefined {
 
 export function readFile(path: string): FileContent {
   try {
-    return { ok: true, content: readFileSync(path, 'utf8') };
+    const text = savedText(readFileSync(path));
+    return text.ok ? { ok: true, content: text.value } : { ok: false, why: `${path}: ${text.why}` };
   } catch (cause) {
     const isDirectory = cause instanceof Error && 'code' in cause && cause.code === 'EISDIR';
     return { ok: false, why: isDirectory ? `read ${path}: is a directory` : faultText(cause) };

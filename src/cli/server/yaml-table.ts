@@ -1,65 +1,83 @@
-/** Reads a table of settings from YAML or JSON, in the dialect of Go's library. */
+/**
+ * Reads a table of settings from YAML or JSON, in the dialect of Go's library.
+ *
+ * The package `yaml` finds the structure. It follows YAML 1.2, so the further line ends of YAML 1.1 are replaced before,
+ * and the values are made afterwards.
+ */
 import { createRequire } from 'node:module';
-import type { ScalarTag } from 'yaml';
+import type * as Yaml from 'yaml';
 import { type Parsed, parsed, refused } from '../../base/go-text.js';
+import { lineAt } from '../../base/saved-text.js';
 import { jsonKind } from './kinds.js';
 import type { Note } from './note.js';
-
-export type Table = Readonly<Record<string, unknown>>;
-
-export const isTable = (value: unknown): value is Table =>
-  value !== null && typeof value === 'object' && !Array.isArray(value);
+import { isTable, type Table, YamlValues } from './yaml-values.js';
 
 export const unmarshal = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';
-
-/** Words that YAML 1.1 reads as booleans. */
-const oldBoolean: ScalarTag = {
-  default: true,
-  tag: 'tag:yaml.org,2002:bool',
-  test: /^(?:y|Y|yes|Yes|YES|on|On|ON|n|N|no|No|NO|off|Off|OFF)$/,
-  resolve: (word) => /^(?:y|on)/i.test(word),
-};
-
-/** `010` is octal, and digits may be grouped as in `10_000`. */
-const oldInteger: ScalarTag = {
-  default: true,
-  tag: 'tag:yaml.org,2002:int',
-  test: /^[-+]?(?:0_*[0-7_]+|[0-9][0-9_]*_[0-9_]*)$/,
-  resolve(text) {
-    const digits = text.replace(/[-+_]/g, '');
-    const size = digits.startsWith('0') ? Number.parseInt(digits, 8) : Number(digits);
-    return text.startsWith('-') ? -size : size;
-  },
-};
+const notYaml = 'error converting YAML to JSON: yaml:';
 
 /** Mistakes that Go's library does not notice: the last of several equal keys counts, and the first document. */
 const harmless: Readonly<Record<string, string>> = {
   DUPLICATE_KEY: 'the configuration file has a key twice; the last one counts',
   MULTIPLE_DOCS: 'only the first document in the configuration file counts',
 };
+/** Rules of YAML 1.2 that Go's library does not have, and that change no value. */
+const pedantic = /^(?:Comments must be separated from other tokens|Unresolved tag)/;
+
+/** Go's library does not ask that the further lines of a quoted value, a `[list]` or a `{table}` are indented. */
+const unindented = /^Missing closing .quote|must be sufficiently indented/;
+const unindentedLinesMax = 200;
+const indentation = ' '.repeat(32);
+
+/** Except for tab and line feed. */
+const controlCharacter = /(?![\t\n])[\p{Cc}\ufffe\uffff]/u;
 
 export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
   // Loaded only when needed, because most starts have no file and the parser takes as long to load as all other
   // options.
-  const { parseDocument } = createRequire(import.meta.url)('yaml') as typeof import('yaml');
-  const document = parseDocument(content, {
-    customTags: (tags) => [oldBoolean, oldInteger, ...tags],
-    merge: true,
-    prettyErrors: true,
-  });
+  const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
+  const given = content.replace(/^\ufeff+/, '').replace(/\r\n?|\x85/g, '\n');
+  const control = given.search(controlCharacter);
+  if (control >= 0) return refused(`${notYaml} line ${lineAt(given, control)}: control characters are not allowed`);
+  const firstKey = given.search(/^[ \t]*[^#\n \t\u2028\u2029]/m);
+  if (given[firstKey] === '\ufeff')
+    return refused(
+      `${notYaml} line ${lineAt(given, firstKey)}: a byte order mark would make etcd ignore this key; remove it`,
+    );
+  const { document, text } = parseLeniently(yaml, given);
   for (const { code, message, linePos } of document.errors) {
+    if (pedantic.test(message)) continue;
     const msg = harmless[code];
-    if (msg === undefined) return refused(`error converting YAML to JSON: yaml: ${firstLine(message)}`);
+    if (msg === undefined) return refused(`${notYaml} ${firstLine(message)}`);
     notes.push({ level: 'warn', msg, fields: { line: linePos?.[0].line } });
   }
   let value: unknown;
   try {
-    value = document.toJS() ?? {};
+    value = new YamlValues(yaml, document, text).of(document.contents) ?? {};
   } catch (cause) {
-    return refused(`error converting YAML to JSON: yaml: ${cause instanceof Error ? cause.message : String(cause)}`);
+    return refused(`${notYaml} ${cause instanceof Error ? cause.message : String(cause)}`);
   }
   if (isTable(value)) return parsed(value);
   return refused(`${unmarshal} ${jsonKind(value)} into Go value of type embed.configYAML`);
+}
+
+/** Indents the lines that Go's library would accept as they are. If that does not help, the errors are those of `given`. */
+function parseLeniently(yaml: typeof Yaml, given: string) {
+  const options = { schema: 'failsafe', resolveKnownTags: false };
+  const parse = (text: string) => ({
+    text,
+    document: yaml.parseDocument(text.replace(/[\u2028\u2029]/g, '\n'), options),
+  });
+  const first = parse(given);
+  let { text, document } = first;
+  for (let lines = 0; lines < unindentedLinesMax; lines++) {
+    const fault = document.errors.find(({ code, message }) => !(code in harmless || pedantic.test(message)));
+    if (fault === undefined) return { text, document };
+    const next = fault.pos[0] + text.slice(fault.pos[0]).search(/[^ \t\n]/);
+    const lineStart = text.lastIndexOf('\n', next) + 1;
+    if (!unindented.test(fault.message) || !/^[ \t]*$/.test(text.slice(lineStart, next))) break;
+    ({ text, document } = parse(text.slice(0, lineStart) + indentation + text.slice(lineStart)));
+  }
+  return first;
 }
 
 const firstLine = (message: string): string => (message.split('\n', 1)[0] ?? '').replace(/:$/, '');

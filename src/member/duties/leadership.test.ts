@@ -81,3 +81,10 @@ test('once a transfer has begun, the leader asks every time until the next term'
   front.clockMs = 900;
   equal(front.leadership.isSure, false);
 });
+
+test('a member that knows that it does not lead asks nobody', () => {
+  const front = new Front();
+  front.isLeader = false;
+  front.ask('a');
+  deepEqual([front.told, front.rounds], [['a notPrimaryLessor'], []]);
+});

@@ -56,6 +56,7 @@ export class Leadership {
   /** Confirms if this member still led after the call, or if it cannot have been deposed yet. Otherwise, it fails. */
   whenSure(waiter: ReadWaiter): void {
     if (this.isSure) return waiter.confirmed();
+    if (!this.#front.isLeader) return waiter.failed('notPrimaryLessor');
     const askedMs = this.#front.nowMs();
     this.#front.readIndex({
       confirmed: () => {

@@ -28,6 +28,8 @@ export interface CommittedEntriesParts {
   readonly termBegan: (term: number) => void;
   /** A request was refused when it was applied, because no space was left. */
   readonly appliedWithoutRoom: () => void;
+  /** A membership change was applied. */
+  readonly membersChanged: () => void;
   /** All entries of one of raft's messages are applied, and raft has been told. */
   readonly applied: () => void;
   /** The entries contain something that this server version must not serve. */
@@ -120,8 +122,10 @@ export class CommittedEntries {
     const id = ids.suffixOf(applier.idHi, applier.idLo);
     const success = outcome.kind !== 'refused' || outcome.error === 'compacted';
     if (applier.field !== 0) times.applied(applier.field, success, applier.request, outcome);
-    if (entry.type !== entryType.normal) confChanges.applied(id, outcome);
-    else if (id >= 0) this.#deliver(id, outcome, success);
+    if (entry.type !== entryType.normal) {
+      this.#parts.membersChanged();
+      confChanges.applied(id, outcome);
+    } else if (id >= 0) this.#deliver(id, outcome, success);
     if (outcome.kind === 'refused' && outcome.error === 'noSpace') appliedWithoutRoom();
     return true;
   }

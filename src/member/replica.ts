@@ -83,6 +83,8 @@ export interface ReplicaListener {
   termOpened(): void;
   /** A request was refused when it was applied, because no space was left. */
   appliedWithoutRoom(): void;
+  /** A membership change was applied. Its proposer has not been answered yet. */
+  membersChanged(): void;
 }
 
 export class Replica implements MemberFront {
@@ -144,6 +146,7 @@ export class Replica implements MemberFront {
       times: new ApplyTimes({ log, counters, nowMs, warningApplyMs: config.warningApplyMs }),
       termBegan: (term) => this.#termBegan(term),
       appliedWithoutRoom: () => this.#listener?.appliedWithoutRoom(),
+      membersChanged: () => this.#listener?.membersChanged(),
       applied: () => parts.committer.applied(),
       refused: (cause) => {
         this.stop();

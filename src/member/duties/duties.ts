@@ -32,6 +32,7 @@ import { LostLeader } from './lost-leader.js';
 import { type Ended, proposeOwn } from './own-requests.js';
 import { Publication } from './publication.js';
 import type { Reconfiguration } from './reconfiguration.js';
+import { RemovedAlarms } from './removed-alarms.js';
 import type { V2Duties } from './v2-duties.js';
 
 export interface DutyParts {
@@ -59,6 +60,7 @@ export class Duties implements ReplicaListener {
   readonly #versions: ClusterVersionMonitor;
   readonly #advance: ElectionAdvance;
   readonly #lostLeader: LostLeader;
+  readonly #removedAlarms: RemovedAlarms;
   #alarmAsked = false;
   leaderChanges = 0;
 
@@ -71,6 +73,7 @@ export class Duties implements ReplicaListener {
     this.#versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
     this.#advance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
     this.#lostLeader = new LostLeader(options, { ...parts, peers: parts.world.peers });
+    this.#removedAlarms = new RemovedAlarms(parts);
   }
 
   leaderChanged(leader: MemberId, isLeader: boolean): void {
@@ -90,6 +93,10 @@ export class Duties implements ReplicaListener {
     this.#versions.termOpened();
   }
 
+  membersChanged(): void {
+    this.#removedAlarms.check();
+  }
+
   tick(nowMs: number): void {
     const { member, store, reconfiguration, transfer, departure, leases, restoring, v2 } = this.#parts;
     this.#advance.tick(nowMs);
@@ -102,6 +109,7 @@ export class Duties implements ReplicaListener {
     if (member.leader === noMember) return;
     this.publication.tick();
     this.#versions.tick(nowMs);
+    if (!restoring.active) this.#removedAlarms.check();
     const revision = this.#compactor?.tick(nowMs, store.revision, member.isLeader);
     if (revision !== undefined) this.#compact(revision);
   }

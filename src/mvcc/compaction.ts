@@ -44,7 +44,10 @@ export interface CompactionWaiter {
 interface Job {
   readonly revision: number;
   readonly previous: number;
-  /** False when the previous compaction was interrupted. The hash would then not cover all history since. */
+  /**
+   * False when this compaction was interrupted and begins again, because its hash would lack what it has already dropped.
+   * etcd also discards the hash of a compaction that had to wait for another, so its answers depend on timing.
+   */
   readonly keepHash: boolean;
   readonly waiters: CompactionWaiter[];
 }
@@ -98,8 +101,7 @@ export class Compactor {
     const store = this.#store;
     if (revision <= store.compactedRevision) return 'compacted';
     if (revision > store.revision) return 'futureRevision';
-    const before = readCompactions(store);
-    this.#add(revision, before.scheduled === before.finished, nowMs);
+    this.#add(revision, true, nowMs);
     return undefined;
   }
 

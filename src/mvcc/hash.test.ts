@@ -118,3 +118,16 @@ test('the hash of everything covers records and values, but not those that belon
   apply(store, [{ key: 'a', value: 'b' }]);
   equal(all() === record, false);
 });
+
+test('a compaction leaves the same hash, whether or not the one before it was over when it was scheduled', () => {
+  const [patient, hasty] = [true, false].map((waits) => {
+    const store = new Store({ index: new PlainIndex(), values: new MemoryValues(), leases });
+    for (let i = 0; i < 5; i++) apply(store, [{ key: 'a', value: `${i}` }]);
+    for (const revision of [3, 4]) {
+      store.compactor.schedule(revision);
+      while ((waits || revision === 4) && !store.compactor.idle) store.compactor.step(0);
+    }
+    return hash(store, 4, 1e9);
+  });
+  deepEqual(hasty, patient);
+});

@@ -51,3 +51,5 @@ export const { performance } = globalThis;
 export class EventEmitter {}
 export const once = readFileSync;
 export const setMaxListeners = (): void => {};
+/** Of `node:util`. The client shows an invalid option with it. */
+export const inspect = (value: unknown): string => (typeof value === 'string' ? `'${value}'` : String(value));

@@ -9,14 +9,18 @@
 import { createSocket, type Socket } from 'node:dgram';
 import type { SrvRecord } from 'node:dns';
 import { once } from 'node:events';
+import { ipBytes, isIpv4, parseIp } from '../base/ip.js';
 
-/** SRV records and IPv4 addresses by name. */
-export type NameRecords = Readonly<Record<string, readonly (SrvRecord | string)[]>>;
+/**
+ * The records of each name: SRV records, addresses, and names for reverse lookups. A name may instead get no answer, or
+ * an error. Changes apply at once.
+ */
+export type NameRecords = Readonly<Record<string, readonly (SrvRecord | string)[] | 'silent' | 'failing'>>;
 
 const headerBytes = 12;
-const types = { address: 1, srv: 33 } as const;
-/** Flags of an authoritative answer, without and with the code for "no such name". */
-const [found, notFound] = [0x8580, 0x8583];
+const types = { ipv4: 1, name: 12, ipv6: 28, srv: 33 } as const;
+/** Flags of an authoritative answer, with the codes for success, "server failure" and "no such name". */
+const [found, failed, notFound] = [0x8580, 0x8582, 0x8583];
 const ttlSeconds = 60;
 
 export class NameServer implements AsyncDisposable {
@@ -26,16 +30,24 @@ export class NameServer implements AsyncDisposable {
     socket: Socket,
     /** `127.0.0.1:53` */
     readonly address: string,
+    /** The names of all queries so far. */
+    readonly asked: string[],
   ) {
     this.#socket = socket;
   }
 
   static async start(records: NameRecords, port = 0): Promise<NameServer> {
     const socket = createSocket('udp4');
-    socket.on('message', (query, from) => socket.send(answerTo(query, records), from.port, from.address));
+    const asked: string[] = [];
+    socket.on('message', (query, from) => {
+      const { name } = readName(query);
+      asked.push(name);
+      const known = records[name.toLowerCase()];
+      if (known !== 'silent') socket.send(answerTo(query, known), from.port, from.address);
+    });
     socket.bind(port, '127.0.0.1');
     await once(socket, 'listening');
-    return new NameServer(socket, `127.0.0.1:${socket.address().port}`);
+    return new NameServer(socket, `127.0.0.1:${socket.address().port}`, asked);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -45,11 +57,12 @@ export class NameServer implements AsyncDisposable {
 }
 
 /** The question is repeated, and the answers refer to its name. */
-function answerTo(query: Buffer, records: NameRecords): Buffer {
-  const { name, end } = readName(query);
-  const known = records[name.toLowerCase()];
-  const answers = (known ?? []).map(encode).filter(({ type }) => type === query.readUInt16BE(end));
-  const header = words(query.readUInt16BE(0), known === undefined ? notFound : found, 1, answers.length, 0, 0);
+function answerTo(query: Buffer, known: readonly (SrvRecord | string)[] | 'failing' | undefined): Buffer {
+  const { end } = readName(query);
+  const all = typeof known === 'object' ? known : [];
+  const answers = all.map(encode).filter(({ type }) => type === query.readUInt16BE(end));
+  const flags = known === undefined ? notFound : known === 'failing' ? failed : found;
+  const header = words(query.readUInt16BE(0), flags, 1, answers.length, 0, 0);
   const question = query.subarray(headerBytes, end + 4);
   return Buffer.concat([header, question, ...answers.map(({ type, data }) => record(type, data))]);
 }
@@ -65,11 +78,17 @@ function readName(query: Buffer): { readonly name: string; readonly end: number 
 }
 
 function encode(answer: SrvRecord | string): { readonly type: number; readonly data: Buffer } {
-  if (typeof answer === 'string') return { type: types.address, data: Buffer.from(answer.split('.').map(Number)) };
+  if (typeof answer === 'string') {
+    const ip = parseIp(answer);
+    if (ip === undefined) return { type: types.name, data: encodeName(answer) };
+    return { type: isIpv4(ip) ? types.ipv4 : types.ipv6, data: Buffer.from(ipBytes(ip)) };
+  }
   const { priority, weight, port, name } = answer;
-  const labels = name.split('.').map((label) => Buffer.from(`${String.fromCharCode(label.length)}${label}`, 'latin1'));
-  return { type: types.srv, data: Buffer.concat([words(priority, weight, port), ...labels, Buffer.of(0)]) };
+  return { type: types.srv, data: Buffer.concat([words(priority, weight, port), encodeName(name)]) };
 }
+
+const encodeName = (name: string): Buffer =>
+  Buffer.from(`${name.replace(/([^.]+)\.?/g, (_, label) => String.fromCharCode(label.length) + label)}\0`, 'latin1');
 
 /** Its name is a pointer to the question's. */
 const record = (type: number, data: Buffer): Buffer =>

@@ -59,7 +59,9 @@ function matches(entry: string, target: Ip | string, targetPort: number): boolea
   if (subnet !== undefined) return typeof target !== 'string' && contains(subnet, target);
   const { host, port } = splitHostPort(entry) ?? { host: entry, port: '' };
   if (host === '' || (port !== '' && port !== String(targetPort))) return false;
-  if (typeof target !== 'string') return !host.includes('%') && parseIp(host)?.bits === target.bits;
+  const ip = parseIp(host);
+  if (typeof target !== 'string') return ip?.zone === '' && ip.bits === target.bits;
+  if (ip !== undefined) return false;
   // `example.com` includes its subdomains. `.example.com` and `*.example.com` are only these.
   const domain = asciiName(host.replace(/^\*?\./, ''));
   return target.endsWith(`.${domain}`) || (target === domain && !/^\*?\./.test(host));

@@ -29,3 +29,18 @@ test('a name that does not resolve', async () => {
   deepEqual(resolve(['http://10.0.0.9:1']), parsed(['http://10.0.0.9:1']));
   deepEqual(resolve(urls), refused('failed to resolve "http://a:1" (lookup a: no such host)'));
 });
+
+test('addresses get one spelling', async () => {
+  const resolve = await resolverFor([], { log: silentLogger });
+  const spelled = ['http://[FD00:0::1]:01', 'http://[::ffff:10.0.0.1]:1', 'http://[FE80::1%25eth0]:1'];
+  deepEqual(resolve(spelled), parsed(['http://[fd00::1]:1', 'http://10.0.0.1:1', 'http://[fe80::1%25eth0]:1']));
+});
+
+test('a name without an answer is not waited for once the others are enough', async () => {
+  const find = (host: string, signal: AbortSignal) =>
+    host === 'b'
+      ? Promise.resolve('10.0.0.2')
+      : new Promise<string>((_, reject) => signal.addEventListener('abort', reject));
+  const resolve = await resolverFor(urls, { log: silentLogger, find, isEnough: (sofar) => sofar(['https://b:1']).ok });
+  deepEqual(resolve(['https://b:1']), parsed(['https://10.0.0.2:1']));
+});

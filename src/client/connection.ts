@@ -47,7 +47,7 @@ const readBytes = 65_536;
 const tooLate = 'context deadline exceeded';
 const closedEarly = 'the server has closed the connection before it answered';
 const perhapsTls = '; it may require TLS: try https://';
-/** Servers need not say what they dislike about a certificate, and ours cannot. */
+/** The server's alert can be lost, and some servers send none. */
 const perhapsCertificate = '; it may not accept our certificate';
 
 export class Dialer {

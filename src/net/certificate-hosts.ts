@@ -4,7 +4,6 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { isIP } from 'node:net';
 import { faultText } from '../base/fault.js';
 import { quote } from '../base/go-text.js';
 import { canonicalHost } from '../base/ip.js';
@@ -25,22 +24,6 @@ export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectA
     else if (kind === 'IP Address') addresses.push(canonicalHost(value));
   }
   return { addresses, names };
-}
-
-export function isValidFor(certificate: X509Certificate, host: string): boolean {
-  if (isIP(host) !== 0) return certificate.checkIP(host) !== undefined;
-  return certificate.checkHost(host, { subject: 'never', partialWildcards: false }) !== undefined;
-}
-
-/** Words the error as Go does. */
-export function hostFault(certificate: X509Certificate, host: string): string | undefined {
-  if (isValidFor(certificate, host)) return undefined;
-  const { addresses, names } = hostsOf(certificate);
-  const valid = isIP(host) === 0 ? names : addresses;
-  if (valid.length > 0) return `x509: certificate is valid for ${valid.join(', ')}, not ${host}`;
-  return isIP(host) === 0
-    ? `x509: certificate is not valid for any names, but wanted to match ${host}`
-    : `x509: cannot validate certificate for ${host} because it doesn't contain any IP SANs`;
 }
 
 /**

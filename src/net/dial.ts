@@ -4,7 +4,6 @@
  *     const socket = await dial({ host, port, proxy: proxyFor({ host, port }, 'grpc'), signal });
  */
 import { connect, type LookupFunction, type OnReadOpts, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
 import { faultText } from '../base/fault.js';
 import { canonicalHost, parseIp } from '../base/ip.js';
 import type { HostPort } from '../base/urls.js';
@@ -12,16 +11,17 @@ import { inDialOrder } from './dns/dial-order.js';
 import { LookupError } from './dns/queries.js';
 import { asciiName, resolver } from './dns/resolver.js';
 import type { ProxyServer } from './proxy-rules.js';
+import { connectSecurely, type SecureOptions } from './secure-socket.js';
 import { dialErrorText } from './tls-errors.js';
 import { openTunnel } from './tunnel.js';
 
 export interface DialOptions extends HostPort {
   /** A unix socket, instead of host and port. Empty for TCP. */
   readonly path?: string | undefined;
-  readonly tls?: ConnectionOptions | undefined;
+  readonly tls?: SecureOptions | undefined;
   readonly proxy?: ProxyServer | undefined;
   /** Verifies a proxy whose URL begins with `https`. Default: by the authorities that Node trusts. */
-  readonly proxyTls?: ConnectionOptions | undefined;
+  readonly proxyTls?: SecureOptions | undefined;
   /** The connection ends at an HTTP proxy, which passes on requests. Otherwise the proxy is asked for a tunnel. */
   readonly isForwarded?: boolean;
   readonly localAddress?: string | undefined;
@@ -77,7 +77,7 @@ async function dialProxy({ host, port, protocol }: ProxyServer, options: DialOpt
 }
 
 /** The name that the server is told (SNI) must be in ASCII, and have no final dot. */
-function tlsTo(host: string, tls: ConnectionOptions): ConnectionOptions {
+function tlsTo(host: string, tls: SecureOptions): SecureOptions {
   const { servername = parseIp(host) === undefined ? host : '' } = tls;
   return { ...tls, host, servername: asciiName(servername).replace(/\.$/, '') };
 }

@@ -1,5 +1,4 @@
 /** Starts the gRPC proxy, and keeps it running until a signal. */
-import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { openGuard } from '../../auth/guard.js';
@@ -21,7 +20,7 @@ import { stopOnSignals } from '../../host/signals.js';
 import { type DebugParts, debugRoutes } from '../../http/debug-pages.js';
 import { processFamilies } from '../../http/process-metrics.js';
 import type { Routes } from '../../http/router.js';
-import { commonNameOf } from '../../net/certificate-rules.js';
+import { commonNameIn } from '../../net/certificate-files.js';
 import { shareDescriptors } from '../../net/connections.js';
 import { resolver } from '../../net/dns/resolver.js';
 import { listenPlace, resolvePlace } from '../../net/listen-place.js';
@@ -124,7 +123,7 @@ function upstreamOf(settings: GrpcProxySettings, log: Logger): ChannelOptions {
 
 /** With client certificates, members would take the name in ours for the user of every client without a token. */
 function refuseNamed(path: string): void {
-  const name = commonNameOf(new X509Certificate(readFileSync(path)));
+  const name = commonNameIn({ name: path, content: readFileSync(path) });
   if (name !== '') throw new Error(`cert has non empty Common Name (${name}): ${path}`);
 }
 

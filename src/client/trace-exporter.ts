@@ -12,6 +12,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
 import { faultText } from '../base/fault.js';
 import type { Logger } from '../base/logger.js';
+import { urlOf } from '../base/urls.js';
 import { ExportTraceServiceResponseSchema } from '../gen/otlp/trace_pb.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
 import type { Span } from '../wire/traces/span.js';
@@ -99,7 +100,7 @@ export class TraceExporter {
   /** Returns why the collector did not take all of the spans. */
   async #offer({ message, spans }: SpanRequest): Promise<string | undefined> {
     try {
-      this.#client ??= await UnaryClient.dial(`http://${this.#address}`, {}, { dialTimeoutMs });
+      this.#client ??= await UnaryClient.dial(urlOf('http', this.#address), {}, { dialTimeoutMs });
       const answer = await this.#client.call(path, message, answerPatienceMs);
       this.#request = undefined;
       const { partialSuccess } = fromBinary(ExportTraceServiceResponseSchema, answer);

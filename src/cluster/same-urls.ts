@@ -3,6 +3,7 @@
  * text first and resolved only if the texts differ, so that a cluster can start without a name server.
  */
 import { type Parsed, quote } from '../base/go-text.js';
+import { canonicalHost, joinHostPort } from '../base/ip.js';
 
 /** Replaces the host names in URLs with addresses, or returns why a name cannot be resolved. */
 export type Resolve = (urls: readonly string[]) => Parsed<readonly string[]>;
@@ -22,13 +23,17 @@ export function differenceOf(a: readonly string[], b: readonly string[], resolve
 }
 
 function firstDifference(a: readonly string[], b: readonly string[]): readonly [string, string] | undefined {
-  const others = [...b].sort();
-  for (const [i, url] of [...a].sort().entries()) {
+  const others = b.toSorted(byNormal);
+  for (const [i, url] of a.toSorted(byNormal).entries()) {
     const other = others[i] ?? '';
     if (normal(url) !== normal(other)) return [url, other];
   }
   return undefined;
 }
 
-const normal = (url: string) => url.replace('//localhost:', '//127.0.0.1:');
+const normal = (url: string) =>
+  url
+    .replace('//localhost:', '//127.0.0.1:')
+    .replace(/(?<=\/\/)\[(.*)\]:/, (_, address: string) => joinHostPort(canonicalHost(address), ''));
+const byNormal = (a: string, b: string) => (normal(a) < normal(b) ? -1 : 1);
 const quoteAll = (urls: readonly string[]) => `[${urls.map(quote).join(' ')}]`;

@@ -29,7 +29,7 @@ export function foreignPage({ headers, host, secure }: Asked, { rules, hasUsers,
   if (site === 'cross-site' || site === 'same-site') return otherSite;
   if (site === undefined && origin !== undefined && hostOf(origin) !== host) return otherSite;
   if (secure || hasUsers || rules.hostWhitelist.some((name) => name !== '*')) return undefined;
-  const name = splitHostPort(host)?.host ?? host;
+  const name = hostNameOf(host);
   const isKnown = isAddress(name) || isLocal(name) || clientUrls.some((url) => hostNameOf(url) === name);
   return isKnown ? undefined : unknownName(name);
 }
@@ -44,4 +44,5 @@ const isAddress = (name: string) => /^[\d.]+$/.test(name) || name.includes(':');
 const isLocal = (name: string) => name === 'localhost' || name.endsWith('.localhost') || name === '';
 
 const hostOf = (url: string) => url.replace(/^[a-z]+:\/\//, '');
-const hostNameOf = (url: string) => splitHostPort(hostOf(url))?.host ?? hostOf(url);
+/** Browsers send names in lower case, however the URL was written. */
+const hostNameOf = (url: string) => (splitHostPort(hostOf(url))?.host ?? hostOf(url)).toLowerCase();

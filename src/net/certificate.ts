@@ -8,8 +8,8 @@
  * Keys are ECDSA on P-256. Source: RFC 5280 for the structure, X.690 for the encoding (DER).
  */
 import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto';
-import { isIP, isIPv4 } from 'node:net';
 import { type Bytes, concatBytes, plainBytes, utf8 } from '../base/bytes.js';
+import { ipBytes, parseIp } from '../base/ip.js';
 
 export interface CertificateOptions {
   readonly commonName?: string;
@@ -164,17 +164,9 @@ function extensionsOf(options: CertificateOptions, keyId: Bytes, issuerKeyId: By
   return extensions;
 }
 
-const hostName = (host: string): Bytes =>
-  isIP(host) === 0 ? der(tag.dnsName, utf8(host)) : der(tag.address, Uint8Array.from(addressBytes(host)));
-
-function addressBytes(address: string): number[] {
-  if (isIPv4(address)) return address.split('.').map(Number);
-  // `URL` normalises an IPv6 address, including one that ends in dotted IPv4 notation, to hexadecimal groups.
-  const groups = (part = '') => (part === '' ? [] : part.split(':').map((group) => Number.parseInt(group, 16)));
-  const [head, tail] = new URL(`http://[${address}]`).hostname.slice(1, -1).split('::');
-  const [first, last] = [groups(head), groups(tail)];
-  const zeros = new Array<number>(8 - first.length - last.length).fill(0);
-  return [...first, ...zeros, ...last].flatMap((group) => [group >> 8, group & 0xff]);
+function hostName(host: string): Bytes {
+  const ip = parseIp(host);
+  return ip === undefined ? der(tag.dnsName, utf8(host)) : der(tag.address, Uint8Array.from(ipBytes(ip)));
 }
 
 function pem(label: string, bytes: Bytes): string {

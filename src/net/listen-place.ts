@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { canonicalHost, isWildcard, joinHostPort } from '../base/ip.js';
 import { urlAddress } from '../base/urls.js';
 import { LookupError } from './dns/queries.js';
-import { resolver } from './dns/resolver.js';
+import { asciiName, resolver } from './dns/resolver.js';
 
 export interface ListenPlace {
   /** A name, or an address as Go prints it. For a listener, `0.0.0.0`, `::` and none all mean every address. */
@@ -16,7 +16,7 @@ export interface ListenPlace {
   readonly secure: boolean;
 }
 
-export const isSecure = (url: string): boolean => /^(?:https|unixs):/.test(url);
+export const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 
 /** Throws if the URL is invalid. */
 export function listenPlace(url: string): ListenPlace {
@@ -27,7 +27,7 @@ export function listenPlace(url: string): ListenPlace {
   if (!address.ok) throw new Error(address.why);
   if (!/^[^/]*:\/\/[^/]/.test(url)) throw new Error(`URL address does not have the form "host:port": ${url}`);
   const { host, port = secure ? 443 : 80 } = address.value;
-  return { host: canonicalHost(host), port, path: '', secure };
+  return { host: canonicalHost(asciiName(host)), port, path: '', secure };
 }
 
 /** `127.0.0.1:2379`, `[::]:2379` or the path of a unix socket. */

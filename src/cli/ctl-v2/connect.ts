@@ -2,6 +2,7 @@
 import { faultText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import { silentLogger } from '../../base/logger.js';
+import { urlAddress, urlOf } from '../../base/urls.js';
 import { SecureDialing } from '../../net/secure-dialing.js';
 import { askPassword } from '../ctl/ask-password.js';
 import { Cluster } from './client/cluster.js';
@@ -80,9 +81,9 @@ async function endpointsOf(session: Session): Promise<readonly string[]> {
   const given = names.map((flag) => setting(session, flag)).find((list) => list !== '') ?? defaultEndpoints;
   const endpoints = found.length > 0 ? found : given.split(',');
   return endpoints.map((endpoint) => {
-    const url = endpoint.includes('://') ? endpoint : `http://${endpoint}`;
+    const url = endpoint.includes('://') ? endpoint : urlOf('http', endpoint);
     if (!/^https?:/i.test(url)) throw refused(`unsupported protocol scheme ${quote(url.split(':', 1)[0] ?? '')}`);
-    if (!URL.canParse(url)) throw refused(`parse ${quote(endpoint)}: invalid URL`);
+    if (!urlAddress(url).ok || !/^https?:\/\/[^/]/i.test(url)) throw refused(`parse ${quote(endpoint)}: invalid URL`);
     return url;
   });
 }

@@ -3,8 +3,8 @@
  *
  * Errors have etcd's texts. Settings that are merely unwise become notes.
  */
-import { isIP } from 'node:net';
 import { printDuration, quote } from '../../base/go-text.js';
+import { parseIp } from '../../base/ip.js';
 import { parseMemberUrl, splitHostPort } from '../../base/urls.js';
 import { featureEnabled } from './feature-gates.js';
 import type { Note } from './note.js';
@@ -157,7 +157,7 @@ function hostOf(url: string): string {
 
 /** Only IP addresses can be listened on, because a name could resolve differently between the check and the bind. */
 function unboundable(urls: readonly string[]): string | undefined {
-  const named = urls.find((url) => !isUnix(url) && hostOf(url) !== 'localhost' && isIP(hostOf(url)) === 0);
+  const named = urls.find((url) => !isUnix(url) && hostOf(url) !== 'localhost' && parseIp(hostOf(url))?.zone !== '');
   return named === undefined ? undefined : `expected IP in URL for binding (${named})`;
 }
 

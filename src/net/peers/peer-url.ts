@@ -1,4 +1,5 @@
 /** Parses peer URLs for sockets and `node:http`, and chooses one of several. */
+import { asciiName } from '../dns/resolver.js';
 import { type ListenPlace, listenPlace } from '../listen-place.js';
 
 export interface PeerPlace extends ListenPlace {
@@ -11,7 +12,7 @@ export function peerPlace(url: string): PeerPlace {
   const place = listenPlace(url);
   // The zone of an address means nothing on another machine.
   const authority = url.replace(/^[a-z]+:\/\/(?:[^/]*@)?|[/?#].*$/gi, '').replace(/%.*\]/, ']') || 'localhost';
-  return { ...place, url, authority };
+  return { ...place, url, authority: authority.replace(/^[^:]+/, asciiName) };
 }
 
 /**

@@ -53,3 +53,19 @@ test('what cannot be read as etcd reads it is refused', () => {
   ] as const)
     match(String(read(content)), why);
 });
+
+test('no refusal quotes a password', () => {
+  for (const password of [
+    '*secret',
+    '|secret',
+    '"\\usecret"',
+    '"a" secret',
+    '[secret',
+    '@secret',
+    '{secret: 1}',
+    '&secret.',
+  ]) {
+    const why = read(`discovery-config:\n  client:\n    auth:\n      password: ${password}\n`);
+    deepEqual([typeof why, /secr/.test(String(why))], ['string', false], String(why));
+  }
+});

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
+import { withoutCredentials } from '../../base/open-arguments.js';
 import { savedText } from '../../base/saved-text.js';
 import { defaultHost } from '../../net/default-host.js';
 import { type FileContent, type Settled, startOf } from './server-config.js';
@@ -19,7 +20,7 @@ export function readOptions(argv: readonly string[]): Settled | undefined {
   });
   if (start.kind !== 'print') return start;
   process.stdout.write(start.stdout);
-  process.stderr.write(start.stderr);
+  process.stderr.write(withoutCredentials(start.stderr));
   process.exitCode = start.exitCode;
   return undefined;
 }

@@ -35,7 +35,7 @@ export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
   // Loaded only when needed, because most starts have no file and the parser takes as long to load as all other
   // options.
   const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
-  const given = content.replace(/^\ufeff+/, '').replace(/\r\n?|\x85/g, '\n');
+  const given = content.replace(/^\ufeff/, '').replace(/\r\n?|\x85/g, '\n');
   const control = given.search(controlCharacter);
   if (control >= 0) return refused(`${notYaml} line ${lineAt(given, control)}: control characters are not allowed`);
   const firstKey = given.search(/^[ \t]*[^#\n \t\u2028\u2029]/m);
@@ -80,4 +80,6 @@ function parseLeniently(yaml: typeof Yaml, given: string) {
   return first;
 }
 
-const firstLine = (message: string): string => (message.split('\n', 1)[0] ?? '').replace(/:$/, '');
+/** Leaves out what the message quotes from the file, because that may be a password. */
+const firstLine = (message: string): string =>
+  (message.split('\n', 1)[0] ?? '').replace(/:$/, '').replace(/(?:: | \\).*(?= at line \d+, column \d+$)/, '');

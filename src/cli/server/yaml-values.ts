@@ -60,8 +60,8 @@ export class YamlValues {
 
   #aliased(alias: Yaml.Alias): unknown {
     const node = this.#anchored.get(alias);
-    if (node === undefined) throw this.#fault(alias, `unknown anchor '${alias.source}' referenced`);
-    if (this.#entered.has(alias)) throw this.#fault(alias, `anchor '${alias.source}' value contains itself`);
+    if (node === undefined) throw this.#fault(alias, 'unknown anchor referenced; quote a value that begins with "*"');
+    if (this.#entered.has(alias)) throw this.#fault(alias, 'the value of an anchor contains itself');
     this.#entered.add(alias);
     const value = this.of(node);
     this.#entered.delete(alias);
@@ -83,12 +83,14 @@ export class YamlValues {
   }
 
   #scalar(node: Yaml.Scalar): unknown {
-    const { source = '', tag, type, range } = node;
+    const { tag, type, range } = node;
     const written = this.#text.slice(range?.[0], range?.[1]);
     if (/[\u2028\u2029]/.test(written))
       throw this.#fault(node, 'a value contains the line separator U+2028 or U+2029; write it as "\\L" or "\\P"');
     if (type === 'QUOTE_DOUBLE' && /\\\n[ \t]*\n/.test(written))
       throw this.#fault(node, 'an empty line follows a backslash; write it as "\\n"');
+    const isCutBlock = type?.startsWith('BLOCK') === true && range?.[1] === this.#text.length;
+    const source = isCutBlock ? lastBlock(node.source ?? '', written) : (node.source ?? '');
     if (tag === undefined) return type === 'PLAIN' ? plainScalar(source) : source;
     const name = tag.replace(standardTag, '');
     if (name === 'binary') return Buffer.from(source, 'base64').toString();
@@ -98,4 +100,11 @@ export class YamlValues {
   #fault({ range }: Yaml.Node, why: string): Error {
     return new Error(`line ${lineAt(this.#text, range?.[0] ?? 0)}: ${why}`);
   }
+}
+
+/** The package ends a block with a line break even if its last line is that of the file, and has none. */
+function lastBlock(value: string, written: string): string {
+  const lastLine = written.slice(written.lastIndexOf('\n') + 1);
+  const isPartOfValue = lastLine.trim() !== '' || (lastLine !== '' && /\n[ \t]+\n$/.test(value));
+  return isPartOfValue ? value.replace(/\n$/, '') : value;
 }

@@ -21,6 +21,8 @@ export interface Members {
 
 const pageMs = 3_000;
 const scrapeMs = 10_000;
+/** As in etcd, `HTTP_PROXY` does not apply. */
+const direct = { proxy: 'none' } as const;
 
 /** The metrics of one member, which is another one each time. */
 export function memberMetrics({ endpoints, dialing }: Members): Handler {
@@ -28,7 +30,7 @@ export function memberMetrics({ endpoints, dialing }: Members): Handler {
     const urls = endpoints();
     const first = Math.floor(Math.random() * urls.length);
     for (const url of [...urls.slice(first), ...urls.slice(0, first)]) {
-      const answer = await get(url, '/metrics', { timeoutMs: scrapeMs, dialing }).catch(() => undefined);
+      const answer = await get(url, '/metrics', { ...direct, timeoutMs: scrapeMs, dialing }).catch(() => undefined);
       if (answer?.status === 200)
         return { status: 200, headers: { 'Content-Type': 'text/plain; version=0.0.4' }, body: answer.body };
     }
@@ -73,7 +75,7 @@ export function memberChecks(members: Members, otherwise: () => Promise<HttpResp
 async function bestAnswer({ endpoints, dialing }: Members, target: string): Promise<Answer | undefined> {
   let failure: Answer | undefined;
   const ask = async (url: string) => {
-    const answer = await get(url, target, { timeoutMs: pageMs, dialing });
+    const answer = await get(url, target, { ...direct, timeoutMs: pageMs, dialing });
     if (answer.status === 200) return answer;
     // A port for gRPC alone refuses every page with 415.
     if (answer.status !== 415) failure = answer;

@@ -1,0 +1,46 @@
+/** The lines of a file of any size, in UTF-8, or in UTF-16 as Windows PowerShell writes redirected output. */
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { decoded } from '../../../base/go-text.js';
+import { encodingOf } from '../../../base/saved-text.js';
+
+/** Yields undefined for a line with invalid bytes, which Node's own decoding would replace silently. */
+export async function* textLines(input: AsyncIterable<Uint8Array>): AsyncIterable<string | undefined> {
+  const bytes = Readable.from(inUtf8(input), { objectMode: false, encoding: 'latin1' });
+  try {
+    for await (const letters of createInterface({ input: bytes, crlfDelay: Number.POSITIVE_INFINITY }))
+      yield decoded(Buffer.from(letters, 'latin1'));
+  } finally {
+    bytes.destroy();
+  }
+}
+
+/** Never part of UTF-8. */
+const invalid = Uint8Array.of(0xff);
+const loneSurrogate = /\p{Cs}/u;
+
+async function* inUtf8(input: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  let encoding: ReturnType<typeof encodingOf> | undefined;
+  let rest = Buffer.alloc(0);
+  for await (const chunk of input) {
+    if (encoding === 'utf-8') {
+      yield chunk;
+      continue;
+    }
+    rest = Buffer.concat([rest, chunk]);
+    if (rest.length < 2) continue;
+    encoding ??= encodingOf(rest);
+    const { bytes, used } = encoding === 'utf-8' ? { bytes: rest, used: rest.length } : fromUtf16(rest, encoding);
+    rest = rest.subarray(used);
+    yield bytes;
+  }
+  if (rest.length > 0) yield encoding === undefined ? rest : invalid;
+}
+
+/** Converts all whole characters. */
+function fromUtf16(input: Buffer, encoding: 'utf-16le' | 'utf-16be') {
+  const units = Buffer.from(input.subarray(0, input.length & ~1));
+  const text = (encoding === 'utf-16be' ? units.swap16() : units).toString('utf16le').replace(/[\ud800-\udbff]$/, '');
+  const parts = text.split(loneSurrogate).flatMap((part) => [invalid, Buffer.from(part)]);
+  return { bytes: Buffer.concat(parts.slice(1)), used: 2 * text.length };
+}

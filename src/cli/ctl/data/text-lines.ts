@@ -5,13 +5,15 @@ import { decoded } from '../../../base/go-text.js';
 import { encodingOf } from '../../../base/saved-text.js';
 
 /** Yields undefined for a line with invalid bytes, which Node's own decoding would replace silently. */
-export async function* textLines(input: AsyncIterable<Uint8Array>): AsyncIterable<string | undefined> {
+export async function* textLines(input: Readable): AsyncIterable<string | undefined> {
   const bytes = Readable.from(inUtf8(input), { objectMode: false, encoding: 'latin1' });
   try {
     for await (const letters of createInterface({ input: bytes, crlfDelay: Number.POSITIVE_INFINITY }))
       yield decoded(Buffer.from(letters, 'latin1'));
   } finally {
     bytes.destroy();
+    // Input that is still open would keep the process alive.
+    input.destroy();
   }
 }
 

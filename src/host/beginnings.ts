@@ -7,9 +7,11 @@
  */
 import { idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
+import { MembershipBook } from '../cluster/book.js';
 import type { Member as ClusterMember } from '../cluster/member.js';
 import type { Identity, Storage } from '../disk/storage.js';
 import { forcedAlone } from '../member/force-new.js';
+import { loadMembers } from '../member/recorded-members.js';
 import { isFromBackup, type RecoveredLog } from '../member/recovered-log.js';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import type { SecureDialing } from '../net/secure-dialing.js';
@@ -63,8 +65,10 @@ function refuseAnothersLog({ memberId }: Identity, { members }: Bootstrap, dataD
 }
 
 async function forceAlone(storage: Storage, recovered: RecoveredLog, log: Logger): Promise<RecoveredLog> {
-  const applied = readRecordedNumber(storage.values, appliedKey);
-  const forced = forcedAlone(recovered, applied, storage.identity.memberId);
+  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  loadMembers(storage.values, members);
+  const index = readRecordedNumber(storage.values, appliedKey);
+  const forced = forcedAlone(recovered, { index, members }, storage.identity.memberId);
   if (forced.discarded > 0) {
     log.info('discarding uncommitted WAL entries', { 'number-of-discarded-entries': forced.discarded });
   }

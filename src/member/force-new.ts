@@ -2,27 +2,19 @@
  * `--force-new-cluster`: a member whose cluster is lost continues as the only member, with the data that it has.
  * Uncommitted entries are dropped. Entries that remove all other members are appended, and count as committed.
  *
- *     log:  ... committed | uncommitted       ->       ... committed | [add self] | remove a | remove b
+ *     log:  ... committed | uncommitted       ->       ... committed | [add or promote self] | remove a | remove b
  *
  * The flag is easily forgotten in a unit file, so a member that is already alone loses nothing.
  */
-import type { MemberId } from '../base/ids.js';
+import { idToHex, type MemberId } from '../base/ids.js';
+import { Unservable } from '../base/unservable.js';
+import type { MembershipBook } from '../cluster/book.js';
 import { encodeContext } from '../cluster/member.js';
 import { isV2 } from '../raft/conf-change.js';
 import { decodeConfChange, encodeConfChange } from '../raft/conf-change-codec.js';
-import {
-  type ConfChange,
-  type ConfState,
-  confChangeType,
-  type Entry,
-  entryType,
-  type HardState,
-} from '../wire/raftpb/types.js';
+import { type ConfChange, confChangeType, type Entry, entryType, type HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import type { RecoveredLog } from './recovered-log.js';
-
-/** The peer URL of a member that its own log does not know. */
-const someUrl = 'http://localhost:2380';
 
 export interface Forced {
   readonly recovered: RecoveredLog;
@@ -31,22 +23,28 @@ export interface Forced {
   readonly discarded: number;
 }
 
-/** `applied` is the applied index of the values. Everything up to it was committed, even if the log does not say so. */
-export function forcedAlone(log: RecoveredLog, applied: number, self: MemberId): Forced {
+/** What the values record. Everything up to `index` was committed, even if the log does not say so. */
+export interface AppliedMembers {
+  readonly index: number;
+  /** The members at that index. The rest of the log is applied to it. */
+  readonly members: MembershipBook;
+}
+
+/** Throws if the member cannot become the only voter. Nothing has been written then. */
+export function forcedAlone(log: RecoveredLog, { index, members }: AppliedMembers, self: MemberId): Forced {
   const before: HardState = log.hardState ?? { term: log.snapshot.term, vote: self, commit: log.snapshot.index };
-  const known = Math.max(before.commit, applied, log.snapshot.index);
-  const members = new MemberSet(log.snapshot.confState);
+  const known = Math.max(before.commit, index, log.snapshot.index);
   const committed: Entry[] = [];
   for (const entry of log.entries) {
     // Everything that the only voter has written is committed, and clients may know of it. The commit index is written
     // later.
-    if (entry.index > known && !members.isOnlyVoter(self)) break;
+    if (entry.index > known && !isOnlyVoter(members, self)) break;
     committed.push(entry);
-    members.take(entry);
+    if (entry.index > index) applyChange(members, entry);
   }
   const commit = Math.max(known, committed.at(-1)?.index ?? 0);
-  const changes: ConfChange[] = members.has(self) ? [] : [addSelf(self)];
-  for (const id of members.ids) if (id !== self) changes.push(removal(id));
+  const others = members.list().filter(({ id }) => id !== self);
+  const changes = [...becomingVoter(members, self), ...others.map(({ id }) => removal(id))];
   const entries: readonly Entry[] = changes.map((change, i) => ({
     ...encodeConfChange(change),
     term: before.term,
@@ -60,41 +58,15 @@ export function forcedAlone(log: RecoveredLog, applied: number, self: MemberId):
   };
 }
 
-/**
- * The members of the cluster. Changes that were refused when they were applied are counted too. That is harmless,
- * because removing an unknown member has no effect.
- */
-class MemberSet {
-  readonly #voters: Set<MemberId>;
-  readonly #learners: Set<MemberId>;
+function isOnlyVoter(members: MembershipBook, self: MemberId): boolean {
+  const voters = members.list().filter(({ isLearner }) => !isLearner);
+  return voters.length === 1 && voters[0]?.id === self;
+}
 
-  constructor(confState: ConfState | undefined) {
-    this.#voters = new Set(confState?.voters);
-    this.#learners = new Set(confState?.learners);
-  }
-
-  /** Sorted by id. */
-  get ids(): readonly MemberId[] {
-    return [...this.#voters, ...this.#learners].sort((a, b) => (a < b ? -1 : 1));
-  }
-
-  has(id: MemberId): boolean {
-    return this.#voters.has(id) || this.#learners.has(id);
-  }
-
-  isOnlyVoter(id: MemberId): boolean {
-    return this.#voters.size === 1 && this.#voters.has(id);
-  }
-
-  take(entry: Entry): void {
-    const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
-    if (change === undefined || isV2(change) || change.type === confChangeType.updateNode) return;
-    const { type, nodeId } = change;
-    this.#voters.delete(nodeId);
-    this.#learners.delete(nodeId);
-    if (type === confChangeType.addNode) this.#voters.add(nodeId);
-    else if (type === confChangeType.addLearnerNode) this.#learners.add(nodeId);
-  }
+/** A change that the book refuses has no effect, here as when the entry is applied. */
+function applyChange(members: MembershipBook, entry: Entry): void {
+  const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
+  if (change !== undefined && !isV2(change) && members.refusal(change) === undefined) members.apply(change);
 }
 
 const removal = (nodeId: MemberId): ConfChange => ({
@@ -104,7 +76,25 @@ const removal = (nodeId: MemberId): ConfChange => ({
   context: undefined,
 });
 
-function addSelf(id: MemberId): ConfChange {
-  const member = { id, peerUrls: [someUrl], isLearner: false, name: '', clientUrls: [] };
-  return { id: 0n, type: confChangeType.addNode, nodeId: id, context: encodeContext({ member, isPromote: false }) };
+/** Without this, the removals would leave a cluster that has no voter. */
+function becomingVoter(members: MembershipBook, id: MemberId): ConfChange[] {
+  if (members.isRemoved(id)) {
+    throw new Unservable(
+      `--force-new-cluster cannot use member ${idToHex(id)}, because it was removed from its cluster`,
+      'use another member, or save this data with `quorateutl snapshot save` and restore that file',
+    );
+  }
+  const known = members.member(id);
+  if (known?.isLearner === false) return [];
+  const member = known ?? { id, peerUrls: [unusedUrl(members)], name: '', clientUrls: [] };
+  const context = encodeContext({ member: { ...member, isLearner: false }, isPromote: known !== undefined });
+  return [{ id: 0n, type: confChangeType.addNode, nodeId: id, context }];
+}
+
+/** The peer URL of a member that its own log does not know. One that another member has would be refused. */
+function unusedUrl(members: MembershipBook): string {
+  const used = members.list().flatMap(({ peerUrls }) => peerUrls);
+  let port = 2380;
+  while (used.includes(`http://localhost:${port}`)) port++;
+  return `http://localhost:${port}`;
 }

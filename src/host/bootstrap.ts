@@ -99,7 +99,9 @@ async function withNames<T>(
   log: Logger,
 ): Promise<T> {
   const plain = read(unresolved);
-  return plain.ok ? plain.value : valueIn(read(await resolverFor(urls(), { log })));
+  return plain.ok
+    ? plain.value
+    : valueIn(read(await resolverFor(urls(), { log, isEnough: (resolve) => read(resolve).ok })));
 }
 
 function valueIn<T>(read: Parsed<T>): T {

@@ -125,7 +125,11 @@ async function foundersOf(flags: FlagValues, log: Logger): Promise<Parsed<Named>
   };
   const initial = local.initialCluster.split(',').map((pair) => pair.slice(pair.indexOf('=') + 1));
 
-  const resolve = await resolverFor([...urls.value, ...initial], { log, waitMs: 0 });
+  const resolve = await resolverFor([...urls.value, ...initial], {
+    log,
+    waitMs: 0,
+    isEnough: (known) => bootstrapMembers(local, known).ok,
+  });
   const found = bootstrapMembers(local, resolve);
   // The server's error begins with what it was doing. etcdutl leaves that part out.
   return found.ok ? found : { ok: false, why: found.why.replace(/^error setting up initial cluster: /, '') };

@@ -102,6 +102,16 @@ test('recipes use the client as everybody can', () => {
   deepEqual(found, []);
 });
 
+test('only the platform module syncs, renames and locks files', () => {
+  const found = files.filter((file) => {
+    if (file === 'disk/platform.ts' || file.endsWith('.test.ts')) return false;
+    const code = readFileSync(join(source, file), 'utf8');
+    const imported = /import \{[^}]*\b(fsync|fdatasync|rename)(Sync)?\b[^}]*\} from 'node:fs/;
+    return imported.test(code) || /\bfile\.(data)?sync\(\)|constants\.O_D?SYNC|'fs-native-extensions'/.test(code);
+  });
+  deepEqual(found, []);
+});
+
 test('the core never waits and has no access to the outside', () => {
   const found: string[] = [];
   for (const file of files) {

@@ -46,6 +46,26 @@ export const suites = [
     proves: 'the harness builds and starts etcd 3.4 to 3.7, and a mixed cluster over TLS',
   },
   {
+    name: 'formats',
+    args: nodeTest('tests/e2e/formats.test.js'),
+    needs: ['git'],
+    parallel: true,
+    proves: 'directories of each release open whole, and no build touches a format that it does not know',
+  },
+  {
+    name: 'damage',
+    args: nodeTest('tests/chaos/damage.test.js'),
+    needs: [],
+    parallel: true,
+    proves: 'each damage to each file ends in the right data, or in a refusal that names the file',
+  },
+  {
+    name: 'directories',
+    args: nodeTest('tests/e2e/directories.test.js'),
+    needs: ['go'],
+    proves: 'mount points, links, shared volumes and full disks lose nothing',
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],

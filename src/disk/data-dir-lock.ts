@@ -1,31 +1,21 @@
 /**
- * Ensures that only one process uses a data directory. Node has no `flock`, so each platform uses a lock that the
- * kernel releases when the process dies, even by `kill -9`:
+ * Ensures that only one process uses a data directory, by a lock on the file `member/pid`. The kernel releases it when
+ * the process ends, even by `kill -9`, and it holds across containers that share the volume.
  *
- * - Linux: an abstract socket named after the directory's device and inode. It is atomic and always available, but
- *   it is only visible within a network namespace. If the program `flock` is installed, `member/lock` is locked too,
- *   which works for all containers that share the directory: a child process locks the open file that it inherits
- *   from us, and exits.
- * - macOS and the BSDs: `O_EXLOCK`.
- * - Windows: a named pipe, which only one process can create.
+ * Other programs take other locks, so these are checked too:
  *
- * A Go etcd locks its own files, which does not conflict with any of these. So its locks are looked up in
- * `/proc/locks`.
+ * - Builds of formats 1 and 2 bind an abstract socket on Linux, and `flock` the file `member/lock`. The socket is also
+ *   what is left on a system that cannot load the library for locks. It is only visible within a network namespace.
+ * - A Go etcd locks the segments of its log.
  */
 import { spawnSync } from 'node:child_process';
-import {
-  closeSync,
-  constants,
-  existsSync,
-  ftruncateSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+import { closeSync, constants, ftruncateSync, openSync, readdirSync, readFileSync, statSync, writeSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { faultText } from '../base/fault.js';
+import { oldLockOf } from './data-format.js';
+import { tryLock } from './platform.js';
 
 export interface DataDirLock {
   release(): void;
@@ -34,28 +24,62 @@ export interface DataDirLock {
 /** The owner's name if it is a member in this process. */
 export const heldByUs = 'this process already';
 
-/** Whether `open` itself can lock a file, with `O_EXLOCK | O_NONBLOCK`. Node has no constants for these. */
-const hasOpenLock = ['darwin', 'freebsd', 'openbsd'].includes(process.platform);
-const openLock = 0x20 | 0x4;
+export const pidFileOf = (dataDir: string): string => join(dataDir, 'member', 'pid');
 
-/** Directories that are locked by members in this process. The kernel's locks cannot always tell these apart. */
+/** Directories that are locked by members in this process. */
 const ours = new Set<string>();
+
+function identityOf(dataDir: string): string {
+  const { dev, ino } = statSync(dataDir, { bigint: true });
+  return `${dev}-${ino}`;
+}
 
 /** Locks the directory, or returns the name of its current owner. `member/` must exist. */
 export async function lockDataDir(dataDir: string): Promise<DataDirLock | string> {
-  const { dev, ino } = statSync(dataDir, { bigint: true });
-  const identity = `${dev}-${ino}`;
+  const identity = identityOf(dataDir);
   if (ours.has(identity)) return heldByUs;
   ours.add(identity);
-  const taken = await lockAgainstOthers(dataDir, identity).finally(() => ours.delete(identity));
-  if (typeof taken === 'string') return taken;
-  ours.add(identity);
-  return {
-    release() {
-      ours.delete(identity);
-      taken.release();
-    },
+  const undo: (() => unknown)[] = [() => ours.delete(identity)];
+  const release = () => {
+    for (const step of undo.splice(0)) step();
   };
+  try {
+    const owner = await lockAgainstOthers(dataDir, identity, undo);
+    if (owner === undefined) return { release };
+    release();
+    return owner;
+  } catch (cause) {
+    release();
+    throw cause;
+  }
+}
+
+/** Returns the owner if there is one. Adds to `undo` what releases the locks. */
+async function lockAgainstOthers(
+  dataDir: string,
+  identity: string,
+  undo: (() => unknown)[],
+): Promise<string | undefined> {
+  const socket = await bindName(identity);
+  if (socket === 'taken') return ownerOf(dataDir);
+  undo.push(() => socket?.close());
+  const owner = holderOfFiles(dataDir);
+  if (owner !== undefined) return owner;
+  const path = pidFileOf(dataDir);
+  const file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+  undo.push(() => closeSync(file));
+  try {
+    if (!tryLock(file, 'exclusive')) return ownerOf(dataDir);
+  } catch (cause) {
+    throw new Error(`cannot lock ${path}: ${faultText(cause)}; use a file system that has locks`, { cause });
+  }
+  ftruncateSync(file, 0);
+  try {
+    writeSync(file, `${process.pid} ${hostname()}\n`);
+  } catch {
+    // The name only helps operators, and a full disk must not keep them from making room.
+  }
+  return undefined;
 }
 
 /**
@@ -63,138 +87,87 @@ export async function lockDataDir(dataDir: string): Promise<DataDirLock | string
  * changes nothing, so that it also works on a file system that is mounted for reading only.
  */
 export async function userOfDataDir(dataDir: string): Promise<string | undefined> {
-  const { dev, ino } = statSync(dataDir, { bigint: true });
-  const identity = `${dev}-${ino}`;
-  const path = join(dataDir, 'member', 'lock');
+  const identity = identityOf(dataDir);
   if (ours.has(identity)) return heldByUs;
-  if (process.platform === 'linux' && heldByGo(dataDir)) return 'a Go etcd';
   const socket = await bindName(identity);
-  if (socket === 'taken') return ownerIn(path);
+  if (socket === 'taken') return ownerOf(dataDir);
   socket?.close();
-  return existsSync(path) && isFileLocked(path) ? ownerIn(path) : undefined;
+  return holderOfFiles(dataDir);
 }
 
-function isFileLocked(path: string): boolean {
-  let descriptor: number;
+function holderOfFiles(dataDir: string): string | undefined {
+  const isLocked = (file: number) => !tryLock(file, 'shared');
+  const hasOldLock = process.platform === 'linux' ? isFlocked : isLocked;
+  if (probe(pidFileOf(dataDir), isLocked) || probe(oldLockOf(dataDir), hasOldLock)) return ownerOf(dataDir);
+  const wal = join(dataDir, 'member', 'wal');
+  const segment = namesIn(wal).findLast((name) => name.endsWith('.wal'));
+  const isOfGo = (segment !== undefined && probe(join(wal, segment), isLocked)) || isDatabaseFlocked(dataDir);
+  return isOfGo ? 'a Go etcd' : undefined;
+}
+
+/** False if there is no such file, or if its locks cannot be seen. */
+function probe(path: string, isLocked: (file: number) => boolean): boolean {
+  let file: number | undefined;
   try {
-    descriptor = openSync(path, constants.O_RDONLY | (hasOpenLock ? openLock : 0));
-  } catch (error) {
-    return hasOpenLock && error instanceof Error && 'code' in error && error.code === 'EAGAIN';
-  }
-  const isLocked = process.platform === 'linux' && !flock(descriptor);
-  closeSync(descriptor);
-  return isLocked;
-}
-
-async function lockAgainstOthers(dataDir: string, identity: string): Promise<DataDirLock | string> {
-  const path = join(dataDir, 'member', 'lock');
-  if (process.platform === 'linux' && heldByGo(dataDir)) return 'a Go etcd';
-  const socket = await bindName(identity);
-  if (socket === 'taken') return ownerIn(path);
-  const file = lockFile(path);
-  if (file === 'taken') {
-    socket?.close();
-    return ownerIn(path);
-  }
-  return {
-    release() {
-      socket?.close();
-      closeSync(file);
-    },
-  };
-}
-
-function ownerIn(path: string): string {
-  try {
-    return `process ${readFileSync(path, 'utf8').trim()}`;
+    if (!statSync(path).isFile()) return false;
+    file = openSync(path, 'r');
+    return isLocked(file);
   } catch {
-    return 'another process';
+    return false;
+  } finally {
+    if (file !== undefined) closeSync(file);
   }
+}
+
+/** On Linux, `flock` and our locks do not see each other. The older builds only took it if this program is there. */
+function isFlocked(file: number): boolean {
+  return spawnSync('flock', ['-n', '-s', '3'], { stdio: ['ignore', 'ignore', 'ignore', file] }).status === 1;
+}
+
+/** Finds a Go etcd whose log is elsewhere. Linux lists a `flock` only if its process is visible. */
+function isDatabaseFlocked(dataDir: string): boolean {
+  try {
+    const { dev, ino } = statSync(join(dataDir, 'member', 'snap', 'db'));
+    const major = ((dev >>> 8) & 0xfff).toString(16).padStart(2, '0');
+    const minor = ((dev & 0xff) | ((dev >>> 12) & 0xfff00)).toString(16).padStart(2, '0');
+    // Example: `1: FLOCK  ADVISORY  WRITE 4711 fd:01:131 0 EOF`. Waiting processes have an arrow after the number.
+    const held = new RegExp(`^\\d+: \\S+\\s+\\S+\\s+WRITE\\s+\\S+\\s+${major}:${minor}:${ino}\\s`, 'm');
+    return held.test(readFileSync('/proc/locks', 'utf8'));
+  } catch {
+    return false;
+  }
+}
+
+/** A process id means little in another container, so the host is named if it is not this one. */
+function ownerOf(dataDir: string): string {
+  for (const path of [oldLockOf(dataDir), pidFileOf(dataDir)]) {
+    try {
+      const [, pid, host = hostname()] = /^(\d+)(?: ([\w.-]+))?\n/.exec(readFileSync(path, 'utf8')) ?? [];
+      if (pid !== undefined) return host === hostname() ? `process ${pid}` : `process ${pid} on ${host}`;
+    } catch {
+      // A directory has only one of the two files.
+    }
+  }
+  return 'another process';
 }
 
 /** Binds a name that only one process can have. Resolves to undefined if the platform has no such names. */
 function bindName(identity: string): Promise<Server | 'taken' | undefined> {
-  const names: Partial<Record<NodeJS.Platform, string>> = {
-    linux: `\0quorate-data-${identity}`,
-    win32: `\\\\.\\pipe\\quorate-data-${identity}`,
-  };
-  const path = names[process.platform];
-  if (path === undefined) return Promise.resolve(undefined);
-  return new Promise((resolve, reject) => {
+  if (process.platform !== 'linux') return Promise.resolve(undefined);
+  return new Promise((resolve) => {
     const server = createServer((connection) => connection.destroy());
-    server.once('error', (error: NodeJS.ErrnoException) => {
-      if (error.code === 'EADDRINUSE') resolve('taken');
-      else reject(error);
-    });
-    server.listen({ path, exclusive: true }, () => {
+    // A sandbox may forbid such sockets. The file lock does not need them.
+    server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code === 'EADDRINUSE' ? 'taken' : undefined));
+    server.listen({ path: `\0quorate-data-${identity}`, exclusive: true }, () => {
       server.unref();
       resolve(server);
     });
   });
 }
 
-/**
- * Locks an open file. Returns false if another process holds the lock. If the program `flock` is missing or the file
- * system has no locks, the socket must suffice.
- */
-function flock(descriptor: number): boolean {
-  const { status } = spawnSync('flock', ['-n', '-x', '3'], { stdio: ['ignore', 'ignore', 'ignore', descriptor] });
-  return status !== 1;
-}
-
-/** Opens the file and locks it if the platform can. The file contains our process id for operators. */
-function lockFile(path: string): number | 'taken' {
-  const flags = constants.O_RDWR | constants.O_CREAT | (hasOpenLock ? openLock : 0);
-  let descriptor: number;
-  try {
-    descriptor = openSync(path, flags, 0o600);
-  } catch (error) {
-    if (hasOpenLock && error instanceof Error && 'code' in error && error.code === 'EAGAIN') return 'taken';
-    throw error;
-  }
-  if (process.platform === 'linux' && !flock(descriptor)) {
-    closeSync(descriptor);
-    return 'taken';
-  }
-  ftruncateSync(descriptor, 0);
-  writeSync(descriptor, `${process.pid}\n`);
-  return descriptor;
-}
-
-/** Whether any process has locked the database or a segment of the log, as a Go etcd does. */
-function heldByGo(dataDir: string): boolean {
-  const held = heldInodes();
-  if (held.size === 0) return false;
-  const files = [join(dataDir, 'member', 'snap', 'db')];
-  const wal = join(dataDir, 'member', 'wal');
-  for (const name of namesIn(wal)) if (name.endsWith('.wal')) files.push(join(wal, name));
-  return files.some((path) => {
-    const found = statSync(path, { throwIfNoEntry: false });
-    if (found === undefined) return false;
-    const major = ((found.dev >>> 8) & 0xfff).toString(16).padStart(2, '0');
-    const minor = ((found.dev & 0xff) | ((found.dev >>> 12) & 0xfff00)).toString(16).padStart(2, '0');
-    return held.has(`${major}:${minor}:${found.ino}`);
-  });
-}
-
-/** Returns `major:minor:inode` of each file that is locked for writing. */
-function heldInodes(): Set<string> {
-  const held = new Set<string>();
-  try {
-    // Example: `1: OFDLCK ADVISORY  WRITE -1 fd:01:131 0 EOF`. Waiting processes have an arrow after the number.
-    for (const line of readFileSync('/proc/locks', 'utf8').split('\n')) {
-      const found = /^\d+: \S+\s+\S+\s+WRITE\s+\S+\s+([0-9a-f]+:[0-9a-f]+:\d+)\s/.exec(line);
-      if (found?.[1] !== undefined) held.add(found[1]);
-    }
-  } catch {
-    // Without `/proc`, other locks cannot be detected.
-  }
-  return held;
-}
-
 function namesIn(directory: string): string[] {
   try {
-    return readdirSync(directory);
+    return readdirSync(directory).sort();
   } catch {
     return [];
   }

@@ -6,16 +6,16 @@
  * a hanging one. If the owner is a member in this process, the start fails immediately, because the caller can wait for
  * that member itself.
  */
-import { readdirSync, rmdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { existsSync, readdirSync, rmdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../base/fault.js';
 import type { Logger } from '../base/logger.js';
-import { DiskFailure } from '../wire/wal/disk.js';
-import { type DataDirLock, heldByUs, lockDataDir } from './data-dir-lock.js';
-import { NodeDisk } from './disk.js';
-import { makeFolders, privateMode } from './make-folders.js';
+import { type DataDirLock, heldByUs, lockDataDir, pidFileOf } from './data-dir-lock.js';
+import { checkFormat } from './data-format.js';
+import { makeDurableFolders, privateMode } from './make-folders.js';
 import { refuseUnfinished } from './new-directory.js';
+import { whyNoLocks } from './platform.js';
 
 const retryMs = 200;
 const waitMsMax = 10_000;
@@ -23,15 +23,20 @@ const waitMsMax = 10_000;
 /**
  * Resolves when the directory is locked. Rejects if it cannot be used, or if another process has held it for `waitMs`.
  */
-export async function takeDataDir(dir: string, log: Logger, waitMs = waitMsMax): Promise<DataDirLock> {
+export async function takeDataDir(path: string, log: Logger, waitMs = waitMsMax): Promise<DataDirLock> {
+  const dir = join(path, '.');
   refuseUnfinished(dir);
+  checkFormat(dir);
   touch(dir);
   warnAboutMode(dir, log);
   touch(join(dir, 'member'));
+  const error = whyNoLocks();
+  if (error !== undefined)
+    log.warn('cannot lock the data directory; a second server on it may go unnoticed and destroy it', { error });
   const beganMs = performance.now();
   for (let tries = 0; ; tries++) {
     const lock = await lockDataDir(dir);
-    if (typeof lock !== 'string') return lock;
+    if (typeof lock !== 'string') return withKnownFormat(dir, lock);
     if (lock === heldByUs || performance.now() - beganMs >= waitMs)
       throw new Error(`data directory ${dir} is in use by ${lock}: db file is flocked by another process`);
     if (tries === 0)
@@ -40,9 +45,20 @@ export async function takeDataDir(dir: string, log: Logger, waitMs = waitMsMax):
   }
 }
 
+/** The previous owner may have been a newer build. */
+function withKnownFormat(dir: string, lock: DataDirLock): DataDirLock {
+  try {
+    checkFormat(dir);
+    return lock;
+  } catch (cause) {
+    lock.release();
+    throw cause;
+  }
+}
+
 /** Undoes what `takeDataDir` has created for a member. Throws if there is data, which must stay. */
 export function forgetMember(dir: string): void {
-  rmSync(join(dir, 'member', 'lock'), { force: true });
+  rmSync(pidFileOf(dir), { force: true });
   removeFolders(join(dir, 'member'));
 }
 
@@ -54,30 +70,13 @@ function removeFolders(dir: string): void {
 
 function touch(dir: string): void {
   try {
-    const made = makeFolders(dir);
-    if (made !== undefined) syncParents(dir, made);
+    makeDurableFolders(dir);
     const probe = join(dir, '.touch');
+    if (existsSync(probe)) return;
     writeFileSync(probe, '', { mode: 0o600 });
-    rmSync(probe);
+    rmSync(probe, { force: true });
   } catch (cause) {
     throw new Error(`cannot access data directory: ${faultText(cause)}`, { cause });
-  }
-}
-
-/**
- * Syncs the parents of all new directories, from `dir` up to `made`, the topmost one. Otherwise a power failure could
- * remove them.
- */
-function syncParents(dir: string, made: string): void {
-  const disk = new NodeDisk();
-  const top = dirname(resolve(made));
-  for (let at = resolve(dir); at !== top; at = dirname(at)) {
-    try {
-      disk.syncDirectoryNow(dirname(at));
-    } catch (failure) {
-      // A directory may be writable but not readable. Then we rely on the file system's journal.
-      if (!(failure instanceof DiskFailure && failure.code === 'EACCES')) throw failure;
-    }
   }
 }
 

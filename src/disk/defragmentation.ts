@@ -10,11 +10,12 @@ export interface Defragmentation {
   readonly log: Logger;
 }
 
-export function defragment({ values, path, log }: Defragmentation, done: () => void): void {
+export function defragment({ values, path, log }: Defragmentation, done: (failed: string | undefined) => void): void {
   const beganMs = performance.now();
   const [size, inUse] = [values.sizeBytes(), values.sizeInUseBytes()];
   log.info('defragmenting', { path, ...sizeFields(values) });
-  values.defragment(() => {
+  values.defragment((failed) => {
+    if (failed !== undefined) return done(failed);
     log.info('finished defragmenting directory', {
       path,
       'current-db-size-bytes-diff': values.sizeBytes() - size,
@@ -22,7 +23,7 @@ export function defragment({ values, path, log }: Defragmentation, done: () => v
       ...sizeFields(values),
       took: printDuration(performance.now() - beganMs),
     });
-    done();
+    done(undefined);
   });
 }
 
@@ -32,7 +33,9 @@ export async function defragmentAtStart(what: Defragmentation, thresholdMegabyte
   const { values, log } = what;
   const threshold = thresholdMegabytes * 2 ** 20;
   if (values.sizeBytes() - values.sizeInUseBytes() >= threshold) {
-    return new Promise((resolve) => defragment(what, resolve));
+    const error = await new Promise<string | undefined>((resolve) => defragment(what, resolve));
+    if (error !== undefined) log.warn('failed to defragment', { error });
+    return;
   }
   log.info('Skipping defragmentation', {
     ...sizeFields(values),

@@ -1,26 +1,39 @@
 /** Log and values of a member in its data directory, each opened or made. */
-import { check } from '../base/check.js';
+
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { check, isBug } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
+import { faultText } from '../base/fault.js';
 import type { Logger } from '../base/logger.js';
+import { Unservable } from '../base/unservable.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
 import type { WalBatch } from '../member/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
-import { makeDataDirectory } from '../wire/wal/data-directory.js';
+import { type DataDirectory, makeDataDirectory } from '../wire/wal/data-directory.js';
 import { metadataBytes } from '../wire/wal/records.js';
 import { SnapDirectory } from '../wire/wal/snap-directory.js';
+import { snapDbName } from '../wire/wal/snap-file.js';
 import { checksum } from './checksum.js';
+import { DamagedFile } from './damage.js';
+import { dataFormat, recordFormat } from './data-format.js';
 import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
 import { isGoDataDir, ofGo } from './go-data-dir.js';
+import { makeDurableFolders } from './make-folders.js';
+import { logFolderOf, snapFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
+import { newestSnapshot, openStoppedLog } from './stopped-log.js';
 import type { DatabaseIntake, Identity, Storage } from './storage.js';
+import { catalogIn } from './values/catalog.js';
+import { folderInUse } from './values/replacement.js';
+import { checkCatalog } from './values/stopped-catalog.js';
 import { committed, type StoredValues } from './values/stored-values.js';
-import { refuseWithoutLog } from './values-without-log.js';
 import { diskFailedExitCode, logExists } from './wal.js';
 
 export interface DiskStorageOptions {
@@ -36,37 +49,76 @@ export interface DiskStorageOptions {
   readonly counters: DiskCounters;
 }
 
-/** The directory must be taken (`takeDataDir`): what is in it is this process's alone. */
+/**
+ * The directory must be taken (`takeDataDir`): what is in it is this process's alone.
+ *
+ * Rule: the values and the format are changed only after the catalog and the log have passed their checks.
+ */
 export async function diskStorage(options: DiskStorageOptions, identity: () => Promise<Identity>): Promise<Storage> {
-  const { dir, log, counters, unsafeNoFsync, walsMax } = options;
-  const fromGo = isGoDataDir(dir);
-  const folders = makeDataDirectory(new NodeDisk({ unsafeNoFsync }), dir);
-  const snaps = new SnapDirectory(new NodeDisk(), folders.snap, checksum, log);
-  snaps.clean();
-  const directory = options.walDir === '' ? folders.wal : options.walDir;
+  const { log, counters, unsafeNoFsync, walsMax } = options;
+  const dir = join(options.dir, '.');
+  const directory = resolve(logFolderOf({ dataDir: dir, walDir: options.walDir }));
   const isNew = !logExists(directory);
-  if (isNew) refuseWithoutLog(folders.values, directory);
+  if (isGoDataDir(dir)) refuseGoData(dir, directory);
+  const applied = checkCatalog(folderInUse(valuesFolderOf(dir)));
+  if (isNew && applied > 0) throw withoutLog(directory);
   const made = isNew ? metadataBytes(await identity()) : undefined;
   const metadata = () => {
     check(made !== undefined, 'a log that was there a moment ago has to be made');
     return made;
   };
+  const folders = makeDataDirectory(new NodeDisk({ unsafeNoFsync }), dir);
+  if (isNew && options.walDir !== '') makeDurableFolders(directory);
+  const snaps = new SnapDirectory(new NodeDisk(), folders.snap, checksum, log);
   const from = snaps.newest()?.metadata;
-  const memberLog = new MemberLog({ directory, metadata, from, log, unsafeNoFsync, walsMax, counters });
-  // A log that begins at its beginning is all that a member needs.
-  if (fromGo && memberLog.startIndex > 0) throw ofGo(dir);
-  const beganMs = performance.now();
-  const onFatal = (cause: unknown) => endProcess(log, 'the value store cannot be written; stopping', cause);
-  const values = new MemberValues(folders, { onFatal, counters });
-  if (await values.catchUp(memberLog.startIndex)) {
-    log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });
+  const memberLog = new MemberLog({ directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters });
+  let values: MemberValues | undefined;
+  try {
+    refuseGap(folders, applied, memberLog.startIndex);
+    if (recordFormat(dir) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
+    snaps.clean();
+    const beganMs = performance.now();
+    const onFatal = (cause: unknown) => endProcess(log, 'the value store cannot be written; stopping', cause);
+    const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
+    values = new MemberValues(folders, { onFatal, onCollectFailed, counters });
+    if (await values.catchUp(memberLog.startIndex)) {
+      log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });
+    }
+    // Of databases that raft never heard of, or whose snapshot was overtaken, nobody will ask again.
+    await new Promise<void>((resolve) => snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => resolve()));
+    log.info('opened backend db', { path: values.path, took: millisecondsText(performance.now() - beganMs) });
+    const { store, path } = values;
+    await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);
+    return new DiskStorage(options, { snapFolder: folders.snap, snaps, memberLog, values });
+  } catch (cause) {
+    // A program that embeds the member may try again, and the log is locked until it is closed.
+    await memberLog.close(undefined);
+    await values?.close().catch(() => {});
+    throw cause;
   }
-  // Of databases that raft never heard of, or whose snapshot was overtaken, nobody will ask again.
-  await new Promise<void>((resolve) => snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => resolve()));
-  log.info('opened backend db', { path: values.path, took: millisecondsText(performance.now() - beganMs) });
-  const { store, path } = values;
-  await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);
-  return new DiskStorage(options, { snapFolder: folders.snap, snaps, memberLog, values });
+}
+
+/** A log that begins at its first entry is all that a member needs. Otherwise, it would need etcd's database. */
+function refuseGoData(dir: string, directory: string): void {
+  const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(dir)));
+  if (!logExists(directory) || (typeof log !== 'string' && log.snapshot.index > 0)) throw ofGo(dir);
+}
+
+/** A new log would found another cluster on the old data, or let the member vote twice in a term. */
+const withoutLog = (directory: string): Unservable =>
+  new Unservable(
+    `the data directory has data, but there is no log in ${directory}`,
+    'start with the --wal-dir that the member had; if its log is lost, see docs/recovery.md',
+  );
+
+/** The values must reach the snapshot at which the log starts, unless its database still waits to be taken in. */
+function refuseGap(folders: DataDirectory, applied: number, start: number): void {
+  if (applied >= start || existsSync(join(folders.snap, snapDbName(start)))) return;
+  throw new DamagedFile(
+    catalogIn(folders.values),
+    `database file (index ${applied}) does not match with snapshot (index ${start}): ` +
+      "failed to find database snapshot file (snap: snapshot file doesn't exist)",
+  );
 }
 
 interface DiskStorageParts {
@@ -104,7 +156,12 @@ class DiskStorage implements Storage {
   }
 
   saveIndex(store: Store): Promise<void> {
-    saveIndex(this.#parts.snapFolder, store);
+    try {
+      saveIndex(this.#parts.snapFolder, store);
+    } catch (cause) {
+      if (isBug(cause)) throw cause;
+      this.#options.log.warn('failed to save the key index; the next start rebuilds it', { error: faultText(cause) });
+    }
     return committed(this.values);
   }
 
@@ -112,7 +169,7 @@ class DiskStorage implements Storage {
     this.#parts.memberLog.onPersisted(listener);
   }
 
-  saveSnapshot(snapshot: Snapshot, done: () => void): void {
+  saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void {
     const { snaps } = this.#parts;
     const { counters, log, snapshotsMax } = this.#options;
     const { index } = snapshot.metadata;
@@ -121,7 +178,11 @@ class DiskStorage implements Storage {
       const seconds = (performance.now() - beganMs) / 1000;
       counters.snapFsyncSeconds.observe(seconds);
       counters.snapSaveSeconds.observe(seconds);
-      if (failure !== undefined) return endProcess(log, 'a snapshot cannot be written; stopping', failure);
+      if (failure !== undefined) {
+        if (failed === undefined) return endProcess(log, 'a snapshot cannot be written; stopping', failure);
+        log.warn('failed to save snapshot; the log is kept until the next one', { error: failure.message });
+        return failed();
+      }
       log.info('saved snapshot to disk', { 'snapshot-index': index });
       snaps.purge(snapshotsMax, () => snaps.releaseDatabases(index, () => {}));
       done();
@@ -143,7 +204,7 @@ class DiskStorage implements Storage {
 
   defragment(done: (failed: string | undefined) => void): void {
     const { path } = this.#parts.values;
-    defragment({ values: this.values, path, log: this.#options.log }, () => done(undefined));
+    defragment({ values: this.values, path, log: this.#options.log }, done);
   }
 
   async close(hardState: HardState | undefined): Promise<void> {

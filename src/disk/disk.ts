@@ -1,25 +1,18 @@
 /**
  * Implements `Disk` with the files of the operating system.
  *
- * Every write is synced, either by an `O_DSYNC` descriptor or, if the platform has none, by a following `fdatasync`.
+ * Every write is synced, either by an `O_DSYNC` descriptor or, where that is not enough (`platform.ts`), by a following `fdatasync`.
  * `O_DSYNC` saves a call per write: measured 127 us p50 and 208 us p99, against 144 and 1,372 us.
  */
 import {
-  close,
   closeSync,
   constants,
-  fdatasync,
-  fdatasyncSync,
   fstatSync,
-  fsync,
-  fsyncSync,
   ftruncate,
   ftruncateSync,
   openSync,
   readdirSync,
   readSync,
-  rename,
-  renameSync,
   rmSync,
   unlink,
   write,
@@ -29,17 +22,28 @@ import { noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { type Disk, DiskFailure, type DiskFile, type Done } from '../wire/wal/disk.js';
 import { makeFolders } from './make-folders.js';
+import {
+  codeOf,
+  locksAreAdvisory,
+  rename,
+  renameNow,
+  syncFileNow,
+  syncFileThen,
+  syncFolder,
+  syncFolderNow,
+  tryLock,
+  writeThroughFlag,
+} from './platform.js';
 import { withDescriptor } from './spare-descriptors.js';
 
 export interface DiskOptions {
   /** Never sync. A power failure may then destroy all data. */
   readonly unsafeNoFsync?: boolean;
+  /** Locks each file while it is open, so that no other server writes to it. */
+  readonly locksFiles?: boolean;
   /** Receives the duration and size of each write, including its sync. Used for metrics and warnings. */
   readonly observe?: (tookMs: number, bytes: number) => void;
 }
-
-/** Undefined on platforms without this flag. */
-const writeThrough: number | undefined = constants.O_DSYNC;
 
 /**
  * Writes up to this size block this thread while the disk is fast. Longer writes, and all writes to a slow disk, go to
@@ -106,7 +110,7 @@ export class NodeDisk implements Disk {
   }
 
   renameNow(from: string, to: string): void {
-    reportingFailures(from, () => renameSync(from, to));
+    reportingFailures(from, () => renameNow(from, to));
   }
 
   removeNow(path: string): void {
@@ -114,19 +118,11 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectoryNow(path: string): void {
-    if (this.#options.unsafeNoFsync || process.platform === 'win32') return;
-    reportingFailures(path, () => {
-      const descriptor = openSync(path, 'r');
-      try {
-        fsyncSync(descriptor);
-      } finally {
-        closeSync(descriptor);
-      }
-    });
+    if (!this.#options.unsafeNoFsync) reportingFailures(path, () => syncFolderNow(path));
   }
 
   rename(from: string, to: string, done: Done): void {
-    rename(from, to, (error) => done(failureOf(error, from)));
+    report(rename(from, to), from, done);
   }
 
   remove(path: string, done: Done): void {
@@ -134,18 +130,8 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectory(path: string, done: Done): void {
-    if (this.#options.unsafeNoFsync || process.platform === 'win32') {
-      this.soon(() => done(undefined));
-      return;
-    }
-    let descriptor: number;
-    try {
-      descriptor = withDescriptor(() => openSync(path, 'r'));
-    } catch (error) {
-      this.soon(() => done(failureOf(error, path)));
-      return;
-    }
-    fsync(descriptor, (error) => close(descriptor, (closeError) => done(failureOf(error ?? closeError, path))));
+    if (this.#options.unsafeNoFsync) this.soon(() => done(undefined));
+    else report(syncFolder(path), path, done);
   }
 
   soon(call: () => void): void {
@@ -183,11 +169,14 @@ class NodeFile implements DiskFile {
     options: DiskOptions,
   ) {
     const sync = options.unsafeNoFsync !== true;
-    const through = sync && writeThrough !== undefined;
-    const flags = constants.O_RDWR | constants.O_CREAT | (through ? writeThrough : 0);
-    this.#descriptor = openSync(path, flags, 0o600);
+    const through = sync ? writeThroughFlag() : 0;
+    this.#descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT | through, 0o600);
+    if (options.locksFiles === true && locksAreAdvisory() && !tryLock(this.#descriptor, 'exclusive')) {
+      closeSync(this.#descriptor);
+      throw Object.assign(new Error(`${path} is in use by another server: file already locked`), { code: 'EAGAIN' });
+    }
     this.#options = options;
-    this.#syncAfter = sync && !through;
+    this.#syncAfter = sync && through === 0;
     this.#sizeBytes = fstatSync(this.#descriptor).size;
   }
 
@@ -236,7 +225,7 @@ class NodeFile implements DiskFile {
 
   #writeAll(bytes: Uint8Array, length: number, offset: number): void {
     for (let at = 0; at < length; ) at += writeSync(this.#descriptor, bytes, at, length - at, offset + at);
-    if (this.#syncAfter) fdatasyncSync(this.#descriptor);
+    if (this.#syncAfter) syncFileNow(this.#descriptor);
   }
 
   truncateNow(sizeBytes: number): void {
@@ -245,7 +234,7 @@ class NodeFile implements DiskFile {
   }
 
   syncNow(): void {
-    if (this.#options.unsafeNoFsync !== true) reportingFailures(this.path, () => fsyncSync(this.#descriptor));
+    if (this.#options.unsafeNoFsync !== true) reportingFailures(this.path, () => syncFileNow(this.#descriptor));
   }
 
   close(): void {
@@ -258,7 +247,7 @@ class NodeFile implements DiskFile {
     else if (this.#at < this.#length) {
       const left = this.#length - this.#at;
       write(this.#descriptor, this.#bytes, this.#at, left, this.#offset + this.#at, this.#wrote);
-    } else if (this.#syncAfter) fdatasync(this.#descriptor, this.#synced);
+    } else if (this.#syncAfter) syncFileThen(this.#descriptor, this.#synced);
     else this.#onSynced(null);
   }
 
@@ -282,8 +271,11 @@ function reportingFailures<T>(path: string, call: () => T): T {
   }
 }
 
-function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : 'UNKNOWN';
+function report(work: Promise<void>, path: string, done: Done): void {
+  work.then(
+    () => done(undefined),
+    (error: unknown) => done(failureOf(error, path)),
+  );
 }
 
 function failureOf(error: unknown, path: string): DiskFailure | undefined {

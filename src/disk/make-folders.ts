@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { syncFolderNow } from './platform.js';
 
 export const privateMode = 0o700;
 
@@ -9,7 +10,9 @@ export const privateMode = 0o700;
  * Node's own recursive `mkdir` never returns where a file system denies that the parent exists, as `/proc` and mounts on
  * demand do.
  */
-export function makeFolders(dir: string): string | undefined {
+export function makeFolders(path: string): string | undefined {
+  // As in Go, `a/../b` means `b`, whether or not there is an `a`.
+  const dir = join(path, '.');
   try {
     mkdirSync(dir, privateMode);
     return dir;
@@ -21,4 +24,12 @@ export function makeFolders(dir: string): string | undefined {
     mkdirSync(dir, privateMode);
     return made;
   }
+}
+
+/** The same, and syncs the parents of all new directories. Otherwise a power failure could remove them. */
+export function makeDurableFolders(dir: string): void {
+  const made = makeFolders(dir);
+  if (made === undefined) return;
+  const top = dirname(resolve(made));
+  for (let at = resolve(dir); at !== top && at !== dirname(at); at = dirname(at)) syncFolderNow(dirname(at));
 }

@@ -7,8 +7,9 @@ import type { DiskCounters } from '../base/counters.js';
 import { emptyLog, type RecoveredLog } from '../member/recovered-log.js';
 import type { HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
-import type { OpenWal } from '../wire/wal/open.js';
+import { damageAdvice, type OpenWal, type WalRefusal } from '../wire/wal/open.js';
 import { decodeMetadata, type WalMetadata } from '../wire/wal/records.js';
+import { DamagedFile } from './damage.js';
 import { startWal, type WalOptions } from './wal.js';
 
 export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'fatal'> & {
@@ -19,7 +20,7 @@ export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'fatal
 /** Throws if the log does not say whose it is. */
 export function identityOf({ tail }: OpenWal): WalMetadata {
   const identity = decodeMetadata(tail.metadata);
-  if (identity === undefined) throw new Error(`the log in ${tail.directory} does not say whose it is`);
+  if (identity === undefined) throw new DamagedFile(tail.directory, 'the log does not say whose it is');
   return identity;
 }
 
@@ -28,6 +29,9 @@ export const recoveredOf = ({ snapshot, hardState, entries }: OpenWal): Recovere
   hardState: hardState.term === 0 ? undefined : hardState,
   entries,
 });
+
+const damageOf = (directory: string, { text }: WalRefusal): DamagedFile =>
+  new DamagedFile(directory, text.replace(`; ${damageAdvice}`, ''));
 
 export class MemberLog {
   /** Batches that are not durable yet. */
@@ -58,7 +62,7 @@ export class MemberLog {
         counters.walWriteBytes += bytes;
       },
     });
-    if (!started.ok) throw new Error(started.refusal.text);
+    if (!started.ok) throw damageOf(options.directory, started.refusal);
     const { wal, writer, stop } = started;
     this.identity = identityOf(wal);
     this.startIndex = wal.snapshot.index;

@@ -4,7 +4,6 @@
  * Rule: values are never behind the snapshot that the log starts from. A crash between the two leaves them so; then the
  * received database, which is kept until it is in the values, is taken in at the next start.
  */
-import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
@@ -35,14 +34,7 @@ export class MemberValues {
    * not.
    */
   async catchUp(index: number): Promise<boolean> {
-    const recorded = readRecordedNumber(this.store, appliedKey);
-    if (recorded >= index) return false;
-    if (!existsSync(this.#databaseOf(index))) {
-      throw new Error(
-        `database file (${this.path} index ${recorded}) does not match with snapshot (index ${index}): ` +
-          "failed to find database snapshot file (snap: snapshot file doesn't exist)",
-      );
-    }
+    if (readRecordedNumber(this.store, appliedKey) >= index) return false;
     await this.restore(index);
     return true;
   }

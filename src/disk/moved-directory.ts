@@ -7,7 +7,7 @@
  *
  * The original is not changed. No member starts on the result before it is complete and durable.
  */
-import { closeSync, constants, copyFileSync, fsyncSync, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { closeSync, constants, copyFileSync, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { silentLogger } from '../base/logger.js';
 import { Replay } from '../member/replay.js';
@@ -16,11 +16,13 @@ import { makeDataDirectory } from '../wire/wal/data-directory.js';
 import { parseSegmentName } from '../wire/wal/format.js';
 import type { OpenWal } from '../wire/wal/open.js';
 import type { WalMetadata } from '../wire/wal/records.js';
+import { recordFormat } from './data-format.js';
 import { NodeDisk } from './disk.js';
 import { isGoDataDir } from './go-data-dir.js';
 import { logFolderOf, snapFolderOf } from './member-folders.js';
 import { identityOf, recoveredOf } from './member-log.js';
 import { isVacant, makeDirectory } from './new-directory.js';
+import { syncFileNow, syncFolderNow } from './platform.js';
 import { copyValues } from './scratch-values.js';
 import { writeDump } from './snapshot-file.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
@@ -45,7 +47,8 @@ export interface Moved {
 /** Rejects with a reason in one line, and then leaves nothing behind. */
 export async function adopt(options: MoveOptions): Promise<Moved> {
   if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not the data directory of a Go etcd`);
-  return move(options, async (log, folders) => {
+  return move(options, async (log, folders, dataDir) => {
+    recordFormat(dataDir);
     const place = { dataDir: options.from, scratch: folders.values };
     const values = await copyValues(place, log.snapshot.index, options.progress);
     try {
@@ -78,7 +81,7 @@ export async function exportDirectory(options: MoveOptions): Promise<Moved> {
   });
 }
 
-type Convert = (log: OpenWal, folders: ReturnType<typeof makeDataDirectory>) => Promise<number>;
+type Convert = (log: OpenWal, folders: ReturnType<typeof makeDataDirectory>, dataDir: string) => Promise<number>;
 
 /** `convert` writes the state, and returns the last entry that is in it. */
 async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<Moved> {
@@ -88,7 +91,7 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
   if (typeof log === 'string') throw new Error(log);
   const fill = async (unfinished: string): Promise<number> => {
     const folders = makeDataDirectory(new NodeDisk(), unfinished);
-    const done = await convert(log, folders);
+    const done = await convert(log, folders, unfinished);
     const last = lastOf(log);
     if (done < log.snapshot.index || done > last)
       throw new Error(
@@ -96,7 +99,7 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
       );
     copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
     copyFiles(snapFolderOf(from), folders.snap, (name) => name.endsWith('.snap'));
-    new NodeDisk().syncDirectoryNow(dirname(folders.wal));
+    syncFolderNow(dirname(folders.wal));
     return done;
   };
   // The member wrote its files as the owner of this folder. Others may own the one around it.
@@ -111,8 +114,8 @@ function copyFiles(from: string, to: string, isWanted: (name: string) => boolean
   for (const name of readdirSync(from).filter(isWanted)) {
     copyFileSync(join(from, name), join(to, name), constants.COPYFILE_FICLONE);
     const file = openSync(join(to, name), 'r+');
-    fsyncSync(file);
+    syncFileNow(file);
     closeSync(file);
   }
-  new NodeDisk().syncDirectoryNow(to);
+  syncFolderNow(to);
 }

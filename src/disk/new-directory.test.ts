@@ -84,6 +84,8 @@ test('no member starts where a directory was not completed, and another attempt 
 test('no member starts with values whose log is not there', async () => {
   const dir = join(home, 'other-log');
   const storage = await start(dir);
+  const entries = [1, 2, 3, 4, 5].map((index) => ({ type: 0 as const, term: 1, index, data: utf8('') }));
+  storage.append({ entries, hardState: undefined, snapshot: undefined, mustSync: true });
   storage.values.append(2, 0, false, utf8('value'));
   storage.values.setRecord(buckets.meta, appliedKey, uint64Bytes(5));
   await committed(storage.values);

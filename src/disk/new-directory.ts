@@ -6,19 +6,33 @@
  *
  * The unfinished part is inside of the directory, which may be a mount point and then has a disk of its own.
  */
-import { existsSync, readdirSync, renameSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Unservable } from '../base/unservable.js';
-import { NodeDisk } from './disk.js';
 import { makeFolders } from './make-folders.js';
 import { handOver } from './owner.js';
+import { renameNow, syncFolderNow } from './platform.js';
 import { untilFailure, writeFailure } from './tool-failure.js';
 
 const name = 'unfinished';
 
-/** Whether `makeDirectory` can use it: it does not exist, is empty, or has only what an interrupted attempt has left. */
-export function isVacant(dir: string): boolean {
-  return !existsSync(dir) || readdirSync(dir).every((entry) => entry === name);
+/** What file systems, storage servers and desktops put into a directory that is empty for its user. */
+const systemNames = ['lost+found', 'System Volume Information', '$RECYCLE.BIN'];
+
+/**
+ * Whether `makeDirectory` can use it: it does not exist, is empty, or has only what an interrupted attempt has left.
+ * `allowed` is the name of another entry that may be there.
+ */
+export function isVacant(dir: string, allowed?: string): boolean {
+  const isHarmless = (entry: string) =>
+    entry === name ? isUnfinished(dir) : entry === allowed || entry.startsWith('.') || systemNames.includes(entry);
+  return !existsSync(dir) || readdirSync(dir).every(isHarmless);
+}
+
+/** A folder of that name that holds anything else is not ours, and must not be deleted. */
+function isUnfinished(dir: string): boolean {
+  const path = join(dir, name);
+  return existsSync(path) && statSync(path).isDirectory() && readdirSync(path).every((entry) => entry === 'member');
 }
 
 /**
@@ -29,18 +43,17 @@ export function isVacant(dir: string): boolean {
 export async function makeDirectory<T>(dir: string, fill: (path: string) => Promise<T>, original?: string): Promise<T> {
   const unfinished = resolve(dir, name);
   let topmost = unfinished;
-  const disk = new NodeDisk();
   try {
     if (existsSync(unfinished)) rmSync(unfinished, { recursive: true, force: true });
     topmost = resolve(makeFolders(unfinished) ?? unfinished);
     // From now on, no member starts here, whatever happens.
-    for (const folder of [dir, dirname(resolve(dir))]) disk.syncDirectoryNow(folder);
+    for (const folder of [dir, dirname(resolve(dir))]) syncFolderNow(folder);
     const result = await untilFailure(() => fill(unfinished));
     // An empty directory of root is given away like a new one. It can be from an interrupted attempt.
     const belongsToRoot = topmost === unfinished && statSync(dir).uid === 0;
     handOver(unfinished, belongsToRoot ? resolve(dir) : topmost, original);
-    renameSync(join(unfinished, 'member'), join(dir, 'member'));
-    disk.syncDirectoryNow(dir);
+    renameNow(join(unfinished, 'member'), join(dir, 'member'));
+    syncFolderNow(dir);
     rmSync(unfinished, { recursive: true });
     return result;
   } catch (cause) {
@@ -51,7 +64,7 @@ export async function makeDirectory<T>(dir: string, fill: (path: string) => Prom
 }
 
 /** Removes new folders from `path` up to `topmost`, except those that somebody else has put something into since then. */
-function removeEmpty(path: string, topmost: string): void {
+export function removeEmpty(path: string, topmost: string): void {
   if (path.length < topmost.length) return;
   try {
     rmdirSync(path);
@@ -63,7 +76,7 @@ function removeEmpty(path: string, topmost: string): void {
 
 /** Throws if the directory was not completed. Call this before a start creates missing files. */
 export function refuseUnfinished(dir: string): void {
-  if (!existsSync(join(dir, name)) || existsSync(join(dir, 'member'))) return;
+  if (!isUnfinished(dir) || existsSync(join(dir, 'member'))) return;
   throw new Unservable(
     `the data directory ${dir} is not complete, because the command that made it was interrupted`,
     'run that command again, for example `quorateutl snapshot restore`; it replaces what is there',

@@ -4,7 +4,7 @@
  * It is written next to the snapshots under a temporary name, which the next start would remove. It is renamed once it
  * is durable and has been read through. So a file with the final name is always complete and can be imported.
  */
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -17,6 +17,7 @@ import { DatabaseJudge } from '../member/snapshot/database-judge.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
+import { rename, syncFile, syncFolder } from './platform.js';
 import type { DatabaseIntake } from './storage.js';
 
 type Callback = (failed: string | undefined) => void;
@@ -57,13 +58,12 @@ export class ReceivedDatabase implements DatabaseIntake {
     this.#step(async () => {
       this.#file ??= await open(this.#unfinished, 'w', 0o600);
       const syncedMs = performance.now();
-      await this.#file.datasync();
+      await syncFile(this.#file.fd);
       this.#counters.snapDbFsyncSeconds.observe((performance.now() - syncedMs) / 1000);
       await this.#close();
       await judge(this.#unfinished, this.#index);
       await rename(this.#unfinished, this.#path);
-      const directory = await open(this.#directory);
-      await directory.sync().finally(() => directory.close());
+      await syncFolder(this.#directory);
       this.#counters.snapDbSaveSeconds.observe((performance.now() - this.#beganMs) / 1000);
     }, kept);
   }
@@ -84,13 +84,14 @@ export class ReceivedDatabase implements DatabaseIntake {
     };
     act().then(
       () => over(undefined),
-      (cause: unknown) => this.#discard().finally(() => over(faultText(cause))),
+      (cause: unknown) => this.#discard().then(() => over(faultText(cause))),
     );
   }
 
   async #discard(): Promise<void> {
-    await this.#close();
-    await rm(this.#unfinished, { force: true });
+    await this.#close().catch(() => {});
+    // The next start removes what is left.
+    await rm(this.#unfinished, { force: true }).catch(() => {});
   }
 
   async #close(): Promise<void> {

@@ -5,8 +5,8 @@
  * that snapshot, except that the membership is replaced by the new one. Each founder creates its own directory from the
  * same file, and all results agree. Source: etcd `snapshot.Restore`.
  */
-import { existsSync, rmSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { rmSync, statSync } from 'node:fs';
+import { isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { type Bytes, concatBytes, noBytes, uint64Bytes, utf8 } from '../base/bytes.js';
 import { quote } from '../base/go-text.js';
 import { type ClusterId, idToHex } from '../base/ids.js';
@@ -24,14 +24,18 @@ import { emptyConfState } from '../raft/memory-storage.js';
 import { Records } from '../v2/records.js';
 import { confChangeType, type Entry, type Snapshot } from '../wire/raftpb/types.js';
 import { makeDataDirectory } from '../wire/wal/data-directory.js';
+import { temporaryNames } from '../wire/wal/directory.js';
+import { segmentName } from '../wire/wal/format.js';
 import { createWal } from '../wire/wal/open.js';
 import { metadataBytes, type WalMetadata } from '../wire/wal/records.js';
 import { SnapDirectory } from '../wire/wal/snap-directory.js';
 import { WalWriter } from '../wire/wal/writer.js';
 import { checksum } from './checksum.js';
+import { recordFormat } from './data-format.js';
 import { NodeDisk } from './disk.js';
+import { makeFolders } from './make-folders.js';
 import { identityOf } from './member-log.js';
-import { isVacant, makeDirectory } from './new-directory.js';
+import { isVacant, makeDirectory, removeEmpty } from './new-directory.js';
 import { handOver } from './owner.js';
 import { importDatabase } from './restore-values.js';
 import { digestFault, digestOf } from './snapshot-digest.js';
@@ -57,6 +61,7 @@ export interface RestoreOptions {
 }
 
 const term = 1;
+const firstSegment = segmentName(0, 0);
 
 /**
  * Returns the reason if there is something in the way, or undefined if the directory was created. Rejects if the disk
@@ -64,31 +69,41 @@ const term = 1;
  */
 export async function restoreDirectory(options: RestoreOptions): Promise<string | undefined> {
   const { file, dataDir, walDir, log } = options;
-  if (!isReadableAndVacant(dataDir)) {
+  // The way from the data directory to the log. A log in `member` is made with it; any other is made in its place.
+  const way = relative(dataDir, walDir);
+  const [top] = isAbsolute(way) ? [] : way.split(sep);
+  const isInside = top === 'member';
+  if (!isReadableAndVacant(dataDir, isInside ? undefined : top || firstSegment))
     return `data-dir ${quote(dataDir)} not empty or could not be read`;
-  }
-  if (existsSync(walDir) && !isLeftover(options)) return `wal-dir ${quote(walDir)} exists`;
+  if (!isReadableAndVacant(walDir) && !isLeftover(options)) return `wal-dir ${quote(walDir)} exists`;
   const fields = { path: file, 'wal-dir': walDir, 'data-dir': dataDir, 'snap-dir': `${dataDir}/member/snap` };
   log.info('restoring snapshot', fields);
-  const isInside = resolve(walDir) === resolve(dataDir, 'member', 'wal');
-  try {
-    await makeDirectory(dataDir, async (path) => {
-      const identity = identityFor(options);
-      if (isInside) return make({ ...options, dataDir: path, walDir: join(path, 'member', 'wal') }, identity);
-      await make({ ...options, dataDir: path }, identity);
-      handOver(walDir);
-    });
-  } catch (cause) {
-    if (!isInside && existsSync(walDir)) rmSync(walDir, { recursive: true, force: true });
-    throw cause;
-  }
+  await makeDirectory(dataDir, (path) => {
+    const identity = identityFor(options);
+    if (isInside) return make({ ...options, dataDir: path, walDir: join(path, way) }, identity);
+    return inLogFolder(walDir, () => make({ ...options, dataDir: path }, identity));
+  });
   log.info('restored snapshot', fields);
   return undefined;
 }
 
-function isReadableAndVacant(path: string): boolean {
+/** Runs `write`, which makes a log in `walDir`. If it fails, only what was made here is removed. */
+async function inLogFolder(walDir: string, write: () => Promise<void>): Promise<void> {
+  const made = makeFolders(walDir);
   try {
-    return isVacant(path);
+    await write();
+    if (made === undefined) handOver(join(walDir, firstSegment));
+    else handOver(walDir, made);
+  } catch (cause) {
+    for (const name of [firstSegment, ...temporaryNames]) rmSync(join(walDir, name), { force: true });
+    if (made !== undefined) removeEmpty(resolve(walDir), resolve(made));
+    throw cause;
+  }
+}
+
+function isReadableAndVacant(path: string, allowed?: string): boolean {
+  try {
+    return isVacant(path, allowed);
   } catch {
     return false;
   }
@@ -128,6 +143,7 @@ async function make(options: RestoreOptions, identity: WalMetadata): Promise<voi
   const { dataDir, walDir, founders, log } = options;
   const disk = new NodeDisk();
   const folders = makeDataDirectory(disk, dataDir);
+  recordFormat(dataDir);
   const values = openStoredValues(folders.values, { onFatal });
   await importDatabase(options.file, values);
   const voters = founders.map(({ id }) => id);

@@ -6,7 +6,7 @@
  *
  * The file is only a copy. After a crash, after a compaction, or in doubt, the index is rebuilt from the values.
  */
-import { closeSync, fsyncSync, openSync, readSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Bytes, equalBytes } from '../base/bytes.js';
 import { buckets, savedIndexKey } from '../mvcc/buckets.js';
@@ -14,29 +14,34 @@ import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { fits, readSavedIndex, type SavedIndex, writeSavedIndex } from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
+import { UnfinishedFile } from './unfinished-file.js';
 
 /** With fewer revisions, a start is fast without a saved index. */
 const revisionsMin = 10_000;
 
 /**
  * Writes the index to its file and its checksum to a record, which the caller must commit. The store must not change in
- * the meantime.
+ * the meantime. Throws if the file cannot be written, and then leaves none.
  */
 export function saveIndex(folder: string, store: Store): void {
   const { index, values } = store;
   values.deleteRecord(buckets.local, savedIndexKey);
   if (!(index instanceof PagedKeyIndex) || !store.compactor.idle) return;
   if (index.liveKeys + index.history.used < revisionsMin) return;
-  const unfinished = join(folder, 'tmp-index');
-  const file = openSync(unfinished, 'w', 0o600);
+  const path = join(folder, 'index');
+  // The old copy is useless now, and the disk may have no room for two.
+  rmSync(path, { force: true });
+  const file = new UnfinishedFile(path, '.tmp');
   let last: Bytes = new Uint8Array(0);
-  for (const part of writeSavedIndex(index, { revision: store.revision, compactRevision: store.compactedRevision })) {
-    for (let at = 0; at < part.length; ) at += writeSync(file, part, at, part.length - at);
-    last = part;
+  try {
+    for (const part of writeSavedIndex(index, { revision: store.revision, compactRevision: store.compactedRevision })) {
+      file.write(part);
+      last = part;
+    }
+    file.finish();
+  } finally {
+    file.drop();
   }
-  fsyncSync(file);
-  closeSync(file);
-  renameSync(unfinished, join(folder, 'index'));
   values.setRecord(buckets.local, savedIndexKey, last.slice());
 }
 

@@ -4,10 +4,11 @@
  *
  * Value files that are full are only read, so the copy links to them. The catalog and the file that grows are copied.
  */
-import { copyFileSync, existsSync, mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
+import { recordFormat } from './data-format.js';
 import { databaseIn, isGoDataDir } from './go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
 import { importDatabase, restoreValues } from './restore-values.js';
@@ -15,7 +16,7 @@ import { onFatal } from './tool-failure.js';
 import { catalogIn } from './values/catalog.js';
 import { listedBlocks } from './values/listed-blocks.js';
 import { folderInUse, settleReplacement } from './values/replacement.js';
-import { StoppedCatalog } from './values/stopped-catalog.js';
+import { checkCatalog, StoppedCatalog } from './values/stopped-catalog.js';
 import { committed, openStoredValues, type StoredValues } from './values/stored-values.js';
 import { valueFileName } from './values/value-file.js';
 import type { Progress } from './verify/findings.js';
@@ -51,7 +52,7 @@ async function copyAsTheyAre({ dataDir, scratch }: ValuesPlace, progress?: Progr
     return values;
   }
   const folder = folderInUse(valuesFolderOf(dataDir));
-  checkCatalog(catalogIn(folder));
+  checkCatalog(folder);
   const names = readdirSync(folder).filter((name) => name.endsWith('.values'));
   const growing = names.sort().at(-1);
   for (const name of names) {
@@ -65,21 +66,12 @@ async function copyAsTheyAre({ dataDir, scratch }: ValuesPlace, progress?: Progr
 /** Opens the values of a stopped member themselves, to change them. The directory must be locked. */
 export function openStopped(dataDir: string): StoredValues {
   const folder = valuesFolderOf(dataDir);
+  // A tool must not create a catalog where it is lost.
+  statSync(catalogIn(folderInUse(folder)));
+  checkCatalog(folderInUse(folder));
+  recordFormat(dataDir);
   settleReplacement(folder);
-  checkCatalog(catalogIn(folder));
   return openStoredValues(folder, { onFatal });
-}
-
-/** LMDB maps its file into memory, and a damaged one ends the process. So it is read without LMDB first. */
-function checkCatalog(path: string): void {
-  const catalog = new StoppedCatalog(path);
-  try {
-    catalog.eachRecord(() => {});
-    catalog.valueFiles();
-    catalog.checkFreePages();
-  } finally {
-    catalog.close();
-  }
 }
 
 function link(from: string, to: string): void {

@@ -12,7 +12,7 @@ const program = `
   import { openSync } from 'node:fs';
   import { NodeDisk } from '${module('./disk.js')}';
   import { ValueFile } from '${module('./values/value-file.js')}';
-  import { syncFolder } from '${module('./values/write-blocks.js')}';
+  import { syncFolder } from '${module('./platform.js')}';
   const disk = new NodeDisk();
   disk.list('.');
   const take = () => { try { for (;;) openSync('/dev/null', 'r'); } catch (error) { return error.code; } };

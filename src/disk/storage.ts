@@ -43,8 +43,8 @@ export interface Storage {
   /** Appends a batch to the log. The callback of `onPersisted` is told when batches are durable, in order. */
   readonly append: (batch: WalBatch) => void;
   onPersisted(listener: (batches: number) => void): void;
-  /** Writes a `.snap` file. Calls `done` when it is durable. */
-  saveSnapshot(snapshot: Snapshot, done: () => void): void;
+  /** Writes a `.snap` file. See `World.saveSnapshot`. */
+  saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void;
   /** Receives the database of the snapshot at `index`, which `restore` uses later. */
   receiveDatabase(index: number): DatabaseIntake;
   /** Replaces all values by the database received for the snapshot at `index`. See `World.restore`. */

@@ -1,8 +1,8 @@
 /** A file that gets its name once it is complete and durable. Until then, its name has another end. */
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, openSync, rmSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Bytes } from '../base/bytes.js';
-import { NodeDisk } from './disk.js';
+import { renameNow, syncFileNow, syncFolderNow } from './platform.js';
 
 export class UnfinishedFile {
   readonly #path: string;
@@ -23,10 +23,10 @@ export class UnfinishedFile {
   }
 
   finish(): void {
-    fsyncSync(this.#file);
+    syncFileNow(this.#file);
     this.#close();
-    renameSync(this.#unfinished, this.#path);
-    new NodeDisk().syncDirectoryNow(dirname(this.#path));
+    renameNow(this.#unfinished, this.#path);
+    syncFolderNow(dirname(this.#path));
   }
 
   /** Removes the file, unless it is finished. */

@@ -29,6 +29,8 @@ export interface WalOptions {
   readonly log: LogEvents;
   /** The newest snapshot that has a file. If the log records it, segments before it need not be read. */
   readonly from?: StartPosition | undefined;
+  /** See `OpenOptions`. */
+  readonly applied?: number;
   /** Called when `batches` more are durable, in order. */
   readonly persisted: (batches: number) => void;
   readonly unsafeNoFsync: boolean;
@@ -61,8 +63,8 @@ export function startWal(options: WalOptions): WalStart {
     options.observe?.(tookMs, bytes);
   };
   const { unsafeNoFsync } = options;
-  const disk = new NodeDisk({ unsafeNoFsync, observe });
-  const open = { disk, directory, checksum };
+  const disk = new NodeDisk({ unsafeNoFsync, observe, locksFiles: true });
+  const open = { disk, directory, checksum, applied: options.applied };
   const opening = walExists(disk, directory)
     ? openWalAt(open, options.from)
     : { ok: true as const, wal: createWal(open, options.metadata()) };

@@ -108,7 +108,10 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     storage = await options.openStorage(async () => (await bootstrap()).identity);
     const { forceNewCluster = false, urls } = options;
     const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir };
-    const beginnings = await beginningsOf(storage, parts);
+    const beginnings = await beginningsOf(storage, parts).catch(async (cause: unknown) => {
+      await storage?.close(undefined);
+      throw cause;
+    });
     warnOfCopy(storage, { name: options.member.name, advertisePeerUrls: urls.advertisePeerUrls }, log);
     return await RunningHost.start(options, { log, turn, ports, storage, beginnings, dialing, passwords, watch });
   } catch (cause) {
@@ -292,7 +295,7 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport): World {
     wallMs: () => Date.now(),
     random: (below) => randomInt(below),
     persist: storage.append,
-    saveSnapshot: (snapshot, done) => storage.saveSnapshot(snapshot, done),
+    saveSnapshot: (snapshot, done, failed) => storage.saveSnapshot(snapshot, done, failed),
     release: (index) => storage.release(index),
     send: (to, message) => peers.send(to, message),
     sendSnapshot: (to, message, dump, done) => peers.sendSnapshot(to, message, dump, done),

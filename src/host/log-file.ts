@@ -3,11 +3,12 @@
  * `--enable-log-rotation`, the file is rotated here.
  */
 import { close, fstatSync, mkdirSync, open, openSync, type Stats } from 'node:fs';
-import { chown, rename, stat } from 'node:fs/promises';
+import { chown, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { promisify } from 'node:util';
 import { faultText } from '../base/fault.js';
+import { rename } from '../disk/platform.js';
 import type { OpenFile } from './log-writer.js';
 import type { OldLogFiles } from './old-log-files.js';
 

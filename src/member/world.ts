@@ -22,9 +22,9 @@ export interface World {
   persist(batch: WalBatch): void;
   /**
    * Writes a snapshot file. `done` is called in a later turn, when the file is durable. Only then may the log record
-   * the snapshot's position.
+   * the snapshot's position. If it cannot be written, `failed` is called instead; without that, the process ends.
    */
-  saveSnapshot(snapshot: Snapshot, done: () => void): void;
+  saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void;
   /** The entries up to `index` will not be read again, so older segments may be deleted. */
   release(index: number): void;
   /** Sends a message without waiting for it. It may be lost, duplicated or delayed. */

@@ -31,6 +31,9 @@ const upstream = {
 };
 const ours = ['quorate', 'quoratectl', 'quorateutl'];
 
+/** The commits that count as released. Their programs have names such as `quorate-9825c776`. */
+export const releases = ['1587504', '9825c776'];
+
 const goOutput = join(root, 'tmp', 'go');
 /** @type {Set<string>} */
 const built = new Set();
@@ -44,7 +47,27 @@ const built = new Set();
  */
 export function commandOf(name, ...args) {
   if (ours.includes(name)) return [process.execPath, join(root, 'bin', `${name}.js`), ...args];
+  const [program = '', commit = ''] = name.split('-');
+  if (ours.includes(program) && releases.includes(commit))
+    return [process.execPath, join(releaseFolder(commit), 'bin', `${program}.js`), ...args];
   return [goProgram(name), ...args];
+}
+
+/**
+ * Builds a release from git's history, once, and returns its folder. It uses today's dependencies.
+ *
+ * @param {string} commit
+ * @returns {string}
+ */
+export function releaseFolder(commit) {
+  const folder = join(root, 'tmp', 'releases', commit);
+  const done = join(folder, 'built');
+  if (existsSync(done)) return folder;
+  mkdirSync(folder, { recursive: true });
+  const script = 'git archive "$1" | tar -x -C "$2" && node_modules/.bin/tsc -b "$2" && touch "$3"';
+  const built = spawnSync('sh', ['-c', script, 'sh', commit, folder, done], { cwd: root, encoding: 'utf8' });
+  if (built.status !== 0) throw new Error(`could not build ${commit}:\n${built.stdout}${built.stderr}`);
+  return folder;
 }
 
 /**

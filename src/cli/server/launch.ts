@@ -5,6 +5,7 @@ import { faultText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import type { Fields, Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
+import { DamagedFile } from '../../disk/damage.js';
 import { forgetMember, takeDataDir } from '../../disk/data-dir.js';
 import { endByFault, endOnFault } from '../../host/crash.js';
 import { DiscoveryFailed } from '../../host/discovery/joining.js';
@@ -53,7 +54,8 @@ export async function launch(start: Settled, startMember: StartMember, startProx
     if (isBug(cause)) endByFault(log, cause, 'start');
     if (cause instanceof Unservable) endUnserved(log, cause);
     const error = faultText(cause);
-    if (cause instanceof DiscoveryFailed) warnAboutToken(config, log, error);
+    if (cause instanceof DamagedFile) log.log('fatal', 'a file of the data directory is damaged', { error });
+    else if (cause instanceof DiscoveryFailed) warnAboutToken(config, log, error);
     else if (error.includes('include') && error.includes('--initial-cluster')) warnAboutCluster(config, log, error);
     else if (cause instanceof ListenerFault) log.log('fatal', 'listener failed', { error });
     else log.log('fatal', 'discovery failed', { error, ...fileAdvice(error, config.dataDir) });

@@ -8,6 +8,7 @@ import { databaseIn, isGoDataDir } from '../../disk/go-data-dir.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { rewriteDatabase } from '../../disk/rewritten-database.js';
 import { openStopped } from '../../disk/scratch-values.js';
+import { untilFailure } from '../../disk/tool-failure.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
 import { demanding } from './arguments.js';
@@ -37,8 +38,11 @@ async function defragmentStopped(dataDir: string, log: Logger): Promise<void> {
   }
   const values = openStopped(dataDir);
   const path = valuesFolderOf(dataDir);
-  await new Promise<void>((done) => defragment({ values, path, log }, done));
+  const failure = await untilFailure(
+    () => new Promise<string | undefined>((done) => defragment({ values, path, log }, done)),
+  );
   await values.close();
+  if (failure !== undefined) throw new Error(failure);
 }
 
 function defragmentDatabase(path: string, log: Logger): void {

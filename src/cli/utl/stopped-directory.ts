@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
 import { parseDurationMs } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
+import { Unservable } from '../../base/unservable.js';
 import { takeDataDir } from '../../disk/data-dir.js';
 import { userOfDataDir } from '../../disk/data-dir-lock.js';
+import { checkFormat } from '../../disk/data-format.js';
 import { databaseIn } from '../../disk/go-data-dir.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { asOwnerOf } from '../../disk/owner.js';
@@ -25,6 +27,11 @@ export async function refusalOf(dataDir: string): Promise<string | undefined> {
     const isThere = (cause as NodeJS.ErrnoException).code !== 'ENOENT';
     return isThere ? faultText(cause) : `${dataDir} is no data directory: it has no folder "member"`;
   }
+  try {
+    checkFormat(dataDir);
+  } catch (cause) {
+    return cause instanceof Unservable ? `${cause.message}; ${cause.whatToDo}` : faultText(cause);
+  }
   const user = await userOfDataDir(dataDir);
   return user === undefined ? undefined : `${dataDir} is in use by ${user}: stop it first`;
 }
@@ -35,6 +42,7 @@ export async function withDataDir<T>(
   timeout: string,
   act: (dataDir: string, log: Logger) => Promise<T>,
 ): Promise<T> {
+  checkFormat(dataDir);
   // A missing directory must not be created. etcdutl looks for its database.
   if (statSync(valuesFolderOf(dataDir), { throwIfNoEntry: false }) === undefined) statSync(databaseIn(dataDir));
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });

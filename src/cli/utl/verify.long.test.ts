@@ -28,7 +28,7 @@ const verdictOf = (dataDir: string) => verify({ dataDir, walDir: '', progress() 
 
 const filesIn = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !/lock$|\.tmp$/.test(entry.name))
+    .filter((entry) => entry.isFile() && !/lock$|\.tmp$|^(pid|format|README)$/.test(entry.name))
     .map((entry) => join(entry.parentPath, entry.name))
     .sort();
 

@@ -4,6 +4,7 @@
  */
 import { readSync } from 'node:fs';
 import type { Bytes } from '../../base/bytes.js';
+import { DamagedFile } from '../damage.js';
 import { type Block, blockBytesMax } from './block.js';
 import { ReadWindows, type WindowSource } from './read-windows.js';
 
@@ -15,10 +16,6 @@ class Arena {
   /** Not a `Buffer`: views of a `Buffer` cost twice as much, and every value that is read is a view. */
   readonly bytes: Bytes = new Uint8Array(slotBytes * slotsPerArena);
   readonly view = new DataView(this.bytes.buffer, this.bytes.byteOffset, this.bytes.length);
-}
-
-export class CorruptValues extends Error {
-  override readonly name = 'CorruptValues';
 }
 
 /** The file from which the cache reads. */
@@ -99,8 +96,6 @@ function fill(source: BlockSource, bytes: Bytes, start: number, offset: number, 
   if (read !== end - offset || !block.isWhole()) throw corrupt(source, offset, end);
 }
 
-export function corrupt(source: BlockSource, offset: number, end: number): CorruptValues {
-  return new CorruptValues(
-    `${source.path}: bytes ${offset} to ${end} are damaged: restore this member from its peers or from a snapshot`,
-  );
+export function corrupt(source: BlockSource, offset: number, end: number): DamagedFile {
+  return new DamagedFile(source.path, `bytes ${offset} to ${end} are damaged`);
 }

@@ -1,14 +1,15 @@
-// Proves: a changed record of the catalog is refused, not served. A catalog from before there were checksums is still
-// read and written.
-import { equal, throws } from 'node:assert/strict';
+// Proves: a catalog with a changed, missing or outdated entry is refused before LMDB opens it, and no catalog that a
+// store has written is. One of format 1 or 2 gets its checksums and its seal.
+import { equal, ok, throws } from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { open } from 'lmdb';
+import { type TestContext, test } from 'node:test';
+import { type Database, open } from 'lmdb';
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { catalogIn } from './catalog.js';
-import { sumBytes, summedKey } from './catalog-sums.js';
+import { sealKey, sumBytes, summedKey } from './catalog-sums.js';
+import { checkCatalog } from './stopped-catalog.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const onFatal = (error: unknown) => {
@@ -32,41 +33,90 @@ async function read(folder: string): Promise<string> {
   return content.join();
 }
 
-/** Writes a catalog as it was before there were checksums. */
-async function removeSums(path: string): Promise<void> {
+type Tree = Database<Buffer, Buffer>;
+
+/** Changes a catalog behind the store's back. */
+async function edit<T>(folder: string, change: (records: Tree, valueFiles: Tree) => T): Promise<T> {
   const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
-  const root = open<Buffer, Buffer>({ path, noSubdir: true, maxDbs: 2, ...encoding });
-  for (const name of ['records', 'segments']) {
-    const tree = root.openDB<Buffer, Buffer>(name, encoding);
-    for (const { key, value } of [...tree.getRange({})]) {
-      if (key.equals(summedKey)) await tree.remove(key);
-      else if (value.length > 0) await tree.put(key, value.subarray(0, -sumBytes));
-    }
-  }
+  const root = open<Buffer, Buffer>({ path: catalogIn(folder), noSubdir: true, maxDbs: 2, ...encoding });
+  const result = change(root.openDB('records', encoding), root.openDB('segments', encoding));
   await root.close();
+  return result;
 }
 
-test('a changed record is refused', async (t) => {
+function lowerFormat(folder: string, format: number): Promise<void> {
+  return edit(folder, (records, valueFiles) => {
+    valueFiles.putSync(sealKey, Buffer.alloc(0));
+    if (format === 2) return;
+    valueFiles.removeSync(summedKey);
+    for (const tree of [records, valueFiles]) {
+      for (const { key, value } of [...tree.getRange({})])
+        if (value.length > 0) tree.putSync(key, value.subarray(0, -sumBytes));
+    }
+  });
+}
+
+async function written(t: TestContext): Promise<string> {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-sums-'));
   t.after(() => rmSync(folder, { recursive: true }));
   await write(folder, 1);
-  equal(await read(folder), 'value 1,none,granted for 1 seconds');
-  const path = catalogIn(folder);
-  const bytes = readFileSync(path);
-  // Pages of earlier transactions have the record too.
-  for (let at = bytes.indexOf('granted'); at >= 0; at = bytes.indexOf('granted', at)) bytes[at] = 'G'.charCodeAt(0);
-  writeFileSync(path, bytes);
+  return folder;
+}
+
+/** Pages of earlier transactions have the text too. */
+function overwrite(folder: string, found: string, instead: string): void {
+  const bytes = readFileSync(catalogIn(folder));
+  for (let at = bytes.indexOf(found); at >= 0; at = bytes.indexOf(found, at)) bytes.write(instead, at);
+  writeFileSync(catalogIn(folder), bytes);
+}
+
+const leaseName = Buffer.from('lease\0lease-1');
+
+test('a changed record is refused at the start, and when it is read', async (t) => {
+  const folder = await written(t);
+  overwrite(folder, 'granted', 'Granted');
+  const refusal = /book.lmdb: the entry lease of the catalog is damaged; with other members alive/;
+  throws(() => checkCatalog(folder), refusal);
   const store = openStoredValues(folder, { onFatal });
-  throws(() => store.getRecord('lease', lease), /the entry lease of the catalog is damaged: restore this member/);
+  throws(() => store.getRecord('lease', lease), refusal);
   await store.close();
 });
 
-test('a catalog without checksums stays as it is', async (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-sums-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  await write(folder, 1);
-  await removeSums(catalogIn(folder));
-  equal(await read(folder), 'value 1,none,granted for 1 seconds');
+test('a changed name is refused in every format', async (t) => {
+  for (const format of [1, 2, 3]) {
+    for (const name of ['lease\0lease-1', 'records\0']) {
+      const folder = await written(t);
+      if (format < 3) await lowerFormat(folder, format);
+      overwrite(folder, name, `m${name.slice(1)}`);
+      if (format > 1 || name.startsWith('records')) throws(() => checkCatalog(folder), /book.lmdb: /);
+      overwrite(folder, 'ease\0lease-1', 'ease\0lease-3');
+      throws(() => checkCatalog(folder), /book.lmdb: /);
+    }
+  }
+});
+
+test('an entry that is missing, or that is valid but outdated, is refused', async (t) => {
+  const folder = await written(t);
+  const old = await edit(folder, (records) => records.getBinary(leaseName));
+  ok(old);
   await write(folder, 2);
-  equal(await read(folder), 'value 1,value 2,granted for 2 seconds');
+  checkCatalog(folder);
+  await edit(folder, (records) => records.putSync(leaseName, old));
+  throws(() => checkCatalog(folder), /not those of its last commit/);
+  await edit(folder, (records) => records.removeSync(leaseName));
+  throws(() => checkCatalog(folder), /the catalog has 2 of 3 entries/);
+});
+
+test('a catalog of format 1 or 2 is read, and is protected from then on', async (t) => {
+  for (const format of [1, 2]) {
+    const folder = await written(t);
+    await lowerFormat(folder, format);
+    checkCatalog(folder);
+    equal(await read(folder), 'value 1,none,granted for 1 seconds');
+    checkCatalog(folder);
+    await write(folder, 2);
+    equal(await read(folder), 'value 1,value 2,granted for 2 seconds');
+    await edit(folder, (records) => records.removeSync(leaseName));
+    throws(() => checkCatalog(folder), /the catalog has 2 of 3 entries/);
+  }
 });

@@ -1,43 +1,78 @@
 /**
- * Checksums of what the catalog holds. LMDB has none of its own, so a flipped bit in a record would be served.
+ * Checksums of what the catalog holds. LMDB has none of its own, so a flipped bit in a record would be served, and one
+ * in its name would hide it.
  *
- *     entry    value | checksum 4      CRC-32C of the entry's name and its value
+ *     entry    value | checksum 4                   CRC-32C of the entry's name and its value
+ *     seal     entries 8 | total 4 | checksum 4     how many entries there are, and the sum of their checksums
  *
- * A catalog is made with checksums or without them, and keeps to that. Those without are from before there were any.
+ * Each transaction writes the seal. It shows an entry that is missing, or that comes from another transaction.
+ * Format 1 has neither kind, and format 2 has no seal.
  */
 import { checksum } from '../checksum.js';
-import { CorruptValues } from './block-cache.js';
+import { DamagedFile } from '../damage.js';
 
 export const sumBytes = 4;
 /** This entry of the tree of value files says that all entries have checksums. */
 export const summedKey = Buffer.from('checksums');
+/** This entry of the same tree holds the seal. Before format 3, it is empty. */
+export const sealKey = Buffer.from('committed');
 
-export class CatalogSums {
-  readonly #areThere: boolean;
-
-  constructor(areThere: boolean) {
-    this.#areThere = areThere;
-  }
-
-  /** `value` ends with `sumBytes` of room for the checksum. Returns what is to be stored. */
-  add(name: Buffer, value: Buffer): Buffer {
-    const end = value.length - sumBytes;
-    if (!this.#areThere) return value.subarray(0, end);
-    value.writeUInt32LE(sumOf(name, value, end), end);
-    return value;
-  }
-
-  /** Returns the value. Throws if it is damaged. */
-  check(name: Buffer, stored: Buffer): Buffer {
-    if (!this.#areThere) return stored;
-    const end = stored.length - sumBytes;
-    if (end >= 0 && stored.readUInt32LE(end) === sumOf(name, stored, end)) return stored.subarray(0, end);
-    const [kind] = name.toString('latin1').split('\0');
-    throw new CorruptValues(
-      `the entry ${kind} of the catalog is damaged: restore this member from its peers or from a snapshot`,
-    );
-  }
+/** `value` ends with `sumBytes` of room for the checksum. Returns the checksum. */
+export function addSum(name: Buffer, value: Buffer): number {
+  const end = value.length - sumBytes;
+  const sum = sumOf(name, value, end);
+  value.writeUInt32LE(sum, end);
+  return sum;
 }
+
+export const storedSumOf = (stored: Buffer): number => stored.readUInt32LE(stored.length - sumBytes);
+
+/** Returns the value without its checksum. Throws if it is damaged. `path` is that of the catalog. */
+export function checkedValue(path: string, name: Buffer, stored: Buffer): Buffer {
+  const end = stored.length - sumBytes;
+  if (end >= 0 && stored.readUInt32LE(end) === sumOf(name, stored, end)) return stored.subarray(0, end);
+  throw new DamagedFile(path, `the entry ${kindOf(name)} of the catalog is damaged`);
+}
+
+/** The readable beginning of a name. */
+export const kindOf = (name: Buffer): string => /^\w*/.exec(name.toString('latin1'))?.[0] ?? '';
 
 const sumOf = (name: Buffer, value: Buffer, end: number): number =>
   checksum(value, 0, end, checksum(name, 0, name.length, 0));
+
+export class Seal {
+  entries = 0;
+  #total = 0;
+
+  add(sum: number): void {
+    this.entries++;
+    this.#total = (this.#total + sum) >>> 0;
+  }
+
+  remove(sum: number): void {
+    this.entries--;
+    this.#total = (this.#total - sum) >>> 0;
+  }
+
+  encode(): Buffer {
+    const value = Buffer.alloc(12 + sumBytes);
+    value.writeDoubleLE(this.entries, 0);
+    value.writeUInt32LE(this.#total, 8);
+    addSum(sealKey, value);
+    return value;
+  }
+
+  static decode(path: string, stored: Buffer): Seal {
+    const value = checkedValue(path, sealKey, stored);
+    const seal = new Seal();
+    seal.entries = value.readDoubleLE(0);
+    seal.#total = value.readUInt32LE(8);
+    return seal;
+  }
+}
+
+export function withRoom(bytes: Uint8Array): Buffer {
+  const larger = Buffer.alloc(bytes.length + sumBytes);
+  larger.set(bytes);
+  return larger;
+}

@@ -7,8 +7,10 @@
  *                'I' number 8, chunk 4      -> packed index of 256 blocks
  *                'D' number 8, sequence 4   -> dropped rows, 4 each
  *
- * All values end with a checksum besides: see `catalog-sums.ts`. Records that are set but not yet committed are served
- * from memory.
+ * All values also end with a checksum, and a seal covers them all: see `catalog-sums.ts`. Records that are set but not yet
+ * committed are served from memory.
+ *
+ * LMDB ends the process if its file is damaged, so a file from an earlier run must pass `checkCatalog` first.
  */
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +18,8 @@ import { type Database, open, type RootDatabase } from 'lmdb';
 import { type Bytes, equalBytes, plainBytes } from '../../base/bytes.js';
 import { Slab } from '../../base/slab.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
-import { CatalogSums, sumBytes, summedKey } from './catalog-sums.js';
+import { sealCatalog } from './catalog-migration.js';
+import { addSum, checkedValue, type Seal, sealKey, storedSumOf, sumBytes, withRoom } from './catalog-sums.js';
 import type { ValueFileMark } from './changes.js';
 import { type NamedRecord, nameOf, readRecord, recordBytes, storedKey } from './named-record.js';
 import { inOrder, RecordsView, visitRecords } from './records-view.js';
@@ -26,9 +29,6 @@ import type { ValueFile } from './value-file.js';
 export const catalogIn = (folder: string): string => join(folder, 'book.lmdb');
 
 export const blocksPerChunk = 256;
-/** Written by every commit. */
-export const committedKey = Buffer.from('committed');
-const noValue = Buffer.alloc(0);
 /** The pages at the start of every LMDB file. */
 const metaPages = 2;
 
@@ -47,7 +47,10 @@ export class Catalog {
   readonly #root: RootDatabase<Buffer, Buffer>;
   readonly #records: Database<Buffer, Buffer>;
   readonly #valueFiles: Database<Buffer, Buffer>;
-  readonly #sums: CatalogSums;
+  readonly #path: string;
+  readonly #seal: Seal;
+  /** The checksums of the entries that the open transaction has written, which reads do not see yet. */
+  readonly #writtenSums = new Map<string, number | undefined>();
   /** Records set since the last `seal`, followed by those of unfinished commits, oldest first. */
   #open = new Map<string, NamedRecord>();
   #lastWritten: Promise<boolean> | undefined;
@@ -62,9 +65,8 @@ export class Catalog {
     chmodSync(path, 0o600);
     this.#records = this.#root.openDB('records', encoding);
     this.#valueFiles = this.#root.openDB('segments', encoding);
-    const isNew = !this.#valueFiles.doesExist(committedKey);
-    this.#sums = new CatalogSums(isNew || this.#valueFiles.doesExist(summedKey));
-    if (isNew) this.#ignoreFailure(this.#valueFiles.put(summedKey, noValue));
+    this.#path = path;
+    this.#seal = sealCatalog(path, this.#records, this.#valueFiles);
     this.sizeBytes = this.#measure();
   }
 
@@ -86,7 +88,7 @@ export class Catalog {
     const storedName = storedKey(bucket, key);
     const stored = this.#records.getBinary(storedName);
     if (stored === undefined) return undefined;
-    const record = readRecord(bucket, this.#sums.check(storedName, stored));
+    const record = readRecord(bucket, checkedValue(this.#path, storedName, stored));
     return equalBytes(record.key, key) ? record.value : undefined;
   }
 
@@ -100,12 +102,12 @@ export class Catalog {
    */
   scan(bucket: string, from: Bytes, visit: RecordVisitor): void {
     const changed = inOrder(this.#unwritten(), bucket, from);
-    visitRecords({ database: this.#records, sums: this.#sums }, changed, { bucket, from }, visit);
+    visitRecords({ database: this.#records, path: this.#path }, changed, { bucket, from }, visit);
   }
 
   /** All records as they are now. LMDB keeps the pages of this moment until the view is closed. */
   view(): RecordsView {
-    return new RecordsView({ database: this.#records, sums: this.#sums }, this.#unwritten());
+    return new RecordsView({ database: this.#records, path: this.#path }, this.#unwritten());
   }
 
   /** Records that are not in the database yet. */
@@ -129,16 +131,20 @@ export class Catalog {
 
   writeRecords(records: SealedRecords): void {
     const slab = new Slab();
-    for (const { bucket, key, value } of records.values()) {
-      const name = storedKey(bucket, key);
-      if (value === undefined) this.#ignoreFailure(this.#records.remove(name));
-      else this.#write(this.#records, name, recordBytes(key, value, slab));
+    for (const [id, { bucket, key, value }] of records) {
+      this.#write(this.#records, storedKey(bucket, key), value && recordBytes(key, value, slab), id);
     }
   }
 
-  /** `value` ends with room for its checksum. */
-  #write(tree: Database<Buffer, Buffer>, name: Buffer, value: Buffer): void {
-    this.#ignoreFailure(tree.put(name, this.#sums.add(name, value)));
+  /** `value` ends with room for its checksum. Without one, the entry is removed. `id` tells entries of both trees apart. */
+  #write(tree: Database<Buffer, Buffer>, name: Buffer, value: Buffer | undefined, id = name.toString('hex')): void {
+    const written = this.#writtenSums;
+    const before = written.has(id) ? written.get(id) : committedSumOf(tree, name);
+    if (before !== undefined) this.#seal.remove(before);
+    const sum = value && addSum(name, value);
+    if (sum !== undefined) this.#seal.add(sum);
+    written.set(id, sum);
+    this.#ignoreFailure(value === undefined ? tree.remove(name) : tree.put(name, value));
   }
 
   /** Writes everything that a commit has changed in a value file. */
@@ -170,17 +176,17 @@ export class Catalog {
   }
 
   removeValueFile({ number, index, dropLists }: ValueFile): void {
-    this.#ignoreFailure(this.#valueFiles.remove(fileKey('S', number)));
+    this.#write(this.#valueFiles, fileKey('S', number), undefined);
     for (let chunk = 0; chunk * blocksPerChunk < index.count; chunk++)
-      this.#ignoreFailure(this.#valueFiles.remove(fileKey('I', number, chunk)));
+      this.#write(this.#valueFiles, fileKey('I', number, chunk), undefined);
     for (let sequence = 0; sequence < dropLists; sequence++)
-      this.#ignoreFailure(this.#valueFiles.remove(fileKey('D', number, sequence)));
+      this.#write(this.#valueFiles, fileKey('D', number, sequence), undefined);
   }
 
   valueFiles(): StoredFile[] {
     const found: StoredFile[] = [];
     for (const { key, value } of this.#valueFiles.getRange({ start: Buffer.from('S'), end: Buffer.from('T') }))
-      found.push(readStoredFile(key, this.#sums.check(key, value)));
+      found.push(readStoredFile(key, checkedValue(this.#path, key, value)));
     return found;
   }
 
@@ -188,26 +194,26 @@ export class Catalog {
     const start = fileKey('I', valueFile.number, 0);
     const end = fileKey('I', valueFile.number, 0xffff_ffff);
     for (const { key, value } of this.#valueFiles.getRange({ start, end }))
-      valueFile.index.unpack(plainBytes(this.#sums.check(key, value)));
+      valueFile.index.unpack(plainBytes(checkedValue(this.#path, key, value)));
   }
 
   eachDropped(number: number, visit: (row: number) => void): void {
     const start = fileKey('D', number, 0);
     const end = fileKey('D', number, 0xffff_ffff);
     for (const { key, value } of this.#valueFiles.getRange({ start, end }))
-      eachRow(this.#sums.check(key, value), visit);
+      eachRow(checkedValue(this.#path, key, value), visit);
   }
 
-  /** Resolves when everything written in this turn and before is on the disk. */
+  /** Resolves when everything written in this turn is on the disk. Nothing may be written until then. */
   async sync(): Promise<void> {
-    // Every transaction writes something, so that there is a promise to wait for.
-    const written = this.#valueFiles.put(committedKey, noValue);
+    const written = this.#valueFiles.put(sealKey, this.#seal.encode());
     try {
       await written;
       await this.#root.flushed;
     } catch (error) {
       throw await causeOf(error);
     }
+    this.#writtenSums.clear();
     this.sizeBytes = this.#measure();
   }
 
@@ -238,10 +244,9 @@ export function eachRow(list: Buffer, visit: (row: number) => void): void {
   for (let at = 0; at < list.length; at += 4) visit(list.readUInt32LE(at));
 }
 
-function withRoom(bytes: Uint8Array): Buffer {
-  const larger = Buffer.alloc(bytes.length + sumBytes);
-  larger.set(bytes);
-  return larger;
+function committedSumOf(tree: Database<Buffer, Buffer>, name: Buffer): number | undefined {
+  const stored = tree.getBinaryFast(name);
+  return stored && storedSumOf(stored);
 }
 
 /** LMDB's page counts of one tree. */

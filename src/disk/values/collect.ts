@@ -7,10 +7,11 @@
  */
 import { read } from 'node:fs';
 import { promisify } from 'node:util';
+import { syncFile, syncFolder } from '../platform.js';
 import { Block, BlockWriter } from './block.js';
 import { corrupt } from './block-cache.js';
 import { hasBit, type ValueFile } from './value-file.js';
-import { syncData, syncFolder, type UnwrittenBlock, writeBlocks } from './write-blocks.js';
+import { type UnwrittenBlock, writeBlocks } from './write-blocks.js';
 
 const readAt = promisify(read);
 const slabBytes = 1 << 20;
@@ -57,18 +58,26 @@ function isWorthwhile(run: readonly ValueFile[], { eager }: RunRules): boolean {
   return run.some(({ droppedBytes, length, droppedRows }) => (eager ? droppedRows > 0 : droppedBytes > length / 2));
 }
 
-export async function collect(folder: string, sources: readonly Source[], into: ValueFile): Promise<void> {
+/** `checkRoom` is called after each megabyte, and throws to end the copy. */
+export async function collect(
+  folder: string,
+  sources: readonly Source[],
+  into: ValueFile,
+  checkRoom: () => void,
+): Promise<void> {
   const writer = new BlockWriter(slabBytes);
   const blocks: UnwrittenBlock[] = [];
   for (const source of sources) {
     for (let from = 0; from < source.valueFile.index.count; ) {
       from = await copySome(source, from, writer, into, blocks);
-      if (blocks.length * 4096 >= slabBytes) await writeBlocks(blocks.splice(0));
+      if (into.length - (blocks[0]?.offset ?? into.length) < slabBytes) continue;
+      await writeBlocks(blocks.splice(0));
+      checkRoom();
     }
   }
   if (!writer.isEmpty) blocks.push(into.addBlock(writer));
   await writeBlocks(blocks);
-  await syncData(into.file);
+  await syncFile(into.file);
   await syncFolder(folder);
   into.writtenBytes = into.length;
 }

@@ -6,8 +6,13 @@
  *
  * Rule: only rows that are in the catalog are copied, and only rows whose drop is in the catalog are left out. Both
  * steps therefore run between two commits.
+ *
+ * Rule: a copy is optional. If it fails, or would fill the disk, it is deleted and the store goes on.
  */
+import { isBug } from '../../base/check.js';
 import type { DiskCounters } from '../../base/counters.js';
+import { faultText } from '../../base/fault.js';
+import { printBytes } from '../../base/go-text.js';
 import type { Catalog } from './catalog.js';
 import { type Changes, markOf } from './changes.js';
 import { collect, eachDroppedSince, pickRun, type Source } from './collect.js';
@@ -24,10 +29,21 @@ export interface CollectorParts {
   /** Takes over the files that were replaced. */
   readonly held: HeldFiles;
   readonly counters: DiskCounters;
-  /** Called when a copy is ready to be placed. */
+  readonly freeBytes: () => number;
+  readonly nowMs: () => number;
+  /** Called when a copy has ended, ready to be placed or not. */
   readonly copied: () => void;
-  readonly failed: (error: unknown) => void;
+  /** Called when a copy has failed that nobody has asked for. */
+  readonly failed: (why: string) => void;
 }
+
+/** Gets the reason of a failure, in one line. */
+export type Collected = (failed: string | undefined) => void;
+
+/** A copy leaves this much of the disk to the log and the commits, or its own size if that is less. */
+const reserveBytes = 16 << 20;
+/** After a failure, only a request starts a copy for this long. */
+const pauseMs = 30_000;
 
 interface Copy {
   readonly sources: readonly Source[];
@@ -40,9 +56,10 @@ export class Collector {
   #copy: Copy | undefined;
   #isStopped = false;
   /** Callbacks of `collectAll` calls that have not finished. */
-  #asked: (() => void)[] = [];
+  #asked: Collected[] = [];
   /** Files with this number or a higher one are newer than the last of these calls. */
   #askedUntil = 0;
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: CollectorParts) {
     this.#parts = parts;
@@ -62,14 +79,14 @@ export class Collector {
   }
 
   /** Reclaims even small amounts of space, in all files but the last. Calls `done` when nothing is left to reclaim. */
-  collectAll(done: () => void): void {
+  collectAll(done: Collected): void {
     this.#asked.push(done);
     this.#askedUntil = this.#parts.valueFiles.last.number;
   }
 
   /** Calls the callbacks of all `collectAll` calls. */
-  finish(): void {
-    for (const done of this.#asked.splice(0)) done();
+  finish(failed?: string): void {
+    for (const done of this.#asked.splice(0)) done(failed);
   }
 
   /** Replaces the copied files with a finished copy. */
@@ -92,28 +109,54 @@ export class Collector {
     if (this.#copy !== undefined || this.#isStopped) return;
     const { valueFiles, changes, fileBytes } = this.#parts;
     const eager = this.#asked.length > 0;
+    if (!eager && this.#parts.nowMs() < this.#pausedUntilMs) return;
     const isCommitted = (valueFile: ValueFile) => valueFile !== valueFiles.last && !changes.hasBlocksOf(valueFile);
     const run = pickRun(valueFiles.all, {
       fileBytes,
       eager,
       takes: (valueFile) => isCommitted(valueFile) && (!eager || valueFile.number < this.#askedUntil),
     });
-    if (run.length > 0) this.#start(run);
-    else this.finish();
+    if (run.length === 0) return this.finish();
+    try {
+      this.#start(run);
+    } catch (cause) {
+      this.#giveUp(cause);
+    }
   }
 
   #start(run: readonly ValueFile[]): void {
-    const { folder, valueFiles, changes, copied, failed } = this.#parts;
+    const { folder, valueFiles, changes, copied } = this.#parts;
+    const liveBytes = Math.round(run.reduce((bytes, { length, droppedBytes }) => bytes + length - droppedBytes, 0));
+    const reserve = Math.min(liveBytes, reserveBytes);
+    this.#checkRoom(liveBytes + reserve);
     const sources = run.map((valueFile) => ({
       valueFile,
       leftOut: valueFile.droppedBits(changes.droppedIn(valueFile)),
     }));
     const copy: Copy = { sources, into: valueFiles.create(), isWhole: false };
     this.#copy = copy;
-    collect(folder, sources, copy.into).then(() => {
+    const whole = () => {
       copy.isWhole = true;
-      copied();
-    }, failed);
+    };
+    void collect(folder, sources, copy.into, () => this.#checkRoom(reserve))
+      .then(whole, (cause: unknown) => this.#giveUp(cause))
+      .finally(copied);
+  }
+
+  #checkRoom(neededBytes: number): void {
+    const free = this.#parts.freeBytes();
+    if (free >= neededBytes) return;
+    const sizes = `needs ${printBytes(neededBytes)}, but ${printBytes(free)} are free`;
+    throw new Error(`no space left on device: copying the values in ${this.#parts.folder} ${sizes}`);
+  }
+
+  #giveUp(cause: unknown): void {
+    if (isBug(cause)) throw cause;
+    this.#copy?.into.remove();
+    this.#copy = undefined;
+    this.#pausedUntilMs = this.#parts.nowMs() + pauseMs;
+    if (this.#asked.length > 0) this.finish(faultText(cause));
+    else this.#parts.failed(faultText(cause));
   }
 
   #replace({ sources, into }: Copy): void {

@@ -8,9 +8,10 @@
  * Rule: one commit runs at a time. Those requested meanwhile are combined into the next.
  */
 import type { DiskCounters } from '../../base/counters.js';
+import { syncFolder } from '../platform.js';
 import type { Catalog, SealedRecords } from './catalog.js';
 import type { Changes, ValueFileMark } from './changes.js';
-import { syncFolder, type UnwrittenBlock, writeBlocks } from './write-blocks.js';
+import { type UnwrittenBlock, writeBlocks } from './write-blocks.js';
 
 /** Everything that one `commit` call makes durable. */
 export interface Commit {

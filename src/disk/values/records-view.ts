@@ -5,13 +5,13 @@
 import type { Database, Transaction } from 'lmdb';
 import { type Bytes, compareBytes } from '../../base/bytes.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
-import type { CatalogSums } from './catalog-sums.js';
+import { checkedValue } from './catalog-sums.js';
 import { type NamedRecord, nameOf, readRecord, storedKey } from './named-record.js';
 
-/** The tree of records, and their checksums. */
+/** The tree of records, and the file that it is in. */
 export interface RecordTree {
   readonly database: Database<Buffer, Buffer>;
-  readonly sums: CatalogSums;
+  readonly path: string;
 }
 
 /** Records of one bucket that are not in the database yet. */
@@ -36,7 +36,7 @@ export function inOrder(names: ReadonlyMap<string, NamedRecord>, bucket: string,
 }
 
 export function visitRecords(
-  { database, sums }: RecordTree,
+  { database, path }: RecordTree,
   { inOrder: changed, names }: Changed,
   { bucket, from, transaction }: Place,
   visit: RecordVisitor,
@@ -44,7 +44,7 @@ export function visitRecords(
   let at = 0;
   const range = { start: storedKey(bucket, from), end: Buffer.from(`${bucket}\x01`) };
   for (const entry of database.getRange(transaction === undefined ? range : { ...range, transaction })) {
-    const { key, value } = readRecord(bucket, sums.check(entry.key, entry.value));
+    const { key, value } = readRecord(bucket, checkedValue(path, entry.key, entry.value));
     for (let next = changed[at]; next !== undefined && compareBytes(next.key, key) <= 0; next = changed[++at])
       if (next.value !== undefined && visit(next.key, next.value) === false) return;
     if (value === undefined || (names.size > 0 && names.has(nameOf(bucket, key)))) continue;

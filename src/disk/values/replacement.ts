@@ -8,14 +8,13 @@
  *
  * One rename leads from each state to the next.
  */
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { NodeDisk } from '../disk.js';
+import { renameNow, syncFolderNow } from '../platform.js';
 import { openStoredValues, type StoredValues, type StoredValuesOptions } from './stored-values.js';
 
-const disk = new NodeDisk();
 const nextOf = (folder: string) => `${folder}.next`;
 const oldOf = (folder: string) => `${folder}.old`;
 
@@ -25,10 +24,10 @@ export function settleReplacement(folder: string): void {
   if (existsSync(old) && existsSync(next)) {
     // If the folder exists, an earlier start has created it, and it is empty.
     rmSync(folder, { recursive: true, force: true });
-    renameSync(next, folder);
+    renameNow(next, folder);
   }
   rmSync(next, { recursive: true, force: true });
-  disk.syncDirectoryNow(dirname(folder));
+  syncFolderNow(dirname(folder));
   rmSync(old, { recursive: true, force: true });
 }
 
@@ -57,14 +56,14 @@ export async function replaceValues(
     throw cause;
   }
   await filled.close();
-  disk.syncDirectoryNow(next);
+  syncFolderNow(next);
   const parent = dirname(folder);
-  disk.syncDirectoryNow(parent);
+  syncFolderNow(parent);
   await values.replace(() => {
-    renameSync(folder, old);
-    disk.syncDirectoryNow(parent);
-    renameSync(next, folder);
-    disk.syncDirectoryNow(parent);
+    renameNow(folder, old);
+    syncFolderNow(parent);
+    renameNow(next, folder);
+    syncFolderNow(parent);
   });
   await rm(old, { recursive: true, force: true });
 }

@@ -34,7 +34,7 @@ test('records, whatever was written before', async (t) => {
     change(store, random);
     for (let sub = 0; sub < 20; sub++) store.append(round, sub, false, random.bytes(random.below(900)));
     if (round > 1 && random.oneIn(2)) store.drop(round - 1, random.below(20), false);
-    if (round % 20 === 0) await new Promise<void>((done) => store.defragment(done));
+    if (round % 20 === 0) await new Promise((done) => store.defragment(done));
     await committed(store);
     const expected: string[] = [];
     store.scanRecords('lease', (key, value) => expected.push(`${hex(key)} ${hex(value)}`));
@@ -44,7 +44,7 @@ test('records, whatever was written before', async (t) => {
       found.push(...(bucket === 'lease' ? [`${hex(key)} ${hex(value)}`] : [])),
     );
     ok(catalog.valueFiles().length > 0);
-    catalog.checkFreePages();
+    catalog.prove(() => {});
     catalog.close();
     deepEqual(found.sort(), expected.sort());
   }

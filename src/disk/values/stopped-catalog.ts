@@ -1,16 +1,20 @@
 /**
- * The catalog of a stopped member, read without LMDB: nothing is changed, and damage is reported instead of ending the
- * process.
+ * The catalog of a stopped member, in any format, read without LMDB: nothing is changed, and damage is reported instead
+ * of ending the process.
  */
-import { readFileSync } from 'node:fs';
-import { type Bytes, text } from '../../base/bytes.js';
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Bytes, equalBytes, text, uint64Of } from '../../base/bytes.js';
+import { faultText } from '../../base/fault.js';
+import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { LmdbFile } from '../../wire/lmdb/lmdb-file.js';
+import { DamagedFile } from '../damage.js';
 import { DatabaseFile } from '../database-file.js';
-import { CorruptValues } from './block-cache.js';
 import { BlockIndex } from './block-index.js';
-import { committedKey, eachRow, readStoredFile, type StoredFile } from './catalog.js';
-import { CatalogSums, summedKey } from './catalog-sums.js';
-import { readRecord } from './named-record.js';
+import { catalogIn, eachRow, readStoredFile, type StoredFile } from './catalog.js';
+import { checkedValue, kindOf, Seal, sealKey, storedSumOf, summedKey } from './catalog-sums.js';
+import { readRecord, storedKey } from './named-record.js';
+import { valueFileName } from './value-file.js';
 
 /** A value file as the catalog describes it. */
 export interface ListedFile extends StoredFile {
@@ -20,20 +24,56 @@ export interface ListedFile extends StoredFile {
   readonly dropListsFound: number;
 }
 
+/**
+ * Proves that the catalog in a folder of values is complete, and that no value file is shorter than it says. Returns the
+ * applied index, which is 0 if there is no catalog yet. Throws `DamagedFile`, or the error of the system.
+ */
+export function checkCatalog(folder: string): number {
+  const path = catalogIn(folder);
+  if (sizeOf(path) === 0) return 0;
+  let catalog: StoppedCatalog | undefined;
+  let applied = 0;
+  try {
+    catalog = new StoppedCatalog(path);
+    const files = catalog.prove((bucket, key, value) => {
+      if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
+    });
+    for (const { number, length } of files) {
+      const file = join(folder, valueFileName(number));
+      if (sizeOf(file) < length) throw new DamagedFile(file, `bytes ${sizeOf(file)} to ${length} are missing`);
+    }
+    return applied;
+  } catch (cause) {
+    if (cause instanceof DamagedFile || (cause instanceof Error && 'syscall' in cause)) throw cause;
+    throw new DamagedFile(path, `the catalog is damaged: ${faultText(cause)}`, { cause });
+  } finally {
+    catalog?.close();
+  }
+}
+
+const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+
+type RecordVisitor = (bucket: string, key: Bytes, value: Bytes) => void;
+
 export class StoppedCatalog {
+  readonly #path: string;
   readonly #source: DatabaseFile;
   readonly #file: LmdbFile;
-  readonly #sums: CatalogSums;
+  #hasSums = false;
+  /** Undefined before the first commit, and empty before format 3. */
+  #storedSeal: Buffer | undefined;
+  /** Covers the entries that were read. */
+  #seen = new Seal();
 
   constructor(path: string) {
+    this.#path = path;
     this.#source = new DatabaseFile(path);
     try {
       this.#file = new LmdbFile(this.#source, currentBoot());
-      let areThere = false;
-      this.#file.scan('segments', (name) => {
-        if (summedKey.equals(name)) areThere = true;
+      this.#file.scan('segments', (name, stored) => {
+        if (summedKey.equals(name)) this.#hasSums = true;
+        if (sealKey.equals(name)) this.#storedSeal = bufferOf(stored);
       });
-      this.#sums = new CatalogSums(areThere);
     } catch (cause) {
       this.#source.close();
       throw cause;
@@ -48,15 +88,47 @@ export class StoppedCatalog {
     this.#source.close();
   }
 
-  /** Checks the list of free pages, which only a writer needs. */
-  checkFreePages(): void {
+  /** Reads everything, and throws unless it is exactly what the last commit has left. */
+  prove(visit: RecordVisitor): ListedFile[] {
+    this.#seen = new Seal();
+    this.eachRecord(visit);
+    const files = this.valueFiles();
+    const trees = this.#file.treeNames().join();
+    // A crash during the first start may leave a catalog that lacks a tree.
+    const allowed = this.#storedSeal === undefined ? ['', 'records', 'records,segments'] : ['records,segments'];
+    if (!allowed.includes(trees)) this.#damaged('the catalog does not have its two trees');
+    this.#checkSeal();
     this.#file.checkFreePages();
+    return files;
   }
 
-  eachRecord(visit: (bucket: string, key: Bytes, value: Bytes) => void): void {
+  #checkSeal(): void {
+    const [stored, seen] = [this.#storedSeal, this.#seen];
+    if (stored === undefined && seen.entries > 0) this.#damaged('the catalog has entries, but no commit');
+    if (stored === undefined || stored.length === 0) return;
+    const { entries } = Seal.decode(this.#path, stored);
+    if (entries !== seen.entries) this.#damaged(`the catalog has ${seen.entries} of ${entries} entries`);
+    if (!this.#hasSums || !stored.equals(seen.encode()))
+      this.#damaged('the entries of the catalog are not those of its last commit');
+  }
+
+  #damaged(what: string): never {
+    throw new DamagedFile(this.#path, what);
+  }
+
+  #valueOf(name: Buffer, stored: Buffer): Buffer {
+    const value = this.#hasSums ? checkedValue(this.#path, name, stored) : stored;
+    this.#seen.add(this.#hasSums ? storedSumOf(stored) : 0);
+    return value;
+  }
+
+  eachRecord(visit: RecordVisitor): void {
     this.#file.scan('records', (name, stored) => {
       const bucket = text(name.subarray(0, name.indexOf(0)));
-      const { key, value } = readRecord(bucket, this.#sums.check(bufferOf(name), bufferOf(stored)));
+      const { key, value } = readRecord(bucket, this.#valueOf(bufferOf(name), bufferOf(stored)));
+      // Without checksums, only the copy of the key in the value shows a damaged name.
+      if (!this.#hasSums && !storedKey(bucket, key).equals(name))
+        this.#damaged(`the entry ${kindOf(bufferOf(name))} of the catalog is damaged`);
       if (value !== undefined) visit(bucket, key, value);
     });
   }
@@ -67,10 +139,10 @@ export class StoppedCatalog {
     const parts = new Map<number, { index: BlockIndex; dropped: number[]; dropListsFound: number }>();
     this.#file.scan('segments', (name, stored) => {
       const key = bufferOf(name);
-      if (key.equals(summedKey) || key.equals(committedKey)) return;
+      if (key.equals(summedKey) || key.equals(sealKey)) return;
       const kind = key.toString('latin1', 0, 1);
-      if (!['S', 'I', 'D'].includes(kind)) throw new CorruptValues(`the catalog has an unknown entry ${kind}`);
-      const value = this.#sums.check(key, bufferOf(stored));
+      if (!['S', 'I', 'D'].includes(kind)) this.#damaged(`the catalog has an unknown entry ${kindOf(key)}`);
+      const value = this.#valueOf(key, bufferOf(stored));
       const number = Number(key.readBigUInt64BE(1));
       const file = parts.get(number) ?? { index: new BlockIndex(), dropped: [], dropListsFound: 0 };
       parts.set(number, file);

@@ -10,7 +10,7 @@ import { DiskCounters } from '../../base/counters.js';
 import { Random } from '../../base/random.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
-import { CorruptValues } from './block-cache.js';
+import { DamagedFile } from '../damage.js';
 import { replaceValues, settleReplacement } from './replacement.js';
 import { committed, openStoredValues, type StoredValues } from './stored-values.js';
 
@@ -31,7 +31,7 @@ const onFatal = (error: unknown) => {
 const openSmall = (folder: string) => openStoredValues(folder, { onFatal, ...small });
 
 const hex = (bytes: Bytes | undefined) => (bytes === undefined ? 'none' : Buffer.from(bytes).toString('hex'));
-const defragmented = (store: StoredValues) => new Promise<void>((resolve) => store.defragment(resolve));
+const defragmented = (store: StoredValues) => new Promise<string | undefined>((resolve) => store.defragment(resolve));
 
 function contents(store: ValueStore, main = 0, sub = 0, endMain = Number.MAX_SAFE_INTEGER): string[] {
   const seen: string[] = [];
@@ -419,16 +419,16 @@ test('damaged data is never served, neither by reads nor after a start', async (
   const file = openSync(path, 'r+');
   writeSync(file, Uint8Array.of(1), 0, 1, 100);
   const damaged = openSmall(folder);
-  throws(() => damaged.get(2, 0), CorruptValues);
+  throws(() => damaged.get(2, 0), DamagedFile);
   equal(damaged.get(50, 0)?.length, 200);
-  throws(() => contents(damaged), CorruptValues);
+  throws(() => contents(damaged), DamagedFile);
   // A scan skips blocks without remaining rows, so later scans do not repeat the work of a compaction.
   for (let main = 2; main < 30; main++) damaged.drop(main, 0, false);
   equal(contents(damaged).length, 30);
   await damaged.close();
   ftruncateSync(file, statSync(path).size - 1);
   closeSync(file);
-  await rejects(async () => openSmall(folder), CorruptValues);
+  await rejects(async () => openSmall(folder), DamagedFile);
 });
 
 test('data that a crash left after the last commit is cut off', async () => {

@@ -12,12 +12,13 @@ import { mkdirSync } from 'node:fs';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { DiskCounters } from '../../base/counters.js';
+import { faultText } from '../../base/fault.js';
 import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from '../../mvcc/value-store.js';
 import { Block, BlockWriter, rowHeaderBytes } from './block.js';
 import { BlockCache } from './block-cache.js';
 import { Catalog, catalogIn } from './catalog.js';
 import { Changes } from './changes.js';
-import { Collector } from './collector.js';
+import { type Collected, Collector } from './collector.js';
 import { Committer } from './committer.js';
 import { freeBytesOf, HeldFiles } from './held-files.js';
 import { ScanReader } from './scan-reader.js';
@@ -32,6 +33,8 @@ export interface StoredValuesOptions {
    * own unhandled rejections do.
    */
   readonly onFatal: (error: unknown) => void;
+  /** Called when space could not be reclaimed. The store goes on, and tries again later. */
+  readonly onCollectFailed?: (why: string) => void;
   /** A new value file is started when the current one reaches this size. */
   readonly fileBytes?: number;
   readonly cacheBytes?: number;
@@ -68,6 +71,8 @@ export function committed(values: ValueStore): Promise<void> {
 export class StoredValues implements ValueStore {
   readonly #folder: string;
   readonly #onFatal: (error: unknown) => void;
+  readonly #onCollectFailed: (why: string) => void;
+  readonly #freeBytes: () => number;
   readonly #fileBytes: number;
   readonly #cacheBytes: number;
   readonly #counters: DiskCounters;
@@ -90,7 +95,9 @@ export class StoredValues implements ValueStore {
     this.#cacheBytes = options.cacheBytes ?? defaultCacheBytes;
     this.#cache = new BlockCache(this.#cacheBytes);
     this.#nowMs = options.nowMs ?? (() => performance.now());
-    this.#held = new HeldFiles(options.freeBytes ?? (() => freeBytesOf(folder)), this.#nowMs, this.#counters);
+    this.#onCollectFailed = options.onCollectFailed ?? (() => {});
+    this.#freeBytes = options.freeBytes ?? (() => freeBytesOf(folder));
+    this.#held = new HeldFiles(this.#freeBytes, this.#nowMs, this.#counters);
     this.#content = this.#open();
     this.#resume();
   }
@@ -119,7 +126,9 @@ export class StoredValues implements ValueStore {
       held,
       counters,
       copied: () => committer.wake(),
-      failed: (error) => committer.fail(error),
+      failed: this.#onCollectFailed,
+      freeBytes: this.#freeBytes,
+      nowMs: this.#nowMs,
     });
     return { catalog, valueFiles, changes, committer, collector };
   }
@@ -228,7 +237,7 @@ export class StoredValues implements ValueStore {
   }
 
   /** Returns the space of all dropped revisions to the file system, in the background. */
-  defragment(done: () => void): void {
+  defragment(done: Collected): void {
     const { valueFiles, collector } = this.#content;
     if (collector.isStopped) {
       // Another store is about to replace this one, so there is nothing to reclaim.
@@ -236,7 +245,12 @@ export class StoredValues implements ValueStore {
       return;
     }
     this.#finishBlock();
-    if (valueFiles.last.index.count > 0) valueFiles.begin();
+    try {
+      if (valueFiles.last.index.count > 0) valueFiles.begin();
+    } catch (cause) {
+      queueMicrotask(() => done(faultText(cause)));
+      return;
+    }
     collector.collectAll(done);
     this.commit(() => {});
   }

@@ -4,9 +4,9 @@
  */
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { DamagedFile } from '../damage.js';
 import { withDescriptor } from '../spare-descriptors.js';
 import type { BlockWriter } from './block.js';
-import { CorruptValues } from './block-cache.js';
 import { BlockIndex } from './block-index.js';
 import type { UnwrittenBlock } from './write-blocks.js';
 
@@ -113,9 +113,7 @@ export class ValueFile {
   /** Called at start: cuts off what no commit covers, and throws if bytes are missing. */
   settle(): void {
     const { size } = fstatSync(this.file);
-    if (size < this.length) {
-      throw new CorruptValues(`${this.path}: bytes ${size} to ${this.length} are missing: restore this member`);
-    }
+    if (size < this.length) throw new DamagedFile(this.path, `bytes ${size} to ${this.length} are missing`);
     if (size > this.length) ftruncateSync(this.file, this.length);
     this.writtenBytes = this.length;
   }
@@ -124,10 +122,14 @@ export class ValueFile {
     closeSync(this.file);
   }
 
-  /** Closes and deletes the file. The catalog no longer lists it. */
+  /** Closes and deletes the file. The catalog does not list it. */
   remove(): void {
     this.close();
-    rmSync(this.path);
+    try {
+      rmSync(this.path);
+    } catch {
+      // The next start deletes it.
+    }
   }
 }
 

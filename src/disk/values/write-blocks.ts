@@ -1,9 +1,9 @@
 /** Writes finished blocks to their value files and waits until they are durable. */
-import { close, fdatasync, openSync, write } from 'node:fs';
+import { write } from 'node:fs';
 import { promisify } from 'node:util';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { withDescriptor } from '../spare-descriptors.js';
+import { syncFile } from '../platform.js';
 import type { ValueFile } from './value-file.js';
 
 export interface UnwrittenBlock {
@@ -17,8 +17,6 @@ export interface UnwrittenBlock {
 }
 
 const writeAt = promisify(write);
-const closeFile = promisify(close);
-export const syncData = promisify(fdatasync);
 
 export async function writeBlocks(blocks: readonly UnwrittenBlock[]): Promise<void> {
   const files = new Set<number>();
@@ -34,7 +32,7 @@ export async function writeBlocks(blocks: readonly UnwrittenBlock[]): Promise<vo
     await writeFully(first.valueFile.file, first.slab.subarray(first.start, last.end), first.offset);
     files.add(first.valueFile.file);
   }
-  for (const file of files) await syncData(file);
+  for (const file of files) await syncFile(file);
 }
 
 export async function writeFully(file: number, bytes: Bytes, offset: number): Promise<void> {
@@ -42,13 +40,6 @@ export async function writeFully(file: number, bytes: Bytes, offset: number): Pr
     const { bytesWritten } = await writeAt(file, bytes, at, bytes.length - at, offset + at);
     at += bytesWritten;
   }
-}
-
-/** Makes the name of a new file durable. */
-export async function syncFolder(folder: string): Promise<void> {
-  const file = withDescriptor(() => openSync(folder, 'r'));
-  await syncData(file);
-  await closeFile(file);
 }
 
 /** The block at `offset` of the file. `blocks` are in the order of the files. */

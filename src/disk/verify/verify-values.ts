@@ -6,6 +6,7 @@ import { faultText } from '../../base/fault.js';
 import { DatabaseJudge } from '../../member/snapshot/database-judge.js';
 import { appliedKey, buckets, savedIndexKey } from '../../mvcc/buckets.js';
 import { checksum } from '../checksum.js';
+import { DamagedFile } from '../damage.js';
 import { catalogIn } from '../values/catalog.js';
 import { type ListedBlock, listedBlocks } from '../values/listed-blocks.js';
 import { type ListedFile, StoppedCatalog } from '../values/stopped-catalog.js';
@@ -39,7 +40,7 @@ export function verifyValues(folder: string, findings: Findings): ValuesFacts | 
       catalog.close();
     }
   } catch (cause) {
-    findings.damage('values', path, faultText(cause));
+    findings.damage('values', path, cause instanceof DamagedFile ? cause.what : faultText(cause));
     return undefined;
   }
 }
@@ -49,16 +50,15 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
   const judge = new DatabaseJudge(anyIndex);
   let applied = 0;
   let savedSum: Bytes | undefined;
-  catalog.eachRecord((bucket, key, value) => {
+  const files = catalog.prove((bucket, key, value) => {
     if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
     if (bucket !== buckets.local) judge.setRecord(bucket, key, value);
     else if (equalBytes(key, savedIndexKey)) savedSum = value;
   });
   if (judge.fault !== undefined) findings.damage('values', path, judge.fault);
-  catalog.checkFreePages();
   let revisions = 0;
   let revision = 1;
-  for (const file of catalog.valueFiles()) {
+  for (const file of files) {
     const check = new ValueFileCheck(folder, file, findings);
     check.run();
     revisions += check.rows - file.dropped.length;

@@ -245,7 +245,7 @@ export class StateCommitter {
     const storage = this.#storage;
     storage.createSnapshot(position.index, position.confState, snapshot.data);
     this.#saving = true;
-    this.#world.saveSnapshot(snapshot, () => {
+    const saved = () => {
       this.#saving = false;
       this.#persistSnapshot(snapshot, () => {
         this.#taking = false;
@@ -253,7 +253,14 @@ export class StateCommitter {
         this.#world.release(before);
       });
       this.#workEnded();
-    });
+    };
+    // Without the file, the log on disk is not released. The next snapshot makes up for that.
+    const failed = () => {
+      this.#saving = false;
+      this.#taking = false;
+      this.#workEnded();
+    };
+    this.#world.saveSnapshot(snapshot, saved, failed);
     this.#compactLog(position);
   }
 

@@ -2,10 +2,12 @@
  * `proxy/cluster` in the data directory: the peer URLs of the cluster, as last seen. A proxy that is started again finds
  * the cluster by them, even if all members that its flags name have been replaced. The format is etcd's.
  */
-import { closeSync, fsyncSync, mkdirSync, openSync, readFileSync, renameSync, writeSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { utf8 } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
 import { jsonText, parseJson } from '../../base/json.js';
+import { UnfinishedFile } from '../../disk/unfinished-file.js';
 
 export class ClusterFile {
   readonly path: string;
@@ -33,14 +35,12 @@ export class ClusterFile {
   /** Replaces the file at once, so that a crash leaves the old one or the new one. */
   write(peerUrls: readonly string[]): void {
     mkdirSync(join(this.path, '..'), { recursive: true, mode: 0o700 });
-    const draft = `${this.path}.bak`;
-    const file = openSync(draft, 'w', 0o600);
+    const file = new UnfinishedFile(this.path, '.bak');
     try {
-      writeSync(file, jsonText({ PeerURLs: peerUrls }));
-      fsyncSync(file);
+      file.write(utf8(jsonText({ PeerURLs: peerUrls })));
+      file.finish();
     } finally {
-      closeSync(file);
+      file.drop();
     }
-    renameSync(draft, this.path);
   }
 }

@@ -25,7 +25,9 @@ export const noPage = 0xffff_ffff_ffff_ffffn;
 const magic = 0xbeefc0de;
 const version = 2;
 /** Set in files that are synced after their transactions are visible. */
-const lateSyncFlag = 0x1000;
+export const lateSyncFlag = 0x1000;
+/** The flags of the free tree, which are those of the file too: keys are integers, and there is no folder around it. */
+export const fileFlags = 0x4008;
 
 /** The file is damaged. Names the page and what is wrong with it. */
 export class LmdbFault extends Error {
@@ -40,6 +42,8 @@ export class LmdbFault extends Error {
 }
 
 export interface Tree {
+  /** How keys are compared and stored. 0 for plain ones. */
+  readonly flags: number;
   readonly depth: number;
   readonly branchPages: number;
   readonly leafPages: number;
@@ -64,6 +68,7 @@ export function readTree(bytes: Bytes, at: number): Tree {
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, treeBytes);
   const root = view.getBigUint64(40, true);
   return {
+    flags: view.getUint16(4, true),
     depth: view.getUint16(6, true),
     branchPages: Number(view.getBigUint64(8, true)),
     leafPages: Number(view.getBigUint64(16, true)),

@@ -8,7 +8,9 @@
 import { type Bytes, compareBytes, noBytes, text } from '../../base/bytes.js';
 import type { DatabaseSource } from '../database-source.js';
 import {
+  fileFlags,
   LmdbFault,
+  lateSyncFlag,
   type Meta,
   metaBytes,
   metaFault,
@@ -42,6 +44,11 @@ interface Walk {
   last: Bytes | undefined;
 }
 
+/** LMDB's own limit. */
+const depthMax = 32;
+/** Pages that were freed before they were written may lie beyond the end of the file, but not this many. */
+const unwrittenPagesMax = 1 << 18;
+
 export class LmdbFile {
   readonly meta: Meta;
   readonly #source: DatabaseSource;
@@ -57,15 +64,26 @@ export class LmdbFile {
 
   /** Visits the entries of a named tree in key order. A missing tree has none. */
   scan(name: string, visit: EntryVisitor): void {
-    const { main } = this.meta;
-    let found: Tree | undefined;
-    this.#walk(main, (node, page, id) => {
-      if (node.flags !== nodeFlag.tree || node.number !== treeBytes)
-        throw new LmdbFault(id, 'no tree where one belongs');
-      if (text(node.key) === `${name}\0`) found = readTree(page, node.valueAt);
-    });
+    const found = this.#trees().get(`${name}\0`);
     if (found === undefined) return;
     this.#walk(found, (node, page, id) => visit(node.key, this.#value(node, page, id)));
+  }
+
+  treeNames(): string[] {
+    return [...this.#trees().keys()].map((name) => (name.endsWith('\0') ? name.slice(0, -1) : `${name}?`));
+  }
+
+  #trees(): ReadonlyMap<string, Tree> {
+    const trees = new Map<string, Tree>();
+    this.#walk(this.meta.main, (node, page, id) => {
+      if (node.flags !== nodeFlag.tree || node.number !== treeBytes)
+        throw new LmdbFault(id, 'no tree where one belongs');
+      const tree = readTree(page, node.valueAt);
+      // LMDB would search it in another order, and miss entries.
+      if (tree.flags !== 0) throw new LmdbFault(id, `a tree of unknown kind ${tree.flags}`);
+      trees.set(text(node.key), tree);
+    });
+    return trees;
   }
 
   /**
@@ -76,6 +94,7 @@ export class LmdbFile {
     const free: number[] = [];
     const { lastPage } = this.meta;
     const take = (list: Bytes, id: number) => {
+      if (list.length % 8 !== 0) throw new LmdbFault(id, 'a list of free pages of the wrong length');
       const ids = new BigInt64Array(list.slice().buffer);
       const count = Number(ids[0] ?? -1n);
       // There may be room for more.
@@ -88,13 +107,25 @@ export class LmdbFile {
         for (let page = first; page > 0 && page < first + run; page++) free.push(page);
       }
     };
-    this.#walk(this.meta.free, (node, page, id) => take(this.#value(node, page, id), id), false);
+    let freedBy = -1n;
+    const visit: Walk['visit'] = (node, page, id) => {
+      const txid = node.key.length === 8 ? new BigUint64Array(node.key.slice().buffer)[0] : undefined;
+      if (txid === undefined || txid <= freedBy) throw new LmdbFault(id, 'its keys do not rise');
+      freedBy = txid;
+      take(this.#value(node, page, id), id);
+    };
+    this.#walk(this.meta.free, visit, false);
     const used = free.find((page) => this.#used.has(page));
     if (used !== undefined) throw new LmdbFault(used, 'is in use, but listed as free');
+    if (new Set(free).size < free.length) throw new LmdbFault(this.meta.free.root ?? 0, 'a free page is listed twice');
   }
 
   #walk(tree: Tree, visit: Walk['visit'], isOrdered = true): void {
-    if (tree.root === undefined) return;
+    if (tree.root === undefined) {
+      if (tree.entries + tree.depth > 0) throw new LmdbFault(0, 'a tree with entries has no root');
+      return;
+    }
+    if (tree.depth < 1 || tree.depth > depthMax) throw new LmdbFault(tree.root, `a tree of depth ${tree.depth}`);
     const walk: Walk = { visit, branchPages: 0, leafPages: 0, entries: 0, last: isOrdered ? noBytes : undefined };
     this.#overflowPages = 0;
     this.#descend(tree.root, tree.depth, walk);
@@ -139,9 +170,10 @@ export class LmdbFile {
     if (first + pages - 1 > lastPage) throw new LmdbFault(id, `a value on the missing page ${first}`);
     const head = this.#page(first, pageFlag.overflow);
     const found = new DataView(head.buffer, head.byteOffset, pageHeaderBytes).getUint32(20, true);
-    if (found !== pages) throw new LmdbFault(first, `spans ${found} pages, not ${pages}`);
-    this.#overflowPages += pages;
-    for (let page = first; page < first + pages; page++) this.#used.add(page);
+    // A value that is written twice in a transaction keeps its pages, even if it has become shorter.
+    if (found < pages || first + found - 1 > lastPage) throw new LmdbFault(first, `spans ${found} pages, not ${pages}`);
+    this.#overflowPages += found;
+    for (let page = first; page < first + found; page++) this.#used.add(page);
     return this.#source.read(first * pageBytes + pageHeaderBytes, number).slice();
   }
 
@@ -169,6 +201,7 @@ function nodesOf(page: Bytes, id: number, isLeaf: boolean): Node[] {
   if (lower % 2 !== 0 || lower > upper || pageHeaderBytes + upper > page.length) {
     throw new LmdbFault(id, 'its free space has no valid bounds');
   }
+  if (lower === 0) throw new LmdbFault(id, 'is empty');
   const nodes: Node[] = [];
   for (let at = 0; at < lower; at += 2) {
     const start = pageHeaderBytes + view.getUint16(pageHeaderBytes + at, true);
@@ -213,7 +246,17 @@ function currentMeta(source: DatabaseSource, boot: bigint): Meta {
     if (found !== pageBytes) throw new LmdbFault(id, `has pages of ${found} bytes`);
   }
   // What the last transaction but the synced ones wrote may be lost with the system. They have a copy of their own.
-  return pick(pick(first, second, boot), metaAt(pageBytes / 2), boot);
+  const synced = metaAt(pageBytes / 2);
+  if (synced.txid > first.txid && synced.txid > second.txid)
+    throw new LmdbFault(0, `says that the unknown transaction ${synced.txid} was synced`);
+  // LMDB takes the kind of the file from the first page, whichever is current.
+  const current = pick(pick(first, second, boot), synced, boot);
+  for (const { free, main } of [first, current]) {
+    if ((free.flags & ~lateSyncFlag) !== fileFlags || main.flags !== 0) throw new LmdbFault(0, 'has unknown flags');
+  }
+  if (current.pageBytes !== pageBytes || current.lastPage > source.sizeBytes / pageBytes + unwrittenPagesMax)
+    throw new LmdbFault(0, `describes a file of ${current.lastPage} pages of ${current.pageBytes} bytes`);
+  return current;
 }
 
 function pick(one: Meta, other: Meta, boot: bigint): Meta {

@@ -8,11 +8,14 @@ export interface Segment extends SegmentName {
 export interface SegmentList {
   /** Ordered by sequence number. */
   readonly segments: Segment[];
-  /** Names that are neither segments nor `*.tmp`. They are logged as warnings, as in etcd. */
+  /** Names of files that the log has not made. They are left alone, and logged as warnings as in etcd. */
   readonly ignored: string[];
   /** Files left over from preparing a segment. */
   readonly temporary: string[];
 }
+
+/** The names of a segment while it is prepared. They are etcd's. */
+export const temporaryNames: readonly string[] = ['0.tmp', '1.tmp'];
 
 export function listSegments(names: readonly string[]): SegmentList {
   const segments: Segment[] = [];
@@ -21,7 +24,7 @@ export function listSegments(names: readonly string[]): SegmentList {
   for (const name of names) {
     const parsed = parseSegmentName(name);
     if (parsed !== undefined) segments.push({ name, ...parsed });
-    else if (name.endsWith('.tmp')) temporary.push(name);
+    else if (temporaryNames.includes(name)) temporary.push(name);
     else ignored.push(name);
   }
   segments.sort((a, b) => a.sequence - b.sequence);

@@ -48,7 +48,7 @@ export function hex16(value: number): string {
 
 /** `/var/lib/x/member/wal` -> `/var/lib/x/member`. */
 export function parentOf(path: string): string {
-  const cut = path.lastIndexOf('/');
+  const cut = path.replace(/\/+$/, '').lastIndexOf('/');
   if (cut > 0) return path.slice(0, cut);
   return cut === 0 ? '/' : '.';
 }

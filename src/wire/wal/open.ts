@@ -10,7 +10,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
 import { Writer } from '../proto/writer.js';
 import type { Entry, HardState } from '../raftpb/types.js';
-import { listSegments, type Segment, selectSegments } from './directory.js';
+import { listSegments, type Segment, selectSegments, temporaryNames } from './directory.js';
 import type { Disk } from './disk.js';
 import { WalEncoder } from './encoder.js';
 import { type Checksum, frameHeaderBytes, parentOf, segmentBytes, segmentName } from './format.js';
@@ -73,11 +73,17 @@ export interface OpenOptions {
    * for a member, which could then forget its votes.
    */
   readonly untilDamage?: boolean;
+  /**
+   * The last entry that the member is known to have applied. With it, a log that has lost its end is refused where that
+   * can be told from a torn write.
+   */
+  readonly applied?: number | undefined;
   /** Tests use smaller segments. */
   readonly segmentBytes?: number;
 }
 
-const advice =
+/** The way out of any damage to a member's files. */
+export const damageAdvice =
   'with other members alive, remove this member, delete its data directory and add it again; ' +
   'alone, restore a backup with `quorateutl snapshot restore`';
 
@@ -86,12 +92,15 @@ export function walExists(disk: Disk, directory: string): boolean {
   return listSegments(disk.list(directory) ?? []).segments.length > 0;
 }
 
-/** Creates a log in a temporary directory and renames that, so that a complete log exists or none. */
+/**
+ * Creates a log. Its first segment gets its name once it is durable, so that a complete log exists or none. The directory
+ * may be a mount point or a link, and may hold other files, so it is never replaced.
+ */
 export function createWal(options: OpenOptions, metadata: Bytes): OpenWal {
   const { disk, directory, checksum } = options;
-  const making = `${directory}.tmp`;
+  const making = `${directory}/${temporaryNames[0]}`;
+  disk.makeDirectoryNow(directory);
   disk.removeNow(making);
-  disk.makeDirectoryNow(making);
   const name = segmentName(0, 0);
   const writer = new Writer();
   const encoder = new WalEncoder(checksum, 0);
@@ -99,14 +108,13 @@ export function createWal(options: OpenOptions, metadata: Bytes): OpenWal {
   encoder.chain(writer);
   encoder.metadata(writer, metadata);
   encoder.snapshot(writer, snapshot);
-  const file = disk.open(`${making}/${name}`);
+  const file = disk.open(making);
   file.truncateNow(options.segmentBytes ?? segmentBytes);
   file.writeNow(writer.bytes, writer.at, 0);
   file.syncNow();
   file.close();
-  disk.syncDirectoryNow(making);
-  disk.removeNow(directory);
-  disk.renameNow(making, directory);
+  disk.renameNow(making, `${directory}/${name}`);
+  disk.syncDirectoryNow(directory);
   disk.syncDirectoryNow(parentOf(directory));
   const hardState: HardState = { term: 0, vote: noMember, commit: 0 };
   const segments = [{ name, sequence: 0, firstIndex: 0 }];
@@ -131,8 +139,16 @@ export function openWal(options: OpenOptions): WalOpening {
   const last = selected.at(-1);
   if (replay.metadata === undefined || snapshot === undefined || last === undefined)
     return refuse('wal: no metadata or committed snapshot found');
+  const lost = lostEnd(options, {
+    reader,
+    replay,
+    end: end.end,
+    wasRepaired: listed.ignored.includes(`${last.name}.broken`),
+  });
+  if (lost !== undefined) return { ok: false, refusal: damage(lost, last.name, end.end.offset) };
   const repaired = end.end.kind === 'torn' ? cut(disk, directory, last.name, reader, end.end) : undefined;
   if (repaired === undefined) trim(disk, `${directory}/${last.name}`, end.end.offset);
+  if (options.applied !== undefined) extend(options, `${directory}/${last.name}`, reader);
   for (const name of listed.temporary) disk.removeNow(`${directory}/${name}`);
   const tail: WalTail = {
     directory,
@@ -156,6 +172,38 @@ export function openWalAt(options: OpenOptions, newest: StartPosition | undefine
   if (newest === undefined) return openWal(options);
   const opening = openWal({ ...options, from: newest });
   return opening.ok ? opening : openWal(options);
+}
+
+interface LogEnd {
+  /** Holds the last segment. */
+  readonly reader: SegmentReader;
+  readonly replay: WalReplay;
+  readonly end: SegmentEnd;
+  /** etcd's repair of a torn write leaves the segment short. */
+  readonly wasRepaired: boolean;
+}
+
+/** Says what shows that records are missing after the last one, if anything does. */
+function lostEnd(options: OpenOptions, { reader, replay, end, wasRepaired }: LogEnd): string | undefined {
+  if (options.applied === undefined) return undefined;
+  const last = replay.entries.at(-1)?.index ?? replay.lastIndex;
+  const known = Math.max(options.applied, replay.hardState.commit);
+  if (known > Math.max(last, replay.lastIndex))
+    return `the end of the log is missing: it stops at entry ${last}, but entry ${known} was committed`;
+  const hasEndMark = end.kind === 'clean' && end.offset + frameHeaderBytes <= reader.length;
+  return isShort(options, reader) && !hasEndMark && !wasRepaired ? 'the end of the file is missing' : undefined;
+}
+
+/** Segments are made at their full length. */
+const isShort = (options: OpenOptions, reader: SegmentReader): boolean =>
+  reader.length + frameHeaderBytes < (options.segmentBytes ?? segmentBytes);
+
+/** Restores the full length of a segment that has lost only zeroes, so that a later loss can be told. */
+function extend(options: OpenOptions, path: string, reader: SegmentReader): void {
+  if (!isShort(options, reader)) return;
+  const file = options.disk.open(path);
+  file.truncateNow(options.segmentBytes ?? segmentBytes);
+  file.close();
 }
 
 type ReadEnd = { readonly end: SegmentEnd } | { readonly refusal: WalRefusal };
@@ -187,7 +235,7 @@ function readSegments(
 const endAt = (offset: number): ReadEnd => ({ end: { kind: 'clean', offset } });
 
 function damage(what: string, file: string, offset: number): WalRefusal {
-  return { text: `${what}: in file '${file}' at position: ${offset}; ${advice}`, file, offset };
+  return { text: `${what}: in file '${file}' at position: ${offset}; ${damageAdvice}`, file, offset };
 }
 
 function refuse(text: string): WalOpening {

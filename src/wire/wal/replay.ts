@@ -57,13 +57,15 @@ export class WalReplay {
         return this.#takeMetadata(bytes.slice(dataStart, dataEnd));
       case recordType.entry: {
         const entry = decodeEntry(bytes, dataStart, dataEnd);
-        if (typeof entry === 'number') return 'an entry is not well formed';
+        // A record's checksum does not cover its type, so a damaged one may pass for another.
+        if (typeof entry === 'number' || entry.term === 0) return 'an entry is not well formed';
         entry.data = this.#keep(entry.data);
         return this.#takeEntry(entry);
       }
       case recordType.state: {
         const state = decodeHardState(bytes, dataStart, dataEnd);
         if (typeof state === 'number') return 'a hard state is not well formed';
+        if (state.term < this.hardState.term) return `term ${state.term} follows term ${this.hardState.term}`;
         this.hardState = state;
         this.#forgetCommitted();
         return undefined;

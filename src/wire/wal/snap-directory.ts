@@ -5,7 +5,7 @@
  */
 import type { Logger } from '../../base/logger.js';
 import type { Snapshot } from '../raftpb/types.js';
-import type { Disk, DiskFailure, Done } from './disk.js';
+import { type Disk, DiskFailure, type DiskFile, type Done } from './disk.js';
 import type { Checksum } from './format.js';
 import { decodeSnapFile, encodeSnapFile, parseSnapDbName, snapName } from './snap-file.js';
 
@@ -40,20 +40,23 @@ export class SnapDirectory {
     const unfinished = this.#in(`tmp-${name}`);
     const bytes = encodeSnapFile(snapshot, this.#checksum);
     const disk = this.#disk;
-    const unlessFailed =
-      (next: () => void): Done =>
-      (failure) => {
-        if (failure === undefined) next();
-        else done(failure);
-      };
-    disk.removeNow(unfinished);
-    const file = disk.open(unfinished);
-    const renamed = unlessFailed(() => disk.syncDirectory(this.#path, done));
-    const written = unlessFailed(() => {
+    // The next start removes the file if this cannot.
+    const fail = (failure: DiskFailure) => disk.remove(unfinished, () => done(failure));
+    let file: DiskFile;
+    try {
+      disk.removeNow(unfinished);
+      file = disk.open(unfinished);
+    } catch (error) {
+      if (!(error instanceof DiskFailure)) throw error;
+      fail(error);
+      return;
+    }
+    const renamed: Done = (failure) => (failure ? fail(failure) : disk.syncDirectory(this.#path, done));
+    file.write(bytes, bytes.length, 0, (failure) => {
       file.close();
-      disk.rename(unfinished, this.#in(name), renamed);
+      if (failure === undefined) disk.rename(unfinished, this.#in(name), renamed);
+      else fail(failure);
     });
-    file.write(bytes, bytes.length, 0, written);
   }
 
   /**

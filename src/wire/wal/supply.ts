@@ -7,6 +7,7 @@
  * later write then changes data only, and a sync does not wait for the file system's own journal.
  */
 import { check } from '../../base/check.js';
+import { temporaryNames } from './directory.js';
 import { type Disk, DiskFailure, type DiskFile } from './disk.js';
 
 const zeroes = new Uint8Array(128 << 10);
@@ -71,7 +72,7 @@ export class SegmentSupply {
 
   /** Alternates between two names, because the previous file may not have been renamed yet. */
   #make(): DiskFile | undefined {
-    const path = `${this.#directory}/${this.#made++ % 2}.tmp`;
+    const path = `${this.#directory}/${temporaryNames[this.#made++ % 2]}`;
     try {
       // Always creates a new file, because an existing one may contain records.
       this.#disk.removeNow(path);
@@ -89,8 +90,22 @@ export class SegmentSupply {
     this.#zeroing = false;
     const taker = this.#taker;
     this.#taker = undefined;
-    if (failure !== undefined) this.#failed(failure);
+    const fatal = failure?.code === 'ENOSPC' || failure?.code === 'EDQUOT' ? this.#giveUpZeroes() : failure;
+    if (fatal !== undefined) this.#failed(fatal);
     else if (this.#closed) this.close();
     else if (taker !== undefined) this.#give(taker);
+  }
+
+  /** The zeroes only make later writes faster. On a full disk, their space is returned to the log itself. */
+  #giveUpZeroes(): DiskFailure | undefined {
+    this.#zeroedTo = this.#segmentBytes;
+    try {
+      this.#next?.truncateNow(0);
+      this.#next?.truncateNow(this.#segmentBytes);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof DiskFailure)) throw error;
+      return error;
+    }
   }
 }

@@ -1,7 +1,9 @@
 /** `quoratectl snapshot save`: a copy of all data, which `quorateutl snapshot restore` turns into new members. */
 import { createHash } from 'node:crypto';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
+import { type FileHandle, open, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { faultText } from '../../../base/fault.js';
+import { rename, syncFile, syncFolder } from '../../../disk/platform.js';
 import { writeFailure } from '../../../disk/tool-failure.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
@@ -53,9 +55,10 @@ async function save(session: Session, path: string): Promise<string> {
   });
   try {
     const version = await receive(session, file);
-    await file.sync();
+    await syncFile(file.fd);
     await file.close();
     await rename(part, path);
+    await syncFolder(dirname(path));
     return version;
   } catch (cause) {
     await file.close().catch(() => {});

@@ -1,0 +1,80 @@
+/**
+ * The version of a data directory's format, in the file `member/format`. `docs/storage.md` lists the versions.
+ *
+ * Formats 1 and 2 have no such file, and their builds do not look for one. But before they touch anything else, they
+ * open `member/lock` as a file. So later formats have a folder of that name.
+ *
+ * Rule: a migration raises the version first, and changes the data afterwards. Each start completes what is left, so
+ * a kill may interrupt any step.
+ */
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { utf8 } from '../base/bytes.js';
+import { Unservable } from '../base/unservable.js';
+import { codeOf, syncFolderNow } from './platform.js';
+import { UnfinishedFile } from './unfinished-file.js';
+
+export const dataFormat = 3;
+
+export const formatFileOf = (dataDir: string): string => join(dataDir, 'member', 'format');
+/** The lock file of formats 1 and 2. */
+export const oldLockOf = (dataDir: string): string => join(dataDir, 'member', 'lock');
+
+const explanation = `This data directory has a format that older versions of Quorate cannot use; see ../format.
+They stop with "member/lock: is a directory". Start the version that last used this directory.
+`;
+
+/** Throws if this build must not touch the directory. Returns the recorded format, or undefined if there is none. */
+export function checkFormat(dataDir: string): number | undefined {
+  const path = formatFileOf(dataDir);
+  let content: string;
+  try {
+    content = readFileSync(path, 'utf8').trim();
+  } catch (cause) {
+    // Whoever opens the directory next reports what is wrong with it.
+    if (!existsSync(path)) return undefined;
+    throw cause;
+  }
+  if (!/^[1-9]\d{0,5}$/.test(content)) {
+    throw new Unservable(
+      `${path} is damaged: it does not hold the number of a data format`,
+      `if no newer version of Quorate has used this directory, write ${dataFormat} into the file`,
+    );
+  }
+  const format = Number(content);
+  if (format <= dataFormat) return format;
+  throw new Unservable(
+    `${path} names data format ${format}, but this version of Quorate reads formats up to ${dataFormat}; nothing was changed`,
+    'start the newer version that wrote this directory, or restore a backup with `quorateutl snapshot restore`',
+  );
+}
+
+/** Marks the directory as one of this build. It must be locked. Returns true if it was not marked before. */
+export function recordFormat(dataDir: string): boolean {
+  const isRecorded = checkFormat(dataDir) === dataFormat;
+  if (!isRecorded) {
+    const file = new UnfinishedFile(formatFileOf(dataDir), '.tmp');
+    try {
+      file.write(utf8(`${dataFormat}\n`));
+      file.finish();
+    } finally {
+      file.drop();
+    }
+  }
+  keepOldBuildsOut(dataDir);
+  return !isRecorded;
+}
+
+function keepOldBuildsOut(dataDir: string): void {
+  const folder = oldLockOf(dataDir);
+  const readme = join(folder, 'README');
+  if (existsSync(readme)) return;
+  if (statSync(folder, { throwIfNoEntry: false })?.isFile() === true) rmSync(folder);
+  try {
+    mkdirSync(folder, 0o700);
+  } catch (cause) {
+    if (codeOf(cause) !== 'EEXIST') throw cause;
+  }
+  syncFolderNow(join(dataDir, 'member'));
+  writeFileSync(readme, explanation, { mode: 0o600 });
+}

@@ -1,0 +1,140 @@
+/**
+ * Syncs, renames and locks files. No other module does, because the platforms differ:
+ *
+ * | | Linux | macOS | Windows |
+ * | --- | --- | --- | --- |
+ * | durable write | `O_DSYNC` | write, then sync: `O_DSYNC` leaves data in the drive's cache | write, then sync |
+ * | durable name | sync the folder | sync the folder | a folder cannot be synced; NTFS journals names |
+ * | rename | | | refused while a virus scanner has the file open, so it is retried |
+ * | lock | `F_OFD_SETLK` | `flock` | `LockFileEx`, which also keeps readers out |
+ *
+ * On macOS, Node's `fsync` and `fdatasync` flush the drive with `F_FULLFSYNC`. The locks are those that Go etcd takes.
+ */
+import * as fs from 'node:fs';
+import { createRequire } from 'node:module';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { withDescriptor } from './spare-descriptors.js';
+
+export const codeOf = (cause: unknown): string =>
+  cause instanceof Error && 'code' in cause ? String(cause.code) : 'UNKNOWN';
+
+/** The flag of `open` that makes each write durable, or 0 if each must be followed by a sync. */
+export const writeThroughFlag = (): number => (process.platform === 'linux' ? fs.constants.O_DSYNC : 0);
+
+/** Makes the content and the length of a file durable. */
+export function syncFileNow(descriptor: number): void {
+  fs.fdatasyncSync(descriptor);
+}
+
+export function syncFileThen(descriptor: number, done: (error: Error | null) => void): void {
+  fs.fdatasync(descriptor, done);
+}
+
+export function syncFile(descriptor: number): Promise<void> {
+  return new Promise((resolve, reject) => syncFileThen(descriptor, (error) => (error ? reject(error) : resolve())));
+}
+
+/**
+ * A folder may be writable but not readable, and some network and virtual file systems cannot sync one. Their journal
+ * has to suffice.
+ */
+const cannotSyncFolder = ['EACCES', 'EINVAL', 'ENOTSUP'];
+
+/** Makes the names in a folder durable. */
+export function syncFolderNow(path: string): void {
+  if (process.platform === 'win32') return;
+  let descriptor: number | undefined;
+  try {
+    descriptor = withDescriptor(() => fs.openSync(path, 'r'));
+    fs.fsyncSync(descriptor);
+  } catch (cause) {
+    if (!cannotSyncFolder.includes(codeOf(cause))) throw cause;
+  } finally {
+    if (descriptor !== undefined) fs.closeSync(descriptor);
+  }
+}
+
+export async function syncFolder(path: string): Promise<void> {
+  if (process.platform === 'win32') return;
+  let descriptor: number | undefined;
+  try {
+    const opened = withDescriptor(() => fs.openSync(path, 'r'));
+    descriptor = opened;
+    await new Promise<void>((resolve, reject) => fs.fsync(opened, (error) => (error ? reject(error) : resolve())));
+  } catch (cause) {
+    if (!cannotSyncFolder.includes(codeOf(cause))) throw cause;
+  } finally {
+    if (descriptor !== undefined) fs.closeSync(descriptor);
+  }
+}
+
+const renameTriesMax = 40;
+const renamePauseMs = 25;
+
+const mayRenameLater = (cause: unknown, tries: number): boolean =>
+  process.platform === 'win32' && tries < renameTriesMax && ['EPERM', 'EACCES', 'EBUSY'].includes(codeOf(cause));
+
+/** Replaces `to` if it is a file. The new name is durable once its folder is synced. */
+export function renameNow(from: string, to: string): void {
+  for (let tries = 1; ; tries++) {
+    try {
+      fs.renameSync(from, to);
+      return;
+    } catch (cause) {
+      if (!mayRenameLater(cause, tries)) throw cause;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, renamePauseMs);
+    }
+  }
+}
+
+export async function rename(from: string, to: string): Promise<void> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await fs.promises.rename(from, to);
+    } catch (cause) {
+      if (!mayRenameLater(cause, tries)) throw cause;
+      await sleep(renamePauseMs);
+    }
+  }
+}
+
+/** Whether a locked file can still be read by others. */
+export const locksAreAdvisory = (): boolean => process.platform !== 'win32';
+
+interface LockLibrary {
+  tryLock(descriptor: number, options: { readonly shared: boolean }): boolean;
+}
+
+/** The library, or why it cannot be loaded. */
+let lockLibrary: LockLibrary | string | undefined;
+
+function loadLockLibrary(): LockLibrary | string {
+  try {
+    return createRequire(import.meta.url)('fs-native-extensions') as LockLibrary;
+  } catch (cause) {
+    const [why] = String(cause instanceof Error ? cause.message : cause).split('\n');
+    return `the package fs-native-extensions cannot be loaded on this system: ${why}`;
+  }
+}
+
+/** Why this process cannot lock files, or undefined if it can. */
+export function whyNoLocks(): string | undefined {
+  lockLibrary ??= loadLockLibrary();
+  return typeof lockLibrary === 'string' ? lockLibrary : undefined;
+}
+
+/**
+ * Locks an open file until it is closed or the process ends. Returns false if somebody else has the lock, and throws if
+ * the file system has no locks. If `whyNoLocks` names a reason, it locks nothing and returns true.
+ */
+export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boolean {
+  lockLibrary ??= loadLockLibrary();
+  if (typeof lockLibrary === 'string') return true;
+  try {
+    return lockLibrary.tryLock(descriptor, { shared: kind === 'shared' });
+  } catch (cause) {
+    // POSIX allows EACCES for a lock that is taken, and SMB mounts use it. Windows reports EBUSY.
+    if (['EACCES', 'EBUSY'].includes(codeOf(cause))) return false;
+    throw cause;
+  }
+}

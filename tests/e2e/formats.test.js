@@ -1,0 +1,146 @@
+// Proves: a directory of each release opens whole, whether it was stopped or killed, and wherever its migration is
+// killed. Releases refuse today's format, and today's programs refuse a newer one, without changing a byte.
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Member } from '../harness/member.js';
+import { run } from '../harness/processes.js';
+import { commandOf, releases } from '../harness/programs.js';
+import { tempDir } from '../harness/scope.js';
+import { call, fillState, readState } from '../harness/stored-state.js';
+import { waitFor } from '../harness/wait.js';
+
+const kindsOf = (release) => (release === '1587504' ? {} : { users: true, v2: true });
+
+function hashesOf(dir) {
+  const entries = readdirSync(dir, { recursive: true, withFileTypes: true });
+  return entries.map((entry) => {
+    const path = join(entry.parentPath, entry.name);
+    return entry.isFile() ? `${path} ${createHash('md5').update(readFileSync(path)).digest('hex')}` : path;
+  });
+}
+
+/** The alarm among the state makes the member unhealthy. Resolves to false if the process ends instead. */
+async function serves(member) {
+  member.start();
+  const ask = () => call(member.url, 'memberList').catch((cause) => cause.message.includes('user name'));
+  await waitFor('the member to serve or to end', async () => !member.process.isRunning || (await ask()));
+  return member.process.isRunning;
+}
+
+async function writtenBy(t, release, signal) {
+  const kinds = kindsOf(release);
+  const flags = ['--snapshot-count=20', ...(kinds.v2 ? ['--enable-v2', '--bcrypt-cost=4'] : [])];
+  const member = await Member.create(t, { program: `quorate-${release}`, flags });
+  await member.start().ready();
+  await fillState(member.url, kinds);
+  const state = await readState(member.url, kinds);
+  await member.stop(signal);
+  member.program = 'quorate';
+  return { member, isWhole: async () => deepEqual(await readState(member.url, kinds), state) };
+}
+
+/** A module for `--require` that kills its process before the nth change to a file of the member, or of the catalog. */
+const killer = `
+const fs = require('node:fs');
+let left = Number(process.env.KILL_AT);
+const step = () => --left === 0 && process.kill(process.pid, 'SIGKILL');
+let hasBegun = false;
+for (const name of ['openSync', 'writeSync', 'writeFileSync', 'renameSync', 'rmSync', 'mkdirSync', 'fsyncSync', 'chmodSync']) {
+  const real = fs[name];
+  fs[name] = (target, ...rest) => {
+    hasBegun ||= String(target).endsWith('format.tmp');
+    if (hasBegun && target !== 2 && target !== 1) step();
+    return real(target, ...rest);
+  };
+}
+const { prototype } = Buffer;
+const { writeDoubleLE } = prototype;
+// The seal is encoded inside the transaction that migrates the catalog.
+prototype.writeDoubleLE = function (...args) {
+  if (hasBegun && this.length === 16) step();
+  return writeDoubleLE.apply(this, args);
+};
+require('node:module').syncBuiltinESMExports();
+`;
+
+for (const release of releases) {
+  for (const signal of ['SIGTERM', 'SIGKILL']) {
+    test(`a directory that ${release} has left at ${signal} opens whole, and is then refused by it`, async (t) => {
+      const { member, isWhole } = await writtenBy(t, release, signal);
+      match((await run(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir))).stdout, /no damage found/);
+      ok(await serves(member), member.process.tail);
+      await isWhole();
+      await member.stop(signal);
+      equal(readFileSync(join(member.dataDir, 'member', 'format'), 'utf8'), '3\n');
+      const before = hashesOf(member.dataDir);
+      member.program = `quorate-${release}`;
+      equal(await serves(member), false);
+      match(member.process.tail, /member\/lock/);
+      deepEqual(hashesOf(member.dataDir), before);
+      member.program = 'quorate';
+      ok(await serves(member));
+      await isWhole();
+    });
+  }
+
+  test(`the migration from ${release} survives a kill at each step`, async (t) => {
+    const { member, isWhole } = await writtenBy(t, release, 'SIGKILL');
+    const [original, preload] = [join(tempDir(t), 'original'), join(tempDir(t), 'killer.cjs')];
+    cpSync(member.dataDir, original, { recursive: true });
+    writeFileSync(preload, killer);
+    let step = 0;
+    for (let wasKilled = true; wasKilled; ) {
+      rmSync(member.dataDir, { recursive: true });
+      cpSync(original, member.dataDir, { recursive: true });
+      Object.assign(process.env, { NODE_OPTIONS: `--require=${preload}`, KILL_AT: String(++step) });
+      const started = serves(member);
+      delete process.env.NODE_OPTIONS;
+      wasKilled = !(await started);
+      equal(await member.stop('SIGKILL'), 'SIGKILL');
+      ok(await serves(member), `after step ${step}: ${member.process.tail}`);
+      await isWhole();
+      await member.stop('SIGKILL');
+    }
+    t.diagnostic(`${step} steps`);
+    ok(step > 10);
+  });
+
+  test(`a start waits for ${release} to leave the directory`, async (t) => {
+    const old = await Member.create(t, { program: `quorate-${release}` });
+    await old.start().ready();
+    const next = await Member.create(t, { flags: [`--data-dir=${old.dataDir}`] });
+    next.start();
+    await waitFor('the warning', () => next.process.tail.includes(`"used-by":"process ${old.process.pid}"`));
+    await old.stop();
+    await next.ready();
+  });
+}
+
+test('every program refuses a newer format by name, and changes nothing', async (t) => {
+  const member = await Member.create(t);
+  await member.start().ready();
+  await member.stop('SIGKILL');
+  const dir = member.dataDir;
+  writeFileSync(join(dir, 'member', 'format'), '4\r\n');
+  const before = hashesOf(dir);
+  const refusal = /member\/format names data format 4, but this version of Quorate reads formats up to 3/;
+  equal(await serves(member), false);
+  match(member.process.tail, refusal);
+  const out = join(tempDir(t), 'out');
+  for (const args of [
+    ['verify', '--data-dir', dir],
+    ['defrag', '--data-dir', dir],
+    ['migrate', '--data-dir', dir, '--target-version', '3.6'],
+    ['snapshot', 'save', out, '--data-dir', dir, '--despite-damage'],
+    ['export', dir, '--data-dir', out],
+    ['hashkv', dir],
+  ]) {
+    const { code, stderr } = await run(commandOf('quorateutl', ...args));
+    notEqual(code, 0);
+    match(stderr, refusal);
+  }
+  deepEqual(hashesOf(dir), before);
+});

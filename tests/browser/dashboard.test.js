@@ -63,3 +63,14 @@ test('a value with markup stays text', async () => {
     equal(await page.locator('main').locator('img, script').count(), 0);
   });
 });
+
+test('characters that would reverse text are shown as escapes, and survive an edit', async () => {
+  await etcd.put('reversed', 'a\u202eb', noLimit);
+  await etcd.put('key\u202e', '', noLimit);
+  await visit('keys/reversed', async (page) => {
+    await page.getByRole('treeitem', { name: 'key\\xe2\\x80\\xae' }).waitFor();
+    await page.locator('.text', { hasText: 'a\\u202eb' }).waitFor();
+    await page.getByRole('button', { name: 'Edit' }).click();
+    equal(await page.getByRole('textbox', { name: 'Value' }).inputValue(), 'a\u202eb');
+  });
+});

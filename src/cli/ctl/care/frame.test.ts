@@ -66,3 +66,14 @@ test('long lines are broken between words, and no name is too long', () => {
     match(lines.join(' ').replaceAll(/ +/g, ' '), /if one more fails, nothing can be written\./);
   }
 });
+
+test('names, URLs and versions stay text, also in suggested commands', () => {
+  const odd = { name: 'a\x1b[2J\u202e', peerUrls: ['http://h:1;reboot'], clusterId: 8n };
+  const members = [member(1), member(2, { version: '\u009b1' }), { ...member(3), ...odd }];
+  const lines = frameOf([{ atMs: 0, members, disks: new Map(), silentSinceMs: new Map() }], 300).map(
+    ({ text }) => text,
+  );
+  equal(/[\p{Cc}\p{Bidi_Control}]/u.test(lines.join('')), false);
+  const command = String.raw`member add $'a\x1b[2J\xe2\x80\xae' --peer-urls='http://h:1;reboot'`;
+  equal(lines.filter((line) => line.endsWith(command)).length, 1);
+});

@@ -1,13 +1,13 @@
 // Proves: an administrator can promote a learner at any member with a certificate alone, and can look at a cluster with
-// passwords that has lost its quorum, while strangers cannot.
-import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
+// passwords that has lost its quorum, while strangers cannot. A gRPC proxy opens nothing that a member keeps closed.
+import { deepEqual, doesNotMatch, equal, match, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Certificates } from '../harness/certificates.js';
 import { startCluster } from '../harness/cluster.js';
-import { Member } from '../harness/member.js';
-import { outputOf, run } from '../harness/processes.js';
+import { freePort, Member, startMember } from '../harness/member.js';
+import { outputOf, run, TestProcess } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
-import { tempDir } from '../harness/scope.js';
+import { defer, tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 
 const ctl = (member, ...args) => commandOf('quoratectl', `--endpoints=${member.url}`, ...args);
@@ -101,4 +101,39 @@ test('the doctor knows that a Go member without a quorum runs', async (t) => {
   const { code, stderr } = await run(ctl(left, '--user=root:secret', 'doctor'));
   notEqual(code, 0);
   match(stderr, /a member runs at .*, but has no leader/);
+});
+
+test('a gRPC proxy keeps no permission that its user has lost, and hides the internal leases', async (t) => {
+  const member = await startMember(t, { flags: ['--bcrypt-cost=4', '--enable-v2'] });
+  await waitFor('the v2 store', async () => (await fetch(`${member.url}/v2/keys/a?value=1`, { method: 'PUT' })).ok);
+  const direct = (...args) => outputOf(ctl(member, '--user=root:secret', ...args));
+  await enableAuth((...args) => ctl(member, ...args), '--new-user-password=secret');
+  for (const line of [
+    'user add ada:hers',
+    'role add r',
+    'user grant-role ada r',
+    'role grant-permission r read a',
+    'put a old',
+  ])
+    await direct(...line.split(' '));
+  const address = `127.0.0.1:${await freePort()}`;
+  const flags = [`--endpoints=${member.endpoint}`, `--listen-addr=${address}`, '--enable-pprof'];
+  const proxy = new TestProcess(commandOf('quorate', 'grpc-proxy', 'start', ...flags));
+  defer(t, () => proxy.stop('SIGKILL'));
+  await waitFor('the proxy', () => proxy.stderr.includes('started gRPC proxy'));
+  const url = `http://${address}`;
+
+  const root = (...args) => run(ctl({ url }, '--user=root:secret', ...args));
+  equal((await root('lease', 'list')).stdout, 'found 0 leases\n');
+  match((await root('lease', 'revoke', '7632000000000000')).stderr, /lease not found/);
+  equal((await root('endpoint', 'status')).code, 0);
+  equal((await fetch(`${url}/debug/pprof/heap.heapsnapshot`)).status, 403);
+
+  const watch = new TestProcess(ctl({ url }, '--user=ada:hers', 'watch', 'a', '--rev=1'));
+  defer(t, () => watch.stop('SIGKILL'));
+  await waitFor('the old value', () => watch.stdout.includes('old'));
+  await direct('role', 'revoke-permission', 'r', 'a');
+  await direct('put', 'a', 'new');
+  await waitFor('the end of the watch', () => !watch.isRunning || watch.stdout.includes('new'));
+  doesNotMatch(watch.stdout, /new/);
 });

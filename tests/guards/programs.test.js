@@ -86,7 +86,7 @@ test('errors show no secret', async (t) => {
     [await server('---discovery-password=hunter2')],
     [await server(), { ETCD_LISTEN_METRICS_URLS: `${url}/path` }],
     [file('discovery-config:\n  auth:\n    password: "hunter2\n')],
-    [file('discovery-config:\n  auth:\n    password: [hunter2]\n')],
+    [file('discovery-config:\n  auth:\n    password: |hunter2\n')],
     [file('discovery-config:\n  auth:\n    password: *hunter2\n')],
     [file('discovery-config:\n  auth:\n    password: a: hunter2\n')],
     [file(`listen-peer-urls: ${url}/path\n`)],

@@ -138,6 +138,28 @@ test('a learner is promoted once it has nearly the whole log, no matter which me
   equal(few.member(4).parts.members.member(id(4))?.isLearner, false);
 });
 
+test('a follower decides by itself if the leader does not know the token', () => {
+  const few = new FewMembers(3);
+  ledBy(few, 1);
+  connect(few);
+  add(few.member(1), { id: id(4), isLearner: true });
+  few.settle();
+  few.join(id(4));
+  few.pass(1000);
+  const { reconfiguration, member, members } = few.member(2).parts;
+  const outcomes = [1, member.committed].map((match) => {
+    const figures = answerOf(200, jsonText({ followers: [{ id: '4', match }] }));
+    few.answer = (_, { method }, answered) => answered(method === 'POST' ? answerOf(500, '') : figures);
+    const told = toldOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
+    few.until(() => told.length > 0, 'an answer');
+    return [told[0], members.member(id(4))?.isLearner];
+  });
+  deepEqual(outcomes, [
+    ['learnerNotReady', true],
+    [[1, 2, 3, 4], false],
+  ]);
+});
+
 test('a promotion that is requested without a leader waits for the next one, or times out', () => {
   const few = new FewMembers(3);
   ledBy(few, 1);

@@ -165,6 +165,14 @@ test('what is no token is refused, and not logged', () => {
     equal(refusalOf(tokens, token), `${malformed}: ${reason}`);
 });
 
+test('a key may be saved in UTF-16, and an encrypted one is named as such', () => {
+  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+  const saved = (more = {}) => privateKey.export({ type: 'pkcs8', format: 'pem', ...more }).toString();
+  tokensWith('ES256', { privateKey: Buffer.from(`\ufeff${saved()}`, 'utf16le') });
+  const encrypted = Buffer.from(saved({ cipher: 'aes-128-cbc', passphrase: 'secret' }));
+  throws(() => tokensWith('ES256', { privateKey: encrypted }), /the private key is encrypted with a passphrase/);
+});
+
 test('keys that cannot do their work are refused at once', () => {
   const refused = (algorithm: string, options: Partial<JsonWebTokenOptions>, message: string | RegExp) =>
     throws(() => tokensWith(algorithm, options), typeof message === 'string' ? { message } : message);

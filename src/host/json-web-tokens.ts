@@ -19,6 +19,8 @@ import {
 import type { Identity } from '../auth/caller.js';
 import type { Issued, Login, Tokens } from '../auth/tokens.js';
 import type { Logger } from '../base/logger.js';
+import { encryptedKeyText } from '../net/certificate-files.js';
+import { readPem, writePem } from '../net/x509/pem.js';
 
 /** Signs and verifies with one secret. */
 interface SecretAlgorithm {
@@ -201,7 +203,11 @@ const keyTypes = {
   EdDSA: { type: 'ed25519', name: 'Ed25519' },
 } as const;
 
-function keyIn(pem: Buffer, kind: 'private' | 'public', { family, curve }: KeyAlgorithm): KeyObject {
+function keyIn(file: Buffer, kind: 'private' | 'public', { family, curve }: KeyAlgorithm): KeyObject {
+  const { blocks } = readPem(file);
+  if (blocks.some(({ isEncrypted }) => isEncrypted))
+    throw new Error(`invalid key: the ${kind} key ${encryptedKeyText}`);
+  const pem = blocks.map(writePem).join('');
   let key: KeyObject;
   try {
     key = kind === 'private' ? createPrivateKey(pem) : createPublicKey(pem);

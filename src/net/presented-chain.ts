@@ -31,14 +31,16 @@ export class PresentedChains {
 
   /** Returns what `judge` says of the socket's chain. Call it once for a socket, because Node hands the list out once. */
   judged<Verdict extends { readonly ok: boolean }>(socket: TLSSocket, judge: (chain: Chain) => Verdict): Verdict {
-    if (!this.leaks) return judge(completeChain(socket));
-    const linked = linkedChain(socket.getPeerCertificate(true));
+    if (!this.leaks) return judge(orEmpty(() => completeChain(socket)));
+    const linked = orEmpty(() => linkedChain(socket.getPeerCertificate(true)));
+    // The hash must cover the leaf, or one owner would be judged by the certificates of another.
+    if (linked.length === 0) return judge(linked);
     const id = createHash('sha256').update(Buffer.concat(linked)).digest('base64');
     const known = this.#remembered.get(id);
     const likely = judge(known ?? linked);
     if (known !== undefined && likely.ok) this.#remember(id, known);
     if (likely.ok ? known !== undefined : this.#spareBytes <= 0) return likely;
-    const complete = completeChain(socket);
+    const complete = orEmpty(() => completeChain(socket));
     const verdict = judge(complete);
     if (verdict.ok || likely.ok) this.#remember(id, complete);
     if (!verdict.ok) for (const { length } of complete.slice(1)) this.#spareBytes -= overheadBytes + 2 * length;
@@ -55,6 +57,15 @@ export class PresentedChains {
 
 /** All connections share one, because the memory is that of the process. */
 export const presentedChains = new PresentedChains();
+
+/** A stranger chooses these certificates. If Node cannot read them, none count as presented. */
+function orEmpty(read: () => Chain): Chain {
+  try {
+    return read();
+  } catch {
+    return [];
+  }
+}
 
 function completeChain(socket: TLSSocket): Chain {
   const chain: Buffer[] = [];

@@ -77,14 +77,15 @@ const atGoLevel = (ciphers: string): string => (/(^|:)(?!TLS_)/.test(ciphers) ? 
 
 /** Leaves out authorities that have signed each other, because `getPeerCertificate` would follow them forever. */
 function withoutLoops(authorities: readonly Certificate[]): readonly Certificate[] {
-  const isRoot = ({ subject, issuer, keyId, issuerKeyId = keyId }: Certificate) =>
-    subject.id === issuer.id && issuerKeyId === keyId;
+  // Most are roots that share their name with no other, and need no closer look.
   const signed = new Map(
-    authorities.filter((each) => !isRoot(each)).map((each) => [each, new X509Certificate(each.raw)]),
+    authorities
+      .filter((each) => authorities.some((other) => other !== each && other.subject.id === each.issuer.id))
+      .map((each) => [each, new X509Certificate(each.raw)]),
   );
   return authorities.filter((authority) => {
     const start = signed.get(authority);
-    if (start === undefined) return true;
+    if (start === undefined || start.checkIssued(start)) return true;
     const issuersOf = (child: X509Certificate) =>
       [...signed.values()].filter((each) => each !== child && child.checkIssued(each));
     const above = new Set(issuersOf(start));

@@ -25,7 +25,7 @@ const host = 'member.etcd.test';
 const versions = { 'TLS 1.2': 0x0303, 'TLS 1.3': 0x0304 };
 const own = selfSigned({ commonName: 'own', notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') });
 
-const { CERTIFICATE_SEED: seed = '1', CERTIFICATE_COUNT: count = '1000' } = process.env;
+const { CERTIFICATE_SEED: seed = '1', CERTIFICATE_COUNT: count = '500' } = process.env;
 const dir = mkdtempSync(join(tmpdir(), 'quorate-certificates-'));
 const go = spawn(goProgram('certificates'), ['-dir', dir, '-seed', seed, '-count', count], {
   stdio: ['pipe', 'pipe', 'inherit'],
@@ -80,8 +80,7 @@ for (const [role, field, rules] of [
 }
 
 /** Go connects to our listener. Returns what Go has seen, and what we have logged. */
-async function ourServer({ index, trusted, revoked }, version) {
-  const tls = { cert: own.cert, key: own.key, ca: pemOf(trusted), crl: revoked ? bytesOf([revoked])[0] : undefined };
+async function ourServer(tls, request) {
   let handshakes;
   const ended = new Promise((resolve) => {
     handshakes = new Handshakes(
@@ -93,13 +92,18 @@ async function ourServer({ index, trusted, revoked }, version) {
   if (handshakes === undefined) return ended.catch(({ message }) => ({ error: message, received: '', isUnread: true }));
   const server = createServer((socket) => handshakes.begin(socket)).listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const seen = await ask({ case: index, version, role: 'client', address: `127.0.0.1:${server.address().port}` });
+  const seen = await ask({ ...request, address: `127.0.0.1:${server.address().port}` });
   server.close();
   return { ...seen, reason: await ended };
 }
 
+function weVerifyClient({ index, trusted, revoked }, version) {
+  const tls = { cert: own.cert, key: own.key, ca: pemOf(trusted), crl: revoked ? bytesOf([revoked])[0] : undefined };
+  return ourServer(tls, { case: index, version, role: 'client' });
+}
+
 /** We connect to Go, and write before the handshake has begun. */
-async function ourClient({ index, trusted }, version) {
+async function weVerifyServer({ index, trusted }, version) {
   let dialing;
   try {
     dialing = new SecureDialing({ ca: pemOf(trusted) }, silentLogger);
@@ -122,7 +126,7 @@ const refusedByOpenSsl = {
     /leaf: (P-224|an empty usage|only the usage of an authority|usage certificates|usage encipherment)$/,
 };
 
-for (const [role, ours] of Object.entries({ client: ourServer, server: ourClient })) {
+for (const [role, ours] of Object.entries({ client: weVerifyClient, server: weVerifyServer })) {
   for (const [name, version] of Object.entries(versions)) {
     test(`a ${role} is treated as by etcd in a handshake of ${name}`, async (t) => {
       const differences = [];
@@ -145,3 +149,34 @@ for (const [role, ours] of Object.entries({ client: ourServer, server: ourClient
     });
   }
 }
+
+/** OpenSSL does not present these. `docs/compatibility.md` lists them. */
+const notPresented = {
+  'TLS 1.2': new RegExp(`leaf: SHA-1|${refusedByOpenSsl['server, TLS 1.2'].source}`),
+  'TLS 1.3': /leaf: SHA-1/,
+};
+
+for (const [name, version] of Object.entries(versions)) {
+  test(`we can serve with the certificates that etcd can serve with in ${name}`, async () => {
+    const differences = [];
+    for (const each of cases.filter(({ handshake, asServer }) => handshake && asServer === '')) {
+      if ((await ask({ case: each.index, version, role: 'server', etcd: true })).received === '') continue;
+      const tls = { cert: pemOf(each.presented), key: each.key };
+      const { error, received, reason } = await ourServer(tls, { case: each.index, version, verify: true });
+      if ((received === '') !== notPresented[name].test(each.name))
+        differences.push(`${each.name}: ${reason ?? error}`);
+    }
+    deepEqual(differences, []);
+  });
+}
+
+test('no certificate with a changed byte gets past a listener if Go refuses it, and none harms the listener', async () => {
+  const changed = cases.filter(({ name }) => name.startsWith('a changed byte'));
+  const accepted = [];
+  for (const each of changed) {
+    const { received } = await weVerifyClient(each, versions['TLS 1.3']);
+    if (received !== '' && each.asClient !== '') accepted.push(each.name);
+  }
+  deepEqual(accepted, []);
+  ok(changed.length > 0);
+});

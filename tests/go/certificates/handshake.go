@@ -21,6 +21,8 @@ type request struct {
 	Address string
 	// Etcd puts etcd's own transport on the other side.
 	Etcd bool
+	// Verify makes this program etcd's client, which dials Address and verifies what it is presented.
+	Verify bool
 }
 
 type outcome struct {
@@ -30,6 +32,9 @@ type outcome struct {
 }
 
 func (r request) run(c *testCase) outcome {
+	if r.Verify {
+		return listen(tls.Client(must(net.Dial("tcp", r.Address)), must(clientConfig(c, r.Version))))
+	}
 	config := &tls.Config{
 		MinVersion: r.Version, MaxVersion: r.Version, InsecureSkipVerify: true, SessionTicketsDisabled: true,
 		GetCertificate:       func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &c.own, nil },
@@ -85,8 +90,17 @@ func etcdServer(c *testCase, listener net.Listener) error {
 	return err
 }
 
+func clientConfig(c *testCase, version uint16) (*tls.Config, error) {
+	info := transport.TLSInfo{TrustedCAFile: file("ca", pemOf("CERTIFICATE", c.Trusted...)), ServerName: host}
+	config, err := info.ClientConfig()
+	if err == nil {
+		config.MaxVersion = version
+	}
+	return config, err
+}
+
 func etcdClient(c *testCase, address string) error {
-	config, err := transport.TLSInfo{TrustedCAFile: file("ca", pemOf("CERTIFICATE", c.Trusted...)), ServerName: host}.ClientConfig()
+	config, err := clientConfig(c, tls.VersionTLS13)
 	if err == nil {
 		go func() { greet(tls.Dial("tcp", address, config)) }()
 	}

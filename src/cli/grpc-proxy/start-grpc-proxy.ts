@@ -118,7 +118,7 @@ function upstreamOf(settings: GrpcProxySettings, log: Logger): ChannelOptions {
     log.warn(
       '--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS certificates. This option should be enabled only for testing purposes.',
     );
-  return { tls, syncIntervalMs, keepaliveTimeMs, keepaliveTimeoutMs, log };
+  return { tls, syncIntervalMs, keepaliveTimeMs, keepaliveTimeoutMs, detectsHistoryReset: true, log };
 }
 
 /** With client certificates, members would take the name in ours for the user of every client without a token. */

@@ -22,16 +22,28 @@ test('expressions mean what they mean in cron', () => {
     ['0 0 * * 7', '2026-01-04T00:00', '2026-01-11T00:00'],
     ['0 0 29 2 *', '2028-02-29T00:00', '2032-02-29T00:00'],
     ['@yearly', '2027-01-01T00:00'],
+    ['@annually', '2027-01-01T00:00'],
+    [' @Midnight\n', '2026-01-02T00:00', '2026-01-03T00:00'],
+    ['@minutely', '2026-01-01T00:01'],
+    ['0 0 * * SAT-SUN', '2026-01-03T00:00', '2026-01-04T00:00', '2026-01-10T00:00'],
+    ['0 0 * * 6-0', '2026-01-03T00:00', '2026-01-04T00:00', '2026-01-10T00:00'],
+    ['0 0 * * SUN-SUN', '2026-01-04T00:00', '2026-01-11T00:00'],
+    ['0 0 * * 7-1', '2026-01-04T00:00', '2026-01-05T00:00', '2026-01-11T00:00'],
+    ['0 0 ? * friday-Monday/3', '2026-01-02T00:00', '2026-01-05T00:00', '2026-01-09T00:00'],
+    ['0 0 1 NOV-February ?', '2026-02-01T00:00', '2026-11-01T00:00', '2026-12-01T00:00', '2027-01-01T00:00'],
   ];
   for (const [expression, ...times] of cases)
     deepEqual(timesOf(new Cron(expression), '2026-01-01T00:00Z', times.length), times, expression);
 });
 
 test('an error names what is wrong, and what would be right', () => {
-  throws(() => new Cron('0 3 * *'), /it needs minute, hour, day of the month, month, day of the week/);
-  throws(() => new Cron('60 * * * *'), /'60' is no minute: use 0 to 59/);
-  throws(() => new Cron('* * * JANUARY *'), /'JANUARY' is no month: use 1 to 12, or JAN, FEB/);
-  throws(() => new Cron('* 5-3 * * *'), /'5-3' is no hour/);
+  throws(() => new Cron('0 3 * *'), /must have five fields: minute, hour, day of the month, month, day of the week/);
+  throws(() => new Cron('60 * * * *'), /'60' is not a valid minute: use 0 to 59/);
+  throws(() => new Cron('* * * JANVIER *'), /'JANVIER' is not a valid month: use 1 to 12, or JAN, FEB/);
+  throws(() => new Cron('* 5-3 * * *'), /'5-3' is not a valid hour/);
+  throws(() => new Cron('@reboot'), /'@reboot' is not supported: use @yearly/);
+  throws(() => new Cron('@every 5m'), /or { everySeconds }/);
+  throws(() => new Cron('constructor'), /must have five fields/);
   throws(() => new Cron('0 0 30 2 *'), /never comes/);
   throws(() => new Cron('* * * * *', 'Mars/Base'), /Mars/);
 });

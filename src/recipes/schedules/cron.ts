@@ -10,24 +10,31 @@ interface Field {
   readonly name: string;
   readonly min: number;
   readonly max: number;
-  readonly words?: string;
+  /** The names of the values from `min` on. Their first three letters do too. */
+  readonly words?: readonly string[];
 }
+
+const monthNames = 'JANUARY FEBRUARY MARCH APRIL MAY JUNE JULY AUGUST SEPTEMBER OCTOBER NOVEMBER DECEMBER'.split(' ');
+const weekdayNames = 'SUNDAY MONDAY TUESDAY WEDNESDAY THURSDAY FRIDAY SATURDAY'.split(' ');
 
 const fields: readonly Field[] = [
   { name: 'minute', min: 0, max: 59 },
   { name: 'hour', min: 0, max: 23 },
   { name: 'day of the month', min: 1, max: 31 },
-  { name: 'month', min: 1, max: 12, words: ' JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC' },
-  { name: 'day of the week', min: 0, max: 7, words: 'SUN MON TUE WED THU FRI SAT' },
+  { name: 'month', min: 1, max: 12, words: monthNames },
+  { name: 'day of the week', min: 0, max: 7, words: weekdayNames },
 ];
 
-const shorthands: Readonly<Record<string, string>> = {
-  '@yearly': '0 0 1 1 *',
-  '@monthly': '0 0 1 * *',
-  '@weekly': '0 0 * * 0',
-  '@daily': '0 0 * * *',
-  '@hourly': '0 * * * *',
-};
+const shorthands = new Map([
+  ['@yearly', '0 0 1 1 *'],
+  ['@annually', '0 0 1 1 *'],
+  ['@monthly', '0 0 1 * *'],
+  ['@weekly', '0 0 * * 0'],
+  ['@daily', '0 0 * * *'],
+  ['@midnight', '0 0 * * *'],
+  ['@hourly', '0 * * * *'],
+  ['@minutely', '* * * * *'],
+]);
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -50,9 +57,7 @@ export class Cron {
   /** Throws if the expression or the time zone is invalid, or the expression names a day that never comes. */
   constructor(expression: string, timeZone = 'UTC') {
     this.#clock = new LocalClock(timeZone);
-    const parts = (shorthands[expression] ?? expression).trim().split(/\s+/);
-    if (parts.length !== fields.length)
-      throw new TypeError(`'${expression}' is no schedule: it needs ${fields.map(({ name }) => name).join(', ')}`);
+    const parts = partsOf(expression);
     const [minutes, hours, days, months, weekdays] = fields.map((field, i) => valuesOf(field, parts[i] ?? ''));
     const none = new Set<number>();
     this.#minutes = minutes ?? none;
@@ -108,28 +113,42 @@ export class Cron {
   }
 }
 
+function partsOf(expression: string): readonly string[] {
+  const text = expression.trim();
+  const parts = (shorthands.get(text.toLowerCase()) ?? text).split(/\s+/);
+  if (parts[0]?.startsWith('@'))
+    throw new TypeError(`'${text}' is not supported: use ${[...shorthands.keys()].join(', ')}, or { everySeconds }`);
+  if (parts.length !== fields.length)
+    throw new TypeError(`'${text}' must have five fields: ${fields.map(({ name }) => name).join(', ')}`);
+  // Quartz and Kubernetes write `?` for a kind of day that does not matter.
+  return parts.map((part) => (part === '?' ? '*' : part));
+}
+
 /** Reads `*`, `5`, `MON`, `1-5`, `*\/15`, `10-30/5`, and several of them between commas. */
 function valuesOf(field: Field, text: string): ReadonlySet<number> {
   const values = new Set<number>();
+  // Weeks and years go round, so `FRI-MON` is a range, and Sunday is both 0 and 7.
+  const period = field.words?.length ?? Number.POSITIVE_INFINITY;
   for (const part of text.split(',')) {
     const [, first = '', last, step = '1'] = /^(\*|\w+)(?:-(\w+))?(?:\/([1-9]\d*))?$/.exec(part) ?? [];
     const from = first === '*' ? field.min : numberOf(field, first);
     const openEnd = first === '*' || part.includes('/') ? field.max : from;
-    const to = last === undefined ? openEnd : numberOf(field, last);
-    if (!(from <= to)) throw new TypeError(`'${part}' is no ${field.name}: ${rangeOf(field)}`);
-    for (let value = from; value <= to; value += Number(step)) values.add(value);
+    const end = last === undefined ? openEnd : numberOf(field, last);
+    const to = end < from && field.words !== undefined ? end + period : end;
+    if (!(from <= to)) throw new TypeError(`'${part}' is not a valid ${field.name}: ${rangeOf(field)}`);
+    for (let value = from; value <= to; value += Number(step)) values.add(field.min + ((value - field.min) % period));
   }
-  // Sunday has two numbers.
-  if (field.max === 7 && values.has(7)) values.add(0);
   return values;
 }
 
-/** NaN for what is no value of the field. */
-function numberOf({ min, max, words = '' }: Field, text: string): number {
-  const word = /^[A-Za-z]{3}$/.test(text) ? words.split(' ').indexOf(text.toUpperCase()) : -1;
-  const value = word >= 0 ? word : /^\d+$/.test(text) ? Number(text) : Number.NaN;
+/** NaN if the text is not a value of the field. */
+function numberOf({ min, max, words = [] }: Field, text: string): number {
+  const word = words.findIndex((word) => [word, short(word)].includes(text.toUpperCase()));
+  const value = word >= 0 ? min + word : /^\d+$/.test(text) ? Number(text) : Number.NaN;
   return value >= min && value <= max ? value : Number.NaN;
 }
 
+const short = (word: string) => word.slice(0, 3);
+
 const rangeOf = ({ min, max, words }: Field) =>
-  `use ${min} to ${max}${words === undefined ? '' : `, or ${words.trim().replaceAll(' ', ', ')}`}, or * for all`;
+  `use ${min} to ${max}${words === undefined ? '' : `, or ${words.map(short).join(', ')}`}, or * for all`;

@@ -9,6 +9,8 @@ import {
   untilDeleted,
 } from '../client/index.js';
 import { explained } from './explained.js';
+import { checkedName } from './names.js';
+import { RestoreListener } from './restore-listener.js';
 
 export interface Barrier {
   /**
@@ -30,12 +32,18 @@ export interface Barrier {
  * Go programs that use `recipe.NewBarrier` with the same name wait for the same barrier.
  */
 export function barrier(etcd: Namespace, name: string): Barrier {
+  checkedName(name, 'the name of a barrier');
   const what = `barrier '${name}'`;
   const wait = async (signal: AbortSignal | undefined) => {
-    const { pairs, revision } = await retry(() => etcd.list(name, { signal }), signal);
-    const [pair] = pairs;
-    if (pair === undefined) return;
-    await untilDeleted(etcd, { key: name, createRevision: pair.createRevision, revision }, signal);
+    for (;;) {
+      using restore = new RestoreListener(etcd);
+      const { pairs, revision } = await retry(() => etcd.list(name, { signal }), signal);
+      const [pair] = pairs;
+      if (pair === undefined) return;
+      await untilDeleted(etcd, { key: name, createRevision: pair.createRevision, revision }, signal);
+      // A restore may have replaced the key by an older one. Then the barrier is still up.
+      if (!restore.signal.aborted) return;
+    }
   };
   return {
     async hold({ lease, ...options } = {}) {

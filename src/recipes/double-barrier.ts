@@ -1,7 +1,9 @@
 /** Double barriers: a group begins together, and ends together. */
 import { randomUUID } from 'node:crypto';
+import { anyOf } from '../base/any-of.js';
 import {
   type Acquired,
+  type CallOptions,
   type Limits,
   LockHandle,
   type LockOptions,
@@ -14,6 +16,8 @@ import {
   type WaitQueueEntry,
 } from '../client/index.js';
 import { explained } from './explained.js';
+import { checkedName, childOf } from './names.js';
+import { RestoreListener } from './restore-listener.js';
 
 export interface DoubleBarrier {
   /** Resolves when `size` have entered. Rejects with `BarrierFullError` if so many have entered before. */
@@ -29,16 +33,26 @@ export class BarrierFullError extends Error {
 export class BarrierEntry extends LockHandle {
   readonly #group: Group;
   readonly #place: WaitQueueEntry;
+  readonly #restore: RestoreListener;
 
   constructor(won: Acquired, group: Group) {
     super(won);
     this.#group = group;
     this.#place = won.place;
+    this.#restore = new RestoreListener(group.etcd);
   }
 
-  /** Resolves when all have left. */
-  leave(limits: Limits = {}): Promise<void> {
-    return explained(this.#group.what, this.#leave(signalOf(limits)));
+  /** Resolves when all have left. Rejects with `HistoryResetError` if the cluster was restored since the group began. */
+  async leave(limits: Limits = {}): Promise<void> {
+    const restored = this.#restore.signal;
+    restored.throwIfAborted();
+    await explained(this.#group.what, this.#leave(anyOf(restored, signalOf(limits))));
+  }
+
+  /** Leaves without waiting for the others. */
+  override release(options?: CallOptions): Promise<void> {
+    this.#restore[Symbol.dispose]();
+    return super.release(options);
   }
 
   /** The first that entered leaves last, and the others wait for it. So do Go's. */
@@ -50,9 +64,9 @@ export class BarrierEntry extends LockHandle {
       const isFirst = first?.createRevision === this.#place.revision;
       if (last === undefined || (isFirst && keys.length === 1)) {
         await this.#group.end(signal);
-        return this.release();
+        return this.release({ signal });
       }
-      if (!isFirst) await this.release();
+      if (!isFirst) await super.release({ signal });
       const awaited = isFirst ? last : (first ?? last);
       await untilDeleted(this.#group.etcd, { ...awaited, revision }, signal);
     }
@@ -101,9 +115,11 @@ class Group {
 
   async members(signal: AbortSignal | undefined, maxCreateRevision = this.#opened) {
     const options = { sortBy: 'createRevision', keysOnly: true, maxCreateRevision, signal } as const;
-    const list = () => this.etcd.list({ prefix: `${this.#name}/waiters/` }, options);
-    const { pairs, revision } = await retry(list, signal);
-    const keys = pairs.map(({ keyBytes: key, createRevision }) => ({ key, createRevision }));
+    const prefix = `${this.#name}/waiters/`;
+    const { pairs, revision } = await retry(() => this.etcd.list({ prefix }, options), signal);
+    // The other keys belong to a barrier whose name is this prefix.
+    const members = pairs.filter(({ key }) => childOf(prefix)(key) && key !== `${prefix}ready`);
+    const keys = members.map(({ keyBytes: key, createRevision }) => ({ key, createRevision }));
     return { keys, revision };
   }
 
@@ -128,6 +144,9 @@ class Group {
  * Go programs that use `recipe.NewDoubleBarrier` with the same name and size belong to the group.
  */
 export function doubleBarrier(etcd: Namespace, name: string, size: number): DoubleBarrier {
+  checkedName(name, 'the name of a double barrier');
+  if (!Number.isInteger(size) || size < 1)
+    throw new RangeError(`double barrier '${name}': the size must be a whole number of at least 1, not ${size}`);
   return {
     async enter(options = {}) {
       const group = new Group(etcd, name, size);

@@ -4,13 +4,14 @@
  * number there, so that we need not list all items to find it.
  */
 import { randomUUID } from 'node:crypto';
-import { type LockOptions, type Namespace, type Pair, retry } from '../client/index.js';
+import { type Limits, type LockOptions, type Namespace, type Pair, retry, signalOf } from '../client/index.js';
 import { explained } from './explained.js';
 import { takeFirst } from './go-queue.js';
+import { checkedName, numbered } from './names.js';
 
 export interface GoPriorityQueue {
   /** Items with a smaller priority, from 0 to 65,535, come first. */
-  add(value: string | Uint8Array, priority: number, options?: { readonly signal?: AbortSignal }): Promise<void>;
+  add(value: string | Uint8Array, priority: number, limits?: Limits): Promise<void>;
   /** Removes the first item, and waits if there is none. */
   take(options?: LockOptions): Promise<Pair>;
 }
@@ -23,13 +24,14 @@ const priorityMax = 65_535;
  *     await goPriorityQueue(etcd, 'jobs').add('42.png', 5);
  */
 export function goPriorityQueue(etcd: Namespace, name: string): GoPriorityQueue {
+  checkedName(name, 'the name of a priority queue');
   const what = `priority queue '${name}'`;
   return {
-    async add(value, priority, { signal } = {}) {
+    async add(value, priority, limits = {}) {
       if (!Number.isInteger(priority) || priority < 0 || priority > priorityMax)
-        throw new RangeError(`${what}: the priority ${priority} is not from 0 to ${priorityMax}`);
+        throw new RangeError(`${what}: the priority must be a whole number from 0 to ${priorityMax}, not ${priority}`);
       const items = `${name}/${String(priority).padStart(5, '0')}`;
-      await explained(what, addLast(etcd, items, value, signal));
+      await explained(what, addLast(etcd, items, value, signalOf(limits)));
     },
     take: (options = {}) => explained(what, takeFirst(etcd, name, options)),
   };
@@ -65,7 +67,13 @@ function numberIn(counter: Pair | undefined): number | undefined {
 }
 
 async function lastNumber(etcd: Namespace, items: string, signal: AbortSignal | undefined): Promise<number> {
-  const options = { sortBy: 'key', order: 'descending', limit: 1, keysOnly: true, signal } as const;
-  const { pairs } = await retry(() => etcd.list({ prefix: `${items}/` }, options), signal);
-  return pairs[0] === undefined ? -1 : Number(pairs[0].key.slice(items.length + 1));
+  const last = async (limit: number) => {
+    const options = { sortBy: 'key', order: 'descending', limit, keysOnly: true, signal } as const;
+    const { pairs } = await retry(() => etcd.list(numbered(`${items}/`), options), signal);
+    return pairs.map(({ key }) => key.slice(items.length + 1));
+  };
+  const isNumber = (rest: string) => /^\d{16}$/.test(rest);
+  const found = await last(1);
+  // The keys of a longer name may hide ours. Then all are read.
+  return Number((found.every(isNumber) ? found : await last(0)).find(isNumber) ?? -1);
 }

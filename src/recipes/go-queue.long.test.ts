@@ -30,7 +30,10 @@ test('items of a smaller priority come first, and among those the older ones', a
   const jobs = goPriorityQueue(etcd, 'urgent');
   for (const [value, priority] of Object.entries({ a: 5, b: 65_535, c: 0, d: 5 })) await jobs.add(value, priority);
   deepEqual(await take(jobs, 4), ['c', 'a', 'd', 'b']);
-  await rejects(jobs.add('x', -1), /priority queue 'urgent': the priority -1 is not from 0 to 65535/);
+  await rejects(
+    jobs.add('x', -1),
+    /priority queue 'urgent': the priority must be a whole number from 0 to 65535, not -1/,
+  );
 });
 
 test('those who add at the same time get different numbers, also after Go has added', async () => {

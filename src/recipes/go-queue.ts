@@ -5,6 +5,9 @@
 import { randomInt, randomUUID } from 'node:crypto';
 import { anyOf } from '../base/any-of.js';
 import {
+  abortable,
+  LeaseEndedError,
+  type Limits,
   type LockOptions,
   type Namespace,
   type Pair,
@@ -14,10 +17,11 @@ import {
   WaitQueue,
 } from '../client/index.js';
 import { explained } from './explained.js';
+import { checkedName, childOf, firstOwn } from './names.js';
 
 export interface GoQueue {
   /** If the connection breaks meanwhile, the item may be added twice, but it is not lost. */
-  add(value: string | Uint8Array, options?: { readonly signal?: AbortSignal }): Promise<void>;
+  add(value: string | Uint8Array, limits?: Limits): Promise<void>;
   /**
    * Removes the first item, and waits if there is none. If this rejects because the connection has broken, an item may be
    * lost.
@@ -34,9 +38,11 @@ const choiceMax = 32;
  *     await goQueue(etcd, 'jobs').add('42.png');
  */
 export function goQueue(etcd: Namespace, name: string): GoQueue {
+  checkedName(name, 'the name of a queue');
   const what = `queue '${name}'`;
   return {
-    async add(value, { signal } = {}) {
+    async add(value, limits = {}) {
+      const signal = signalOf(limits);
       const spot = etcd.at(`${name}/${nanoseconds()}-${randomUUID()}`);
       const txn = etcd.txn().if(spot.version.equals(0)).then(spot.put(value));
       await explained(
@@ -58,17 +64,26 @@ function nanoseconds(): bigint {
 }
 
 export async function takeFirst(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
-  const limit = signalOf(options);
-  const first = await takeNow(etcd, name, limit);
-  if (typeof first === 'object') return first;
-  // Only the first of all who wait watches the queue. Go takes each key that begins with the name, so this one must not.
-  const line = `__${name}/idle`;
-  const { place, leave } = await new WaitQueue(etcd, line, { key: `${line}/${randomUUID()}` }).wait('', {
-    ...options,
-    signal: limit,
-  });
-  const { lease } = place;
-  const signal = anyOf(lease.signal, limit);
+  const signal = signalOf(options);
+  for (;;) {
+    const first = await takeNow(etcd, name, signal);
+    if (typeof first === 'object') return first;
+    try {
+      return await takeInTurn(etcd, name, { ...options, signal });
+    } catch (cause) {
+      // Nothing is held yet, so the wait can begin again with another lease.
+      if (options.lease !== undefined || !(cause instanceof LeaseEndedError && cause.how === 'lost')) throw cause;
+    }
+  }
+}
+
+/** Only the first of all who wait watches the queue. */
+async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
+  // Go takes each key that begins with the name, so this one must not.
+  const idle = `__${name}/idle`;
+  const waiters = new WaitQueue(etcd, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
+  const { place, leave } = await waiters.wait('', options);
+  const signal = anyOf(place.lease.signal, options.signal);
   try {
     for (;;) {
       const found = await takeNow(etcd, name, signal);
@@ -80,16 +95,29 @@ export async function takeFirst(etcd: Namespace, name: string, options: LockOpti
   }
 }
 
+/** What follows the name in the key of an item: one segment, or a priority and a number. Others belong to longer names. */
+const itemShape = /^(?:[^/]*|\d{5}\/\d{16})$/;
+
 /** Resolves to the revision in which the queue was empty, if there is nothing to take. */
 async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | undefined): Promise<Pair | number> {
-  for (let choice = 1; ; choice = Math.min(choice * 2, choiceMax)) {
-    const list = () => etcd.list({ prefix: `${name}/` }, { limit: choice, signal });
-    const { pairs, revision } = await retry(list, signal);
+  // A zero follows the slash in ASCII.
+  const all = { from: `${name}/`, to: `${name}0` };
+  const isOwn = (key: string) => itemShape.test(key.slice(all.from.length));
+  for (let limit = 1; ; limit = Math.min(limit * 2, choiceMax)) {
+    const { pairs, revision } = await firstOwn(etcd, all, { isOwn, limit, signal });
     const pair = pairs[randomInt(Math.max(pairs.length, 1))];
     if (pair === undefined) return revision;
-    const spot = etcd.at(pair.keyBytes);
-    // This is not repeated: if an answer was lost, nobody could tell whether the item is ours.
-    const { succeeded } = await etcd.txn().if(spot.modRevision.equals(pair.modRevision)).then(spot.delete()).commit();
-    if (succeeded) return pair;
+    if (await remove(etcd, pair, signal)) return pair;
   }
+}
+
+/** Resolves to false if somebody else was faster. If the caller gives up meanwhile, the item is put back. */
+async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefined): Promise<boolean> {
+  const item = etcd.at(pair.keyBytes);
+  // This is not repeated: if an answer was lost, nobody could tell whether the item is ours.
+  const removal = etcd.txn().if(item.modRevision.equals(pair.modRevision)).then(item.delete()).commit();
+  const putBack = async ({ succeeded }: { readonly succeeded: boolean }) => {
+    if (succeeded) await etcd.txn().if(item.version.equals(0)).then(item.put(pair.valueBytes)).commit();
+  };
+  return (await abortable(removal, signal, putBack)).succeeded;
 }

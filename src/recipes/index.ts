@@ -19,20 +19,20 @@ export { type GoPriorityQueue, goPriorityQueue } from './go-priority-queue.js';
 export { type GoQueue, goQueue } from './go-queue.js';
 export type { Message } from './messages/messages.js';
 export { type SubscribeOptions, type Topic, type TopicOptions, topic } from './messages/topic.js';
-export { type Lead, type LeadingOptions, whileLeading } from './presence/leading.js';
+export { type LeaderCallback, type LeadingOptions, whileLeading } from './presence/leading.js';
 export type { Presence, PresenceEvents, PresenceOptions } from './presence/presence.js';
-export type { Roster, RosterEvents } from './presence/roster.js';
+export type { Roster, RosterEvents, RosterOptions } from './presence/roster.js';
 export type { Item, ReleaseOptions } from './queue/item.js';
-export { type AddOptions, type Queue, type QueueOptions, queue } from './queue/queue.js';
+export { type AddOptions, type JsonQueueOptions, type Queue, type QueueOptions, queue } from './queue/queue.js';
 export type { StartCondition } from './queue/start.js';
 export { type ReadWriteLock, readWriteLock } from './read-write-lock.js';
 export {
-  type Run,
   type Schedule,
+  type ScheduledRun,
   type ScheduleEvents,
   type ScheduleOptions,
+  type ScheduleSpec,
   schedule,
-  type When,
 } from './schedules/schedule.js';
 export { type Semaphore, semaphore } from './semaphore.js';
 export { type Balance, leastCalls, random, roundRobin, weighted } from './services/balance.js';
@@ -42,4 +42,4 @@ export type { Instances, InstancesOptions, PickOptions, UseOptions } from './ser
 export { type RegisterOptions, type Registration, type Service, service } from './services/service.js';
 export { type ResultOptions, type Task, TaskFailedError } from './tasks/task.js';
 export { type SubmitOptions, type Tasks, type TasksOptions, tasks, type WorkOptions } from './tasks/tasks.js';
-export type { AssignedTask, Work, Worker, WorkerEvents } from './tasks/worker.js';
+export type { AssignedTask, TaskHandler, Worker, WorkerEvents } from './tasks/worker.js';

@@ -2,6 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { LockHandle, type LockOptions, type Namespace, WaitQueue } from '../client/index.js';
 import { explained } from './explained.js';
+import { checkedName, childOf } from './names.js';
 
 export interface ReadWriteLock {
   /** Resolves when no writer holds the lock or has come earlier. */
@@ -18,8 +19,13 @@ export interface ReadWriteLock {
  * Go programs that use `recipe.NewRWMutex` with the same name share the lock.
  */
 export function readWriteLock(etcd: Namespace, name: string): ReadWriteLock {
-  const take = async (kind: 'read' | 'write', rivals: string, options: LockOptions = {}) => {
-    const line = new WaitQueue(etcd, name, { key: `${name}/${kind}/${randomUUID()}`, rivals });
+  checkedName(name, 'the name of a read-write lock');
+  const [isReader, isWriter] = [childOf(`${name}/read/`), childOf(`${name}/write/`)];
+  // A writer also waits for a plain lock of the same name, as it does in Go.
+  const isPlain = childOf(`${name}/`);
+  const filter = (key: string) => isReader(key) || isWriter(key) || isPlain(key);
+  const take = async (kind: 'read' | 'write', prefix: string, options: LockOptions = {}) => {
+    const line = new WaitQueue(etcd, name, { key: `${name}/${kind}/${randomUUID()}`, prefix, filter });
     return new LockHandle(await explained(`read-write lock '${name}'`, line.wait('', options)));
   };
   return {

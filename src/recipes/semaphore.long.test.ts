@@ -71,5 +71,7 @@ test('whoever waits and has its key deleted is told', async () => {
 
 test('a size must be a number of holders', () => {
   for (const size of [0, 1.5, Number.NaN])
-    throws(() => semaphore(etcd, 'odd', size), { message: `semaphore 'odd': ${size} is no number of holders` });
+    throws(() => semaphore(etcd, 'odd', size), {
+      message: `semaphore 'odd': the size must be a whole number of at least 1, not ${size}`,
+    });
 });

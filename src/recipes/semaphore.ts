@@ -11,12 +11,14 @@ import {
   LockHandle,
   type LockOptions,
   type Namespace,
+  type Pair,
   retry,
   untilChanged,
   WaitQueue,
   type WaitQueueEntry,
 } from '../client/index.js';
 import { explained } from './explained.js';
+import { checkedName, childOf } from './names.js';
 
 export interface Semaphore {
   /** Resolves when fewer than `size` others hold the semaphore, in the order in which they came. */
@@ -29,7 +31,9 @@ export interface Semaphore {
  *     await using permit = await semaphore(etcd, 'crawlers', 5).acquire();
  */
 export function semaphore(etcd: Namespace, name: string, size: number): Semaphore {
-  if (!Number.isInteger(size) || size < 1) throw new RangeError(`semaphore '${name}': ${size} is no number of holders`);
+  checkedName(name, 'the name of a semaphore');
+  if (!Number.isInteger(size) || size < 1)
+    throw new RangeError(`semaphore '${name}': the size must be a whole number of at least 1, not ${size}`);
   return {
     async acquire(options = {}) {
       const line = new WaitQueue(etcd, name, { key: `${name}/${randomUUID()}` });
@@ -45,24 +49,48 @@ interface Waiting {
   readonly place: WaitQueueEntry;
 }
 
-async function untilIn(etcd: Namespace, { name, size, place }: Waiting, signal: AbortSignal): Promise<void> {
-  const line = { prefix: `${name}/` };
-  const order = { sortBy: 'createRevision', keysOnly: true } as const;
-  const first = etcd.at(line).list({ ...order, limit: size + 1 });
-  const older = { maxCreateRevision: place.revision - 1, limit: 1 } as const;
-  const before = etcd.at(line).list({ ...order, order: 'descending', ...older });
-  const look = etcd.txn().if(place.isKept).then(first, before);
+/** Where a waiter stands. */
+interface Position {
+  /** The number of those before it, counted up to `size + 1` at least. */
+  readonly ahead: number;
+  readonly predecessor: Pair | undefined;
+  readonly isLast: boolean;
+  readonly revision: number;
+}
+
+async function untilIn(etcd: Namespace, waiting: Waiting, signal: AbortSignal): Promise<void> {
+  const { name, size, place } = waiting;
+  const all = { prefix: `${name}/` };
   for (;;) {
-    const { succeeded, results, revision } = await retry(() => look.commit({ signal }), signal);
-    if (!succeeded) throw new LockEndedError('lost', `'${place.key}' was deleted`);
-    const ahead = results[0].pairs.filter(({ createRevision }) => createRevision < place.revision).length;
-    const isLast = results[0].count === ahead + 1;
+    const { ahead, predecessor, isLast, revision } = await positionOf(etcd, waiting, signal);
     if (ahead < size) return isLast ? undefined : tellNext(etcd, place, signal);
     const next = { revision: revision + 1, signal };
-    const [last] = results[1].pairs;
-    if (ahead === size) await untilChanged(etcd, line, { ...next, only: 'delete' });
-    else await untilChanged(etcd, last?.keyBytes ?? line, next);
+    if (ahead === size) await untilChanged(etcd, all, { ...next, only: 'delete' });
+    else await untilChanged(etcd, predecessor?.keyBytes ?? all, next);
   }
+}
+
+async function positionOf(etcd: Namespace, { name, size, place }: Waiting, signal: AbortSignal): Promise<Position> {
+  const all = etcd.at({ prefix: `${name}/` });
+  const isOwn = childOf(`${name}/`);
+  const order = { sortBy: 'createRevision', keysOnly: true } as const;
+  const older = { ...order, maxCreateRevision: place.revision - 1 };
+  const look = async (limits: { readonly first: number; readonly last: number }) => {
+    const first = all.list({ ...order, limit: limits.first });
+    const last = all.list({ ...older, order: 'descending', limit: limits.last });
+    const txn = etcd.txn().if(place.isKept).then(first, last);
+    const done = await retry(() => txn.commit({ signal }), signal);
+    if (!done.succeeded) throw new LockEndedError('lost', `'${place.key}' was deleted`);
+    return done;
+  };
+  let found = await look({ first: size + 1, last: 1 });
+  // The keys of a longer name may hide ours. Then all are read.
+  if (!found.results.every(({ pairs }) => pairs.every(({ key }) => isOwn(key))))
+    found = await look({ first: 0, last: 0 });
+  const [first, last] = found.results;
+  const ahead = first.pairs.filter(({ key, createRevision }) => isOwn(key) && createRevision < place.revision).length;
+  const predecessor = last.pairs.find(({ key }) => isOwn(key));
+  return { ahead, predecessor, isLast: first.count === ahead + 1, revision: found.revision };
 }
 
 async function tellNext(etcd: Namespace, place: WaitQueueEntry, signal: AbortSignal): Promise<void> {

@@ -21,7 +21,7 @@ export class FleetView<State> extends Roster<Machine<State>> {
     const id = key.slice(slash + 1);
     const isSilent = !this.hasKey(`alive/${id}`);
     if (key.startsWith('reports/')) this.update(id, pair && machineOf(id, pair, isSilent));
-    else {
+    else if (key.startsWith('alive/')) {
       const machine = this.get(id);
       if (machine !== undefined && machine.isSilent !== isSilent) this.update(id, { ...machine, isSilent });
     }
@@ -35,5 +35,7 @@ export class FleetView<State> extends Roster<Machine<State>> {
 
 function machineOf<State>(id: string, pair: Pair, isSilent: boolean): Machine<State> | undefined {
   const report = jsonOf<Report<State>>(pair);
-  return report && { id, state: report.state, reportedAt: new Date(report.atMs), isSilent };
+  // A fleet called `machines/reports` has its keys among the reports of `machines`.
+  if (typeof report?.atMs !== 'number' || (report.id ?? id) !== id) return undefined;
+  return { id, state: report.state, reportedAt: new Date(report.atMs), isSilent };
 }

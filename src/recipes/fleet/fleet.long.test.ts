@@ -74,7 +74,7 @@ test('a machine that will not return can be forgotten, and one that reports no s
   await view.ready;
   deepEqual([...view], [{ id: 'a', state: 'x', reportedAt: new Date(0), isSilent: true }]);
   const left = once(view, 'leave');
-  await machines.forget('a');
+  await machines.remove('a');
   await left;
 
   let isBroken = false;

@@ -1,13 +1,15 @@
 /**
  * A fleet: many machines or processes that report how they are, and a view of all of them that shows who is silent.
  *
- *     machines/reports/web-1   {"state":{"load":0.2},"atMs":1766563200000}
+ *     machines/reports/web-1   {"state":{"load":0.2},"atMs":1766563200000,"id":"web-1"}
  *     machines/alive/web-1     with a lease, so it disappears when the machine does
  *
  * The report stays, so that everybody can see who is missing.
  */
-import { type Namespace, retry } from '../../client/index.js';
+import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
+import { checkedName } from '../names.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
+import type { RosterOptions } from '../presence/roster.js';
 import { FleetView } from './fleet-view.js';
 import { Heartbeat } from './heartbeat.js';
 
@@ -27,18 +29,23 @@ export class Fleet<State> {
    * Reports the state of this machine, now and every 30 seconds. Others see within `ttlSeconds` if it is gone, however
    * seldom it reports.
    */
-  async join(
-    id: string,
-    state: () => State | Promise<State>,
-    { everySeconds = 30, ...terms }: JoinOptions = {},
-  ): Promise<Heartbeat<State>> {
+  async join(id: string, state: () => State | Promise<State>, options: JoinOptions = {}): Promise<Heartbeat<State>> {
+    const { everySeconds = 30, ttlSeconds } = options;
+    const signal = signalOf(options);
+    const name = checkedName(id, 'the id of a machine');
     if (!(everySeconds > 0)) throw new TypeError(`everySeconds must be more than 0, not ${everySeconds}`);
     const reports = this.#keys.namespace('reports/');
-    const presence = await Presence.begin(this.#keys, { ...terms, key: `alive/${id}`, value: '', encode: String });
-    const heartbeat = new Heartbeat({ id, reports, presence, everyMs: everySeconds * 1000, state });
+    const presence = await Presence.begin(this.#keys, {
+      ttlSeconds,
+      signal,
+      key: `alive/${name}`,
+      value: '',
+      encode: String,
+    });
+    const heartbeat = new Heartbeat({ id: name, reports, presence, everyMs: everySeconds * 1000, state });
     try {
-      await retry(() => heartbeat.report(), terms.signal);
-      terms.signal?.throwIfAborted();
+      await retry(() => heartbeat.report({ signal }), signal);
+      signal?.throwIfAborted();
     } catch (cause) {
       heartbeat.leave().catch(() => {});
       throw cause;
@@ -47,13 +54,18 @@ export class Fleet<State> {
   }
 
   /** Removes a machine that will not return. */
-  async forget(id: string): Promise<void> {
-    await this.#keys.delete(`reports/${id}`);
+  async remove(id: string, limits: Limits = {}): Promise<void> {
+    await this.#keys.delete(`reports/${checkedName(id, 'the id of a machine')}`, limits);
+  }
+
+  /** @deprecated Use `remove`. */
+  forget(id: string, limits: Limits = {}): Promise<void> {
+    return this.remove(id, limits);
   }
 
   /** Follows all machines. */
-  view(): FleetView<State> {
-    return new FleetView(this.#keys);
+  view(options: RosterOptions = {}): FleetView<State> {
+    return new FleetView(this.#keys, options);
   }
 }
 
@@ -67,5 +79,5 @@ export class Fleet<State> {
  *     view.on('change', ({ id, isSilent }) => isSilent && console.log(`${id} is silent`));
  */
 export function fleet<State>(etcd: Namespace, name: string): Fleet<State> {
-  return new Fleet(etcd, name);
+  return new Fleet(etcd, checkedName(name, 'the name of a fleet'));
 }

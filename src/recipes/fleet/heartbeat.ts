@@ -1,7 +1,7 @@
 /** Reports the state of a machine from time to time. */
 import { EventEmitter } from 'node:events';
 import { timerMsMax } from '../../base/timer-limit.js';
-import type { Namespace } from '../../client/index.js';
+import { abortable, type Limits, type Namespace, signalOf } from '../../client/index.js';
 import type { Presence } from '../presence/presence.js';
 
 export interface HeartbeatEvents {
@@ -13,6 +13,8 @@ export interface HeartbeatEvents {
 export interface Report<State> {
   readonly state: State;
   readonly atMs: number;
+  /** Earlier versions left it out. */
+  readonly id?: string;
 }
 
 export interface HeartbeatParts<State> {
@@ -43,20 +45,24 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
   }
 
   /** Reports at once, for example because something important has changed. */
-  report(): Promise<void> {
+  report(limits: Limits = {}): Promise<void> {
     const report = this.#report();
     this.#reported = Promise.allSettled([this.#reported, report]);
-    return report;
+    return abortable(report, signalOf(limits));
   }
 
   async #report(): Promise<void> {
     const { id, reports, state } = this.#parts;
-    const report: Report<State> = { state: await state(), atMs: Date.now() };
+    const report: Report<State> = { state: await state(), atMs: Date.now(), id };
     await reports.put(id, JSON.stringify(report));
   }
 
   /** Says goodbye. If that fails, or the process ends without it, others see that the machine is silent. */
-  async leave(): Promise<void> {
+  leave(limits: Limits = {}): Promise<void> {
+    return abortable(this.#leave(), signalOf(limits));
+  }
+
+  async #leave(): Promise<void> {
     clearInterval(this.#timer);
     const { id, reports, presence } = this.#parts;
     // A report that comes after the goodbye would stay for ever.

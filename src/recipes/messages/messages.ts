@@ -1,12 +1,16 @@
 /** Reads the messages of a topic: first those that are kept, and then those that come. */
 import {
   type Collection,
+  HistoryResetError,
   type Namespace,
   type Pair,
   retry,
   type Watch,
   WatchCompactedError,
 } from '../../client/index.js';
+import type { Bookmark } from './bookmark.js';
+import type { Cursor } from './cursor.js';
+import { isMessageKey } from './message-key.js';
 
 export class Message<Value> {
   readonly #pair: Pair<Value>;
@@ -15,12 +19,12 @@ export class Message<Value> {
     this.#pair = pair;
   }
 
-  /** Throws if another program has put something that is no JSON. */
+  /** Throws if another program has put something that is not JSON. */
   get value(): Value {
     return this.#pair.value;
   }
 
-  /** Rises from message to message. `subscribe({ after: position })` goes on from here. */
+  /** Rises from message to message. `subscribe({ after: position })` goes on from here. A restore takes it back. */
   get position(): number {
     return this.#pair.createRevision;
   }
@@ -30,7 +34,10 @@ export interface Reading<Value> {
   /** For transactions. */
   readonly keys: Namespace;
   readonly messages: Collection<Value, Value>;
-  readonly signal: AbortSignal | undefined;
+  readonly cursor: Cursor;
+  /** Only subscribers with a name have one. */
+  readonly bookmark: Bookmark | undefined;
+  readonly signal: AbortSignal;
 }
 
 /** A transaction may have 128 operations. */
@@ -41,41 +48,51 @@ export const watchFor = <Value>({ messages, signal }: Reading<Value>): Watch<Val
   messages.watch({ prefix: '' }, { only: 'put', signal });
 
 /** `watch` has begun already, so that new messages are not missed even if they end before they are read. */
-export async function* messagesAfter<Value>(
+export async function* messagesOf<Value>(
   reading: Reading<Value>,
-  after: number,
   watch: Watch<Value>,
 ): AsyncGenerator<Message<Value>, void, undefined> {
-  let position = after;
+  const { cursor, bookmark, signal } = reading;
+  using _ = cursor;
   for (let present = watch; ; present = watchFor(reading)) {
     try {
       const newest = (await present.ready) - 1;
-      for await (const pair of keptMessages(reading, position, newest)) {
-        yield new Message(pair);
-        position = pair.createRevision;
+      if (cursor.isStale) {
+        await cursor.rewind(newest, (until) => keysBetween(reading, 0, until));
+        await bookmark?.save(cursor.position, signal);
       }
-      for await (const { pair } of present) {
-        if (pair === undefined || pair.createRevision <= position) continue;
+      for await (const pair of unread(reading, newest, present)) {
+        if (cursor.isStale) break;
         yield new Message(pair);
-        position = pair.createRevision;
+        cursor.pass(pair);
+        if (cursor.isStale) break;
+        // The next message waits for this, so that a subscriber that is killed repeats one message at most.
+        await bookmark?.save(cursor.position, signal);
       }
-      return;
+      if (!cursor.isStale) return;
     } catch (cause) {
-      // The reader was slow or cut off. What it has not read is still kept, or too old.
-      if (!(cause instanceof WatchCompactedError)) throw cause;
+      // After a compaction, the reader was slow or cut off. What it has not read is still kept, or too old.
+      if (!(cause instanceof WatchCompactedError || cause instanceof HistoryResetError)) throw cause;
     } finally {
       present.close();
     }
   }
 }
 
-async function* keptMessages<Value>(reading: Reading<Value>, after: number, newest: number) {
-  if (after >= newest) return;
-  const { messages, signal } = reading;
-  const between = { minCreateRevision: after + 1, maxCreateRevision: newest } as const;
+async function* unread<Value>(reading: Reading<Value>, newest: number, watch: Watch<Value>) {
+  const { cursor } = reading;
+  yield* withValues(reading, await keysBetween(reading, cursor.position, newest));
+  for await (const { key, pair } of watch)
+    if (pair !== undefined && isMessageKey(key) && pair.createRevision > cursor.position) yield pair;
+}
+
+/** The messages after one position and up to another, without their values. */
+async function keysBetween<Value>({ messages, signal }: Reading<Value>, after: number, until: number) {
+  if (after >= until) return [];
+  const between = { minCreateRevision: after + 1, maxCreateRevision: until } as const;
   const filter = { ...between, sortBy: 'createRevision', keysOnly: true, signal } as const;
   const { pairs } = await retry(() => messages.list({ prefix: '' }, filter), signal);
-  yield* withValues(reading, pairs);
+  return pairs.filter(({ key }) => isMessageKey(key));
 }
 
 /** Reads only a few values at a time, because a topic may be larger than the memory. */

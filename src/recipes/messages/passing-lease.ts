@@ -3,7 +3,7 @@
  *
  * A lease costs as much as a key. So all keys of a period share one, which is never renewed.
  */
-import { EtcdError, type Leases, retry } from '../../client/index.js';
+import { abortable, EtcdError, type Leases, retry } from '../../client/index.js';
 
 /** The share of a key's time that its period may last. Keys live longer by that much at most. */
 const periodShare = 0.1;
@@ -16,6 +16,8 @@ export class PassingLease {
   #endMs = 0;
 
   constructor(leases: Leases, keepSeconds: number) {
+    if (typeof keepSeconds !== 'number' || !(keepSeconds >= 0))
+      throw new TypeError(`retentionSeconds must be a number of seconds, not ${keepSeconds}`);
     this.#leases = leases;
     this.#keepSeconds = keepSeconds;
   }
@@ -26,7 +28,7 @@ export class PassingLease {
    */
   async use<Result>(put: (lease: bigint) => Promise<Result>, signal?: AbortSignal): Promise<Result> {
     for (;;) {
-      const id = await retry(() => this.#present(), signal);
+      const id = await retry(() => abortable(this.#present(), signal), signal);
       try {
         return await put(id);
       } catch (cause) {

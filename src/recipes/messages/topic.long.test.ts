@@ -49,7 +49,7 @@ test('a subscriber can begin at the oldest message, at any position, or now', as
 
 test('a named subscriber goes on where it was, also if the history is compacted', async () => {
   const log = topic<string>(etcd, 'named');
-  const mailer = { as: 'mailer' };
+  const mailer = { name: 'mailer' };
   await (await log.subscribe(mailer)).return();
   for (const value of ['a', 'b', 'c']) await log.publish(value);
   deepEqual(valuesOf(await take(await log.subscribe(mailer), 2)), ['a', 'b']);
@@ -57,6 +57,26 @@ test('a named subscriber goes on where it was, also if the history is compacted'
   await admin.compact(revision);
   // It has left with `b` in its hands.
   deepEqual(valuesOf(await take(await log.subscribe(mailer), 2)), ['b', 'c']);
+});
+
+test('a message is handed out only when the one before is saved as read', async () => {
+  using relay = await Relay.to(member.clientUrl);
+  await using behind = connect(relay.url, access);
+  const positions = [];
+  for (const i of upTo(20)) positions.push(await topic(etcd, 'backlog').publish(i));
+  for await (const { value } of await topic<number>(behind, 'backlog').subscribe({ name: 'mailer', after: 0 }))
+    if (value === 15) {
+      // As if the process were killed here.
+      relay.shut();
+      equal((await etcd.get('backlog/readers/mailer'))?.text(), String(positions[14]));
+      break;
+    }
+});
+
+test('a position that the cluster has not reached hides no messages', async () => {
+  const subscription = await topic(etcd, 'future').subscribe({ after: 1e9 });
+  await topic(etcd, 'future').publish('new');
+  deepEqual(valuesOf(await take(subscription, 1)), ['new']);
 });
 
 test('a subscriber that was cut off during a compaction misses nothing, and sees nothing twice', async () => {
@@ -92,7 +112,7 @@ test('a publisher whose connection breaks sends each message once', async () => 
 });
 
 test('messages end by themselves, and publishers outlive the end of their lease', async () => {
-  const log = topic<string>(etcd, 'short', { keepSeconds: briefSeconds });
+  const log = topic<string>(etcd, 'short', { retentionSeconds: briefSeconds });
   using watch = etcd.watch({ prefix: 'short/' }, { only: 'delete' });
   await watch.ready;
   await log.publish('old');
@@ -106,7 +126,7 @@ test('messages end by themselves, and publishers outlive the end of their lease'
 });
 
 test('a subscriber that is slow gets also what has ended meanwhile', async () => {
-  const log = topic<number>(etcd, 'slow', { keepSeconds: briefSeconds });
+  const log = topic<number>(etcd, 'slow', { retentionSeconds: briefSeconds });
   const subscription = await log.subscribe();
   using watch = etcd.watch({ prefix: 'slow/messages/' }, { only: 'delete' });
   await watch.ready;
@@ -120,13 +140,13 @@ test('a subscriber that is slow gets also what has ended meanwhile', async () =>
 test('a named subscriber that asks for the oldest message gets it once', async () => {
   const log = topic<number>(etcd, 'again');
   for (const i of [1, 2, 3]) await log.publish(i);
-  const start = () => log.subscribe({ as: 'mailer', after: 0 });
+  const start = () => log.subscribe({ name: 'mailer', after: 0 });
   deepEqual(valuesOf(await take(await start(), 3)), [1, 2, 3]);
   deepEqual(valuesOf(await take(await start(), 1)), [3]);
 });
 
 test('a subscriber can leave while it waits', async () => {
-  const subscription = await topic(etcd, 'silent').subscribe({ as: 'x' });
+  const subscription = await topic(etcd, 'silent').subscribe({ name: 'x' });
   const next = subscription.next();
   deepEqual(await subscription.return(), { done: true, value: undefined });
   deepEqual(await next, { done: true, value: undefined });
@@ -138,7 +158,7 @@ test('a subscription that is aborted does not wait for a cluster that is away', 
   const controller = new AbortController();
   const log = topic<string>(behind, 'away');
   await log.publish('a');
-  const subscription = await log.subscribe({ as: 'reader', after: 0, signal: controller.signal });
+  const subscription = await log.subscribe({ name: 'reader', after: 0, signal: controller.signal });
   await subscription.next();
   relay.shut();
   const next = subscription.next();

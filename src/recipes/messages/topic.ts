@@ -1,7 +1,7 @@
 /**
  * Topics: messages for everybody who subscribes, in one order, kept for a while.
  *
- *     orders/messages/694d5c1f/7   {"id":7}   a key for each message; their order is that of the revisions
+ *     orders/messages/LEASE/TIME   {"id":7}   a key for each message; their order is that of the revisions
  *     orders/readers/mailer        1042       how far a named subscriber has read
  *
  * Nobody has to clean up, because messages end with their leases.
@@ -9,48 +9,58 @@
 import { anyOf } from '../../base/any-of.js';
 import {
   AbortableIterator,
+  abortable,
   type Collection,
   type Limits,
   type Namespace,
   retry,
   signalOf,
+  type Watch,
 } from '../../client/index.js';
+import { checkedName } from '../names.js';
 import { Bookmark } from './bookmark.js';
-import { type Message, messagesAfter, watchFor } from './messages.js';
+import { Cursor } from './cursor.js';
+import { newMessageKey } from './message-key.js';
+import { type Message, messagesOf, type Reading, watchFor } from './messages.js';
 import { PassingLease } from './passing-lease.js';
 
 export interface TopicOptions {
   /** How long messages are kept for subscribers that are not there, or far behind. Default: an hour. */
+  readonly retentionSeconds?: number | undefined;
+  /** @deprecated Use `retentionSeconds`. */
   readonly keepSeconds?: number | undefined;
 }
 
 export interface SubscribeOptions {
   /**
    * A name under which the cluster remembers what was read. The next subscription with this name goes on from there. A
-   * message counts as read when you ask for the next one.
+   * message counts as read when you ask for the next one, which costs a write.
    */
+  readonly name?: string | undefined;
+  /** @deprecated Use `name`. */
   readonly as?: string | undefined;
   /**
    * Begins after the message with this `position`. 0 means with the oldest message. Default: only new messages. If the
-   * cluster remembers what `as` has read, it goes on from there instead.
+   * cluster remembers what `name` has read, it goes on from there instead.
    */
   readonly after?: number | undefined;
+  /** Aborting it ends the subscription, with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
+  /** Limits the wait until the subscription has begun. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
 }
 
-const defaultKeepSeconds = 3600;
+const defaultRetentionSeconds = 3600;
 
 export class Topic<Value> {
   readonly #keys: Namespace;
   readonly #messages: Collection<Value, Value>;
   readonly #lease: PassingLease;
-  /** The number of messages that were named here. */
-  #named = 0;
 
-  constructor(etcd: Namespace, name: string, { keepSeconds = defaultKeepSeconds }: TopicOptions) {
+  constructor(etcd: Namespace, name: string, { keepSeconds, retentionSeconds = keepSeconds }: TopicOptions) {
     this.#keys = etcd.namespace(`${name}/`);
     this.#messages = this.#keys.collection<Value>('messages/');
-    this.#lease = new PassingLease(etcd.leases, keepSeconds);
+    this.#lease = new PassingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
 
   /**
@@ -60,8 +70,7 @@ export class Topic<Value> {
   publish(value: Value, limits: Limits = {}): Promise<number> {
     const signal = signalOf(limits);
     return this.#lease.use((lease) => {
-      // Nobody else has this lease, so nobody else uses this name.
-      const key = `${BigInt.asUintN(64, lease).toString(16)}/${this.#named++}`;
+      const key = newMessageKey(lease);
       return retry(() => this.#put(key, value, { lease, signal }), signal);
     }, signal);
   }
@@ -77,38 +86,43 @@ export class Topic<Value> {
   /**
    * Resolves when no new message can be missed any more. The messages then come in order, each once.
    *
-   *     for await (const { value } of await orders.subscribe({ as: 'mailer' })) ...
+   *     for await (const { value } of await orders.subscribe({ name: 'mailer' })) ...
    */
   async subscribe(options: SubscribeOptions = {}): Promise<AsyncGenerator<Message<Value>, void, undefined>> {
-    const { as: name, signal } = options;
+    const { name = options.as } = options;
     const left = new AbortController();
-    const reading = { keys: this.#keys, messages: this.#messages, signal: anyOf(left.signal, signal) };
-    const bookmark = name === undefined ? undefined : new Bookmark(this.#keys, `readers/${name}`, signal);
-    const known = (await bookmark?.read()) ?? options.after;
-    const watch = watchFor(reading);
+    const signal = anyOf(left.signal, options.signal);
+    const beginning = signalOf({ signal, timeoutMs: options.timeoutMs }) ?? signal;
+    const key = name === undefined ? undefined : `readers/${checkedName(name, 'the name of a subscriber')}`;
+    const bookmark = key === undefined ? undefined : new Bookmark(this.#keys, key);
+    signal.throwIfAborted();
+    const cursor = new Cursor(this.#keys, signal);
+    const reading = { keys: this.#keys, messages: this.#messages, cursor, bookmark, signal };
     try {
-      const after = known ?? (await watch.ready) - 1;
-      // If this process dies before its first message, the next one still begins here.
-      bookmark?.reached(after);
-      await Promise.all([watch.ready, bookmark?.saved()]);
-      return new AbortableIterator(left, this.#read(messagesAfter(reading, after, watch), bookmark));
+      const watch = await retry(() => this.#begin(reading, options.after, beginning), beginning);
+      return new AbortableIterator(left, messagesOf(reading, watch));
     } catch (cause) {
-      watch.close();
+      left.abort();
       throw cause;
     }
   }
 
-  async *#read(
-    messages: AsyncGenerator<Message<Value>, void, undefined>,
-    bookmark: Bookmark | undefined,
-  ): AsyncGenerator<Message<Value>, void, undefined> {
+  /** Sets the cursor, and returns a watch that has begun. */
+  async #begin(reading: Reading<Value>, after: number | undefined, signal: AbortSignal): Promise<Watch<Value>> {
+    const { keys, cursor, bookmark } = reading;
+    const known = (await bookmark?.read(signal)) ?? after;
+    // A position that the cluster has not reached is from before a restore, and would hide new messages.
+    const { revision } = await keys.list('messages/', { keysOnly: true, signal });
+    const watch = watchFor(reading);
     try {
-      for await (const message of messages) {
-        yield message;
-        bookmark?.reached(message.position);
-      }
-    } finally {
-      await bookmark?.saved();
+      const newest = (await abortable(watch.ready, signal)) - 1;
+      cursor.position = known === undefined ? newest : Math.min(known, revision);
+      // If this process dies before its first message, the next one still begins here.
+      await bookmark?.save(cursor.position, signal);
+      return watch;
+    } catch (cause) {
+      watch.close();
+      throw cause;
     }
   }
 }
@@ -121,5 +135,5 @@ export class Topic<Value> {
  *     for await (const { value } of await orders.subscribe()) ...
  */
 export function topic<Value>(etcd: Namespace, name: string, options: TopicOptions = {}): Topic<Value> {
-  return new Topic(etcd, name, options);
+  return new Topic(etcd, checkedName(name, 'the name of a topic'), options);
 }

@@ -7,17 +7,22 @@ import {
   LockEndedError,
   type Namespace,
   retry,
+  signalOf,
 } from '../../client/index.js';
+import { awaitCleanup } from '../cleanup.js';
+import { checkedName } from '../names.js';
 
 export interface LeadingOptions {
   /** How long nobody leads after the leader has died. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
   /** Aborting it ends the leadership, or the wait for it. */
-  readonly signal: AbortSignal;
+  readonly signal?: AbortSignal | undefined;
+  /** Limits each wait for the leadership. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /** `signal` is aborted when this process should stop leading, for whatever reason. */
-export type Lead = (leadership: Leadership, signal: AbortSignal) => Promise<void>;
+export type LeaderCallback = (leadership: Leadership, signal: AbortSignal) => Promise<void>;
 
 const defaultTtlSeconds = 10;
 
@@ -30,13 +35,15 @@ export async function whileLeading(
   etcd: Namespace,
   election: string,
   options: LeadingOptions,
-  lead: Lead,
+  lead: LeaderCallback,
 ): Promise<void> {
-  const { ttlSeconds = defaultTtlSeconds, signal } = options;
+  const { ttlSeconds = defaultTtlSeconds, signal = new AbortController().signal, timeoutMs } = options;
+  checkedName(election, 'the name of an election');
   while (!signal.aborted) {
     try {
-      const campaign = () => etcd.election(election).campaign('', { ttlSeconds, signal });
-      const leadership = await retry(campaign, signal);
+      const limit = signalOf({ signal, timeoutMs });
+      const campaign = () => etcd.election(election).campaign('', { ttlSeconds, signal: limit });
+      const leadership = await retry(campaign, limit);
       await leadOnce(leadership, signal, lead);
     } catch (cause) {
       if (signal.aborted || isClientClosed(cause)) return;
@@ -46,7 +53,7 @@ export async function whileLeading(
   }
 }
 
-async function leadOnce(leadership: Leadership, signal: AbortSignal, lead: Lead): Promise<void> {
+async function leadOnce(leadership: Leadership, signal: AbortSignal, lead: LeaderCallback): Promise<void> {
   const over = anyOf(signal, leadership.signal);
   try {
     await lead(leadership, over);
@@ -54,6 +61,6 @@ async function leadOnce(leadership: Leadership, signal: AbortSignal, lead: Lead)
     if (!over.aborted) throw cause;
   } finally {
     // If this fails, the next one leads when the lease has ended.
-    await leadership.resign().catch(() => {});
+    await awaitCleanup(leadership.resign(), signal);
   }
 }

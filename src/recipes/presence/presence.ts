@@ -8,11 +8,14 @@ import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { anyOf } from '../../base/any-of.js';
 import {
+  abortable,
   isClientClosed,
   type Lease,
   LeaseEndedError,
+  type Limits,
   type Namespace,
   retry,
+  signalOf,
   untilDeleted,
 } from '../../client/index.js';
 
@@ -21,6 +24,8 @@ export interface PresenceOptions {
   readonly ttlSeconds?: number | undefined;
   /** Aborting it ends the attempts to begin. Afterwards, it has no effect. */
   readonly signal?: AbortSignal | undefined;
+  /** Limits the attempts to begin. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
 }
 
 export interface PresenceTerms<Value> extends PresenceOptions {
@@ -70,7 +75,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   /** Resolves when others can see the key, however long that takes. Rejects if the cluster refuses it. */
   static async begin<Value>(keys: Namespace, terms: PresenceTerms<Value>): Promise<Presence<Value>> {
     const presence = new Presence(keys, terms);
-    const { signal } = terms;
+    const signal = signalOf(terms);
     signal?.throwIfAborted();
     const first = await retry(() => presence.#enter(signal), signal);
     presence.#over = presence.#remain(first);
@@ -85,13 +90,13 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Changes what others see. While the key is lost, this resolves at once, and others see it when the key returns. */
-  async set(value: Value): Promise<void> {
+  async set(value: Value, limits: Limits = {}): Promise<void> {
     this.#value = value;
     if (this.#stay === undefined) return;
     const { lease } = this.#stay;
     const spot = this.#keys.at(this.#terms.key);
     const put = spot.put(this.#terms.encode(value), { lease });
-    await this.#keys.txn().if(spot.lease.equals(lease.id)).then(put).commit();
+    await this.#keys.txn().if(spot.lease.equals(lease.id)).then(put).commit(limits);
   }
 
   /**
@@ -103,9 +108,9 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Deletes the key. If this rejects, others see it until its lease ends. */
-  leave(): Promise<void> {
+  leave(limits: Limits = {}): Promise<void> {
     this.#left.abort();
-    return this.#over;
+    return abortable(this.#over, signalOf(limits));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -123,7 +128,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
       // The key may be left from a process that has died. Then it was created earlier.
       const { results, revision } = await this.#keys.txn().then(put, spot.get()).commit({ signal });
       this.#stay = { lease, createRevision: results[1]?.createRevision ?? revision, revision };
-      if (value !== this.#value) await this.set(this.#value);
+      if (value !== this.#value) await this.set(this.#value, { signal });
       return this.#stay;
     } catch (cause) {
       this.#stay = undefined;

@@ -1,7 +1,7 @@
 /** A live view of those who are there, with events for those that come, change and go. */
 import { EventEmitter, once } from 'node:events';
 import { anyOf } from '../../base/any-of.js';
-import type { Change, Mirror, Namespace } from '../../client/index.js';
+import { type Change, type Limits, type Mirror, type Namespace, signalOf } from '../../client/index.js';
 
 export interface RosterEvents<Item> {
   join: [item: Item];
@@ -9,6 +9,13 @@ export interface RosterEvents<Item> {
   leave: [item: Item];
   /** The view has ended, for example because the user may no longer read the keys. */
   error: [cause: unknown];
+}
+
+export interface RosterOptions {
+  /** Aborting it closes the view. */
+  readonly signal?: AbortSignal | undefined;
+  /** If the view is not ready by then, it is closed and `ready` rejects. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
 }
 
 /**
@@ -21,17 +28,17 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
   /** Resolves when the view is complete for the first time. */
   readonly ready: Promise<void>;
 
-  constructor(keys: Namespace) {
+  constructor(keys: Namespace, { signal, timeoutMs }: RosterOptions = {}) {
     super();
     // Any number of callers may wait for an item.
     this.setMaxListeners(0);
-    this.#mirror = keys.mirror({ prefix: '' });
+    this.#mirror = keys.mirror({ prefix: '' }, { signal, timeoutMs });
     this.#mirror.on('change', (change) => this.learn(change));
     this.#mirror.on('error', (cause) => {
       this.#over.abort(cause);
       this.emit('error', cause);
     });
-    this.#mirror.on('close', () => this.#over.abort(closed()));
+    this.#mirror.on('close', () => this.#over.abort(signal?.aborted ? signal.reason : closed()));
     this.ready = this.#mirror.ready;
     this.ready.catch((cause: unknown) => this.#over.abort(cause));
   }
@@ -69,8 +76,8 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
   }
 
   /** Resolves as soon as `find` returns something. It is asked again after every change. */
-  async until<Found>(find: () => Found | undefined, signal?: AbortSignal): Promise<Found> {
-    const ended = anyOf(this.#over.signal, signal);
+  async until<Found>(find: () => Found | undefined, limits: Limits | AbortSignal = {}): Promise<Found> {
+    const ended = anyOf(this.#over.signal, limits instanceof AbortSignal ? limits : signalOf(limits));
     for (;;) {
       ended.throwIfAborted();
       const found = find();

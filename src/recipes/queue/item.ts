@@ -1,11 +1,15 @@
 /** What a worker has taken from a queue, as long as nobody else may have it. */
 import { type Bytes, text } from '../../base/bytes.js';
 import {
+  abortable,
   type CallOptions,
+  type Codec,
+  type Limits,
   LockEndedError,
   LockHandle,
   type Operation,
   type Pair,
+  signalOf,
   type WaitQueueEntry,
 } from '../../client/index.js';
 import { dueAfter } from './delay.js';
@@ -25,24 +29,59 @@ export interface ReleaseOptions extends CallOptions {
   readonly delayMs?: number | undefined;
 }
 
-export class Item extends LockHandle {
-  /** The value as it was added. */
-  readonly value: Uint8Array;
+/** Carries out the end of an item. That goes on when a caller stops waiting, and the next caller waits for the same. */
+class Settlement {
+  ending: Ending = {};
+  readonly #place: WaitQueueEntry;
+  readonly #settle: (ending: Ending) => Promise<void>;
+  #settled: Promise<void> | undefined;
+
+  constructor(place: WaitQueueEntry, settle: (ending: Ending) => Promise<void>) {
+    this.#place = place;
+    this.#settle = settle;
+  }
+
+  wait(limits: Limits = {}): Promise<void> {
+    this.#settled ??= this.#settle(this.ending).catch((cause: unknown) => {
+      // A release that the cluster has refused can be repeated.
+      if (!('also' in this.ending) && this.#place.lease.isAlive) this.#settled = undefined;
+      throw cause;
+    });
+    return abortable(this.#settled, signalOf(limits));
+  }
+}
+
+export class Item<Value = Uint8Array> extends LockHandle {
+  /** The value as it is stored. */
+  readonly valueBytes: Uint8Array;
   /** 1, unless somebody has had the item before and did not finish it. */
   readonly attempt: number;
-  readonly #outcome: { ending: Ending };
+  readonly #codec: Codec<never, Value>;
+  readonly #settlement: Settlement;
+  #value: { readonly decoded: Value } | undefined;
+  #isDoneUnconfirmed = false;
 
-  constructor({ place, pair, attempt }: Taken, settle: (ending: Ending) => Promise<void>) {
-    const outcome: { ending: Ending } = { ending: {} };
-    super({ place, leave: () => settle(outcome.ending) });
-    this.value = pair.valueBytes;
+  constructor({ place, pair, attempt }: Taken, codec: Codec<never, Value>, settle: (ending: Ending) => Promise<void>) {
+    const settlement = new Settlement(place, settle);
+    super({ place, leave: (limits) => settlement.wait(limits) });
+    this.valueBytes = pair.valueBytes;
     this.attempt = attempt;
-    this.#outcome = outcome;
+    this.#codec = codec;
+    this.#settlement = settlement;
+  }
+
+  /**
+   * The value: its bytes, or in a queue of JSON values what they stand for. It is decoded when it is first used, so that
+   * one bad item does not end a loop. Throws if it is not JSON, or `InvalidValueError` if the schema refuses it.
+   */
+  get value(): Value {
+    this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };
+    return this.#value.decoded;
   }
 
   /** The value as text. */
   text(): string {
-    return text(this.value as Bytes);
+    return text(this.valueBytes as Bytes);
   }
 
   /** The value as JSON. */
@@ -58,11 +97,22 @@ export class Item extends LockHandle {
    * written exactly once:
    *
    *     await item.done(etcd.at('thumbnails/42').put(result));
+   *
+   * The last argument may be `{ signal, timeoutMs }`. It limits only the wait: call `done` again to learn the outcome.
    */
-  async done(...also: Operation<unknown>[]): Promise<void> {
-    if (this.signal.aborted) throw this.signal.reason;
-    this.#outcome.ending = { also };
-    await super.release();
+  async done(...also: Operation<unknown>[] | [...Operation<unknown>[], Limits]): Promise<void> {
+    const last = also.at(-1);
+    const limits = last !== undefined && isLimits(last) ? last : undefined;
+    if (this.#isDoneUnconfirmed) await this.#settlement.wait(limits);
+    else {
+      if (this.signal.aborted) throw this.signal.reason;
+      const operations = limits === undefined ? also : also.slice(0, -1);
+      if (!operations.every(isOperation)) throw new TypeError('done takes operations, such as etcd.at(key).put(value)');
+      this.#settlement.ending = { also: operations };
+      this.#isDoneUnconfirmed = true;
+      await super.release(limits);
+    }
+    this.#isDoneUnconfirmed = false;
   }
 
   /**
@@ -72,10 +122,17 @@ export class Item extends LockHandle {
    */
   override async release({ delayMs, ...options }: ReleaseOptions = {}): Promise<void> {
     const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
-    if (!this.signal.aborted) this.#outcome.ending = { dueMs };
+    if (!this.signal.aborted) this.#settlement.ending = { dueMs };
     await super.release(options);
   }
 }
+
+const isOperation = (argument: Operation<unknown> | Limits): argument is Operation<unknown> =>
+  typeof argument === 'object' && argument !== null && 'request' in argument;
+
+/** A promise or an array is not taken for limits, because then the item would be done without its result. */
+const isLimits = (argument: Operation<unknown> | Limits): argument is Limits =>
+  argument?.constructor?.name === 'Object' && !isOperation(argument);
 
 export const itemLost = (key: string): LockEndedError =>
   new LockEndedError('lost', `'${key}' was lost, so somebody else does the work`);

@@ -1,14 +1,20 @@
 /** What a worker sees of a queue: its next items, and whether there is something new. */
 import { check } from '../../base/check.js';
 import { timerMsMax } from '../../base/timer-limit.js';
-import { type Namespace, type Pair, retry, WatchCompactedError } from '../../client/index.js';
+import {
+  type CallOptions,
+  type Listing,
+  type Namespace,
+  type Pair,
+  retry,
+  signalOf,
+  WatchCompactedError,
+} from '../../client/index.js';
+import { firstOwn, numbered, type Range } from '../names.js';
 import { type Shelves, togetherMax } from './shelves.js';
 
 /** The keys of the next items. */
-export interface Window {
-  readonly from: string;
-  readonly to: string;
-}
+export type Window = Range;
 
 /** What one look at a queue has found. */
 export interface Look {
@@ -21,8 +27,8 @@ export interface WholeLook extends Look {
   readonly window: Window | undefined;
   /** Items whose time has come. */
   readonly due: readonly Pair[];
-  /** Some items have lost their workers. */
-  readonly hasOrphans: boolean;
+  /** Some items may have lost their workers. */
+  readonly mayHaveOrphans: boolean;
 }
 
 /**
@@ -30,6 +36,8 @@ export interface WholeLook extends Look {
  * compaction. So a worker looks only where this many items were, until it has found all of them taken.
  */
 const windowItems = 1_000;
+/** A count is trusted if so many of the counted keys are all the queue's own. */
+const sampleKeys = 32;
 
 export class Lookout {
   readonly #keys: Namespace;
@@ -41,33 +49,60 @@ export class Lookout {
   }
 
   async lookAhead(window: Window, limit: number, signal: AbortSignal): Promise<Look> {
-    const { pairs, revision } = await retry(() => this.#keys.list(window, { limit, signal }), signal);
+    const { pairs, revision } = await firstOwn(this.#keys, window, { isOwn: this.#shelves.isOwn, limit, signal });
     return { ready: pairs, revision };
   }
 
   /** Looks at everything that can come before `end`. Without it, looks at the whole queue, and finds a new window. */
   async lookAround(limit: number, nowMs: number, signal: AbortSignal, end?: string): Promise<WholeLook> {
-    const keys = this.#keys;
-    const all = end === undefined ? { prefix: this.#shelves.ready() } : { from: this.#shelves.ready(), to: end };
-    const next = keys.at(all).list({ limit: windowItems, keysOnly: true });
-    const due = keys
-      .at({ from: this.#shelves.later(), to: this.#shelves.later(nowMs + 1) })
-      .list({ limit: togetherMax });
-    const count = (prefix: string) => keys.at({ prefix }).list({ limit: 1, keysOnly: true });
+    const [keys, shelves] = [this.#keys, this.#shelves];
+    const ready = { ...numbered(shelves.ready()), ...(end !== undefined && { to: end }) };
+    const due = { ...numbered(shelves.later()), to: shelves.later(nowMs + 1) };
+    const sample = (shelf: string) => keys.at(numbered(shelf)).list({ limit: sampleKeys, keysOnly: true });
     const txn = keys
       .txn()
-      .then(keys.at(all).list({ limit }), next, due, count(this.#shelves.taken()), count(this.#shelves.worker()));
+      .then(
+        keys.at(ready).list({ limit }),
+        keys.at(ready).list({ limit: windowItems, keysOnly: true }),
+        keys.at(due).list({ limit: togetherMax }),
+        sample(shelves.taken()),
+        sample(shelves.worker()),
+      );
     const done = await retry(() => txn.commit({ signal }), signal);
     check(done.succeeded, 'a transaction without conditions succeeds');
-    const [first, { pairs }, soon, taken, workers] = done.results;
+    const [first, next, soon, taken, workers] = done.results;
+    const pairs = next.pairs.filter(({ key }) => shelves.isOwn(key));
     const [from, to] = [pairs[0]?.key, end ?? pairs.at(-1)?.key];
     return {
-      ready: first.pairs,
+      ready: await this.#own(first, ready, signal),
       revision: done.revision,
       window: from === undefined || to === undefined || from === to ? undefined : { from, to },
-      due: soon.pairs,
-      hasOrphans: taken.count > workers.count,
+      due: await this.#own(soon, due, signal),
+      mayHaveOrphans: taken.count !== workers.count || !this.#areOwn(taken) || !this.#areOwn(workers),
     };
+  }
+
+  /** The number of items that are ready. */
+  async size(options: CallOptions): Promise<number> {
+    const ready = numbered(this.#shelves.ready());
+    const signal = signalOf(options);
+    const sample = await this.#keys.list(ready, { ...options, limit: sampleKeys, keysOnly: true });
+    if (this.#areOwn(sample)) return sample.count;
+    let size = 0;
+    for await (const { key } of this.#keys.range(ready, { ...options, signal, keysOnly: true }))
+      if (this.#shelves.isOwn(key)) size++;
+    return size;
+  }
+
+  #areOwn({ pairs }: Listing<Uint8Array>): boolean {
+    return pairs.every(({ key }) => this.#shelves.isOwn(key));
+  }
+
+  /** The pairs of a listing. If it has keys of a longer name, these may hide ours, so the range is read again. */
+  async #own(listing: Listing<Uint8Array>, range: Range, signal: AbortSignal): Promise<readonly Pair[]> {
+    if (this.#areOwn(listing)) return listing.pairs;
+    const options = { isOwn: this.#shelves.isOwn, limit: listing.pairs.length, signal };
+    return (await firstOwn(this.#keys, range, options)).pairs;
   }
 
   /** Resolves when there may be something to take that was not there at `revision`. */
@@ -83,6 +118,7 @@ export class Lookout {
     try {
       let moved = '';
       for await (const { type, key } of watch) {
+        if (!this.#shelves.isOwn(key)) continue;
         const item = this.#shelves.itemOf(key);
         const isAdded = type === 'put' && (key === this.#shelves.ready(item) || key.startsWith(this.#shelves.later()));
         // An item that leaves together with its worker is done, or on its way to another shelf.
@@ -99,8 +135,8 @@ export class Lookout {
 
   /** When the next item is due. */
   async #nextDue(signal: AbortSignal): Promise<number> {
-    const options = { limit: 1, keysOnly: true, signal };
-    const { pairs } = await retry(() => this.#keys.list({ prefix: this.#shelves.later() }, options), signal);
+    const options = { isOwn: this.#shelves.isOwn, limit: 1, keysOnly: true, signal };
+    const { pairs } = await firstOwn(this.#keys, numbered(this.#shelves.later()), options);
     const [dueMs] = pairs[0]?.key.slice(this.#shelves.later().length).split('/') ?? [];
     return dueMs === undefined ? Number.POSITIVE_INFINITY : Number(dueMs);
   }

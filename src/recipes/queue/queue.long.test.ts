@@ -34,7 +34,7 @@ test('smaller priorities come first', async () => {
   const jobs = queue(etcd, 'urgent');
   for (const priority of [5, -5, 0, 5, -49, 100]) await jobs.add(`${priority}`, { priority });
   deepEqual(await work(jobs, 6), ['-49', '-5', '0', '5', '5', '100']);
-  await rejects(jobs.add('x', { priority: 1.5 }), /queue 'urgent': the priority 1.5 is not from/);
+  await rejects(jobs.add('x', { priority: 1.5 }), /queue 'urgent': the priority must be a whole number/);
 });
 
 test('an item goes back if its worker gives up while it is being taken, although the lease lives on', async () => {
@@ -253,14 +253,14 @@ test('delayed items come when they are due, and not before', async () => {
 });
 
 test('a queue starts when it is told, when it has its size, or when a certain item is there', async () => {
-  const told = queue(etcd, 'told', { startsWhen: 'told' });
+  const told = queue(etcd, 'manual', { startsWhen: 'manual' });
   const sized = queue(etcd, 'sized', { startsWhen: { size: 3 } });
   const complete = queue(etcd, 'complete', { startsWhen: { item: 'end' } });
   const working = [work(told, 1), work(sized, 3), work(complete, 2)];
   await told.add('a');
   await sized.addAll(['a', 'b']);
   await complete.add('a');
-  for (const name of ['told', 'sized', 'complete']) await untilThere(etcd, `${name}/idle/`, 1);
+  for (const name of ['manual', 'sized', 'complete']) await untilThere(etcd, `${name}/idle/`, 1);
   deepEqual(await Promise.all([told.size(), sized.size(), complete.size()]), [1, 2, 1]);
   await told.start();
   await sized.add('c');

@@ -1,15 +1,21 @@
 /** Queues of work that is not lost when a worker dies. */
 import { anyOf } from '../../base/any-of.js';
+import { plainBytes, utf8 } from '../../base/bytes.js';
 import {
   AbortableIterator,
   type CallOptions,
+  type Codec,
+  jsonCodec,
   type Limits,
   type LockOptions,
   type Namespace,
   retry,
+  type StandardSchema,
   signalOf,
 } from '../../client/index.js';
+import { awaitCleanup } from '../cleanup.js';
 import { explained } from '../explained.js';
+import { checkedName } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
 import type { Item } from './item.js';
 import { Lookout } from './lookout.js';
@@ -29,17 +35,24 @@ export interface QueueOptions {
   readonly startsWhen?: StartCondition | undefined;
 }
 
-export class Queue {
-  readonly #place: Workplace;
+/** For a queue of JSON values. */
+export type JsonQueueOptions<Written, Read = Written> = QueueOptions &
+  ({ readonly schema: StandardSchema<Written, Read> } | { readonly json: true });
 
-  constructor(keys: Namespace, name: string, { startsWhen }: QueueOptions) {
+/** `Written` is what `add` takes, and `Read` is the `value` of an item. */
+export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
+  readonly #place: Workplace<Read>;
+  readonly #codec: Codec<Written, Read>;
+
+  constructor(keys: Namespace, name: string, codec: Codec<Written, Read>, { startsWhen }: QueueOptions) {
     const shelves = new Shelves(keys, name);
     const lookout = new Lookout(keys, shelves);
-    this.#place = { keys, name, shelves, lookout, start: new Start(keys, name, startsWhen) };
+    this.#place = { keys, name, codec, shelves, lookout, start: new Start(keys, name, shelves, startsWhen) };
+    this.#codec = codec;
   }
 
   /** Adds an item. If the connection breaks meanwhile, it may be added twice, but it is not lost. */
-  add(value: string | Uint8Array, options: AddOptions = {}): Promise<void> {
+  add(value: Written, options: AddOptions = {}): Promise<void> {
     return this.addAll([value], options);
   }
 
@@ -47,14 +60,17 @@ export class Queue {
    * Adds many items, in the order in which they are given. They do not all fit into one transaction, so if this fails or is
    * aborted, the first of them may be in the queue. Errors of the cluster say how many.
    */
-  async addAll(values: Iterable<string | Uint8Array>, options: AddOptions = {}): Promise<void> {
+  async addAll(values: Iterable<Written>, options: AddOptions = {}): Promise<void> {
     const { priority = 0, delayMs } = options;
     const signal = signalOf(options);
     const { keys, name, shelves } = this.#place;
     if (!Number.isInteger(priority) || priority < priorityMin || priority > priorityMax)
-      throw new RangeError(`queue '${name}': the priority ${priority} is not from ${priorityMin} to ${priorityMax}`);
+      throw new RangeError(
+        `queue '${name}': the priority must be a whole number from ${priorityMin} to ${priorityMax}, not ${priority}`,
+      );
     const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
-    const all = [...values];
+    // One invalid value keeps all of them out.
+    const all = Array.from(values, (value) => this.#codec.encode(value));
     const addSome = async (rest: typeof all) => {
       // Whatever was added before has made an earlier revision, so the order needs no clock and no counter.
       const { revision } = await retry(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
@@ -80,12 +96,18 @@ export class Queue {
    * each item is worked on at least once. If it must not be twice at the same time, use `item.signal`, `item.held` and
    * `item.fencingToken`.
    */
-  take(options: LockOptions = {}): Promise<Item> {
-    const taken = async () => {
-      const worker = await Worker.begin(this.#place, { ...options, signal: signalOf(options) });
-      return worker.take().finally(() => worker.leave());
-    };
-    return this.#explained(taken());
+  async take(options: LockOptions = {}): Promise<Item<Read>> {
+    const signal = signalOf(options);
+    for (;;) {
+      const worker = await this.#explained(Worker.begin(this.#place, { ...options, signal }));
+      try {
+        return await this.#explained(worker.take());
+      } catch (cause) {
+        if (options.lease !== undefined || !worker.hasLostLease(cause)) throw cause;
+      } finally {
+        await awaitCleanup(worker.leave(), signal);
+      }
+    }
   }
 
   /**
@@ -101,27 +123,27 @@ export class Queue {
    * for the next one instead, nobody gets the item for a second, and longer after each further attempt, up to a minute. Call
    * `release` to choose another time. After `timeoutMs`, the loop ends with an error, like one whose `signal` is aborted.
    */
-  items(options: LockOptions = {}): AsyncGenerator<Item, void, undefined> {
+  items(options: LockOptions = {}): AsyncGenerator<Item<Read>, void, undefined> {
     const left = new AbortController();
     return new AbortableIterator(left, this.#items({ ...options, signal: anyOf(left.signal, signalOf(options)) }));
   }
 
-  async *#items(options: LockOptions): AsyncGenerator<Item, void, undefined> {
+  async *#items(options: LockOptions): AsyncGenerator<Item<Read>, void, undefined> {
     const { signal } = options;
-    const begin = () => Worker.begin(this.#place, options);
-    for (let worker = await this.#explained(begin()); ; worker = await this.#explained(retry(begin, signal))) {
+    for (;;) {
+      const worker = await this.#explained(Worker.begin(this.#place, options));
       try {
-        yield* this.#itemsOf(worker);
+        yield* this.#itemsOf(worker, signal);
       } catch (cause) {
         // A worker that was cut off for long can go on with another lease.
         if (options.lease !== undefined || !worker.hasLostLease(cause)) throw cause;
       } finally {
-        await worker.leave();
+        await awaitCleanup(worker.leave(), signal);
       }
     }
   }
 
-  async *#itemsOf(worker: Worker): AsyncGenerator<Item, void, undefined> {
+  async *#itemsOf(worker: Worker<Read>, signal: AbortSignal | undefined): AsyncGenerator<Item<Read>, void, undefined> {
     for (;;) {
       const item = await this.#explained(worker.take());
       let delayMs: number | undefined;
@@ -130,7 +152,7 @@ export class Queue {
         delayMs = restMs(item.attempt);
       } finally {
         // Whoever has called `done` or `release` was told if it has failed.
-        await item.release({ delayMs }).catch(() => {});
+        await awaitCleanup(item.release({ delayMs }), signal);
       }
     }
   }
@@ -142,8 +164,7 @@ export class Queue {
 
   /** Returns the number of items that nobody works on, without those that are delayed. */
   size(options: CallOptions = {}): Promise<number> {
-    const { keys, shelves } = this.#place;
-    return this.#explained(keys.count({ prefix: shelves.ready() }, options));
+    return this.#explained(this.#place.lookout.size(options));
   }
 
   #explained<Result>(call: Promise<Result>): Promise<Result> {
@@ -151,11 +172,43 @@ export class Queue {
   }
 }
 
+const bytesCodec: Codec<string | Uint8Array, Uint8Array> = {
+  encode(value) {
+    if (typeof value === 'string') return utf8(value);
+    if (ArrayBuffer.isView(value)) return plainBytes(value);
+    throw new TypeError(
+      `an item must be a string or bytes, not ${typeof value}: for JSON values, give the queue a schema`,
+    );
+  },
+  decode: (bytes) => bytes,
+};
+
 /**
  * Names a queue. It hands out the items in the order in which they were added, or by their priority.
  *
  *     await queue(etcd, 'thumbnails').add('42.png');
+ *
+ * With `schema` (Zod, Valibot, ArkType or any other Standard Schema), items are JSON values, which are checked when they
+ * are added and when they are read. With `json: true`, they are JSON values that nobody checks.
+ *
+ *     const mails = queue(etcd, 'mails', { schema: z.object({ to: z.string() }) });
+ *     await mails.add({ to: 'ada' });
+ *     (await mails.take()).value.to;
  */
-export function queue(etcd: Namespace, name: string, options: QueueOptions = {}): Queue {
-  return new Queue(etcd, name, options);
+export function queue<Written, Read = Written>(
+  etcd: Namespace,
+  name: string,
+  options: JsonQueueOptions<Written, Read>,
+): Queue<Written, Read>;
+export function queue(etcd: Namespace, name: string, options?: QueueOptions): Queue;
+export function queue(
+  etcd: Namespace,
+  name: string,
+  options: QueueOptions & { readonly schema?: StandardSchema; readonly json?: boolean } = {},
+): Queue<never, unknown> {
+  const { schema, json } = options;
+  if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function')
+    throw new TypeError('schema must be a Standard Schema, such as one of Zod, Valibot or ArkType');
+  const codec: Codec<never, unknown> = json || schema !== undefined ? jsonCodec(schema) : bytesCodec;
+  return new Queue(etcd, checkedName(name, 'the name of a queue'), codec, options);
 }

@@ -15,6 +15,7 @@
 import { randomUUID } from 'node:crypto';
 import { check } from '../../base/check.js';
 import { EtcdError, type Lease, type Namespace, type Pair, retry, WaitQueueEntry } from '../../client/index.js';
+import { numbered } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
 import { type Ending, itemLost, type Taken } from './item.js';
 
@@ -34,6 +35,10 @@ export function fitting(values: readonly (string | Uint8Array)[]): number {
   });
   return tooMany < 0 ? values.length : tooMany;
 }
+
+const itemShape = String.raw`\d{5}/\d{16}/\d{3}-[^/]+`;
+/** What follows the name in the key of an item. Keys of another shape belong to a longer name, such as `jobs/ready`. */
+const keyShape = new RegExp(String.raw`^(?:ready|taken|worker|later/\d{15})/${itemShape}$`);
 
 const digits = (value: number, length: number) => String(value).padStart(length, '0');
 
@@ -72,6 +77,9 @@ export class Shelves {
   later(dueMs?: number, item = ''): string {
     return `${this.#name}/later/${dueMs === undefined ? '' : `${digits(dueMs, 15)}/`}${item}`;
   }
+
+  /** Whether a key that begins with the name is that of an item of this queue. */
+  readonly isOwn = (key: string): boolean => keyShape.test(key.slice(this.#name.length + 1));
 
   /** Where an item is that nobody works on. */
   #open(item: string, dueMs: number | undefined): string {
@@ -180,16 +188,17 @@ export class Shelves {
     await retry(() => txn.commit({ signal }), signal);
   }
 
-  /** Items that have lost their workers are ready again. */
-  async moveOrphans(signal: AbortSignal): Promise<void> {
-    const keysOnly = { keysOnly: true };
-    const both = this.#keys.at({ prefix: this.taken() }).list(keysOnly);
-    const txn = this.#keys.txn().then(both, this.#keys.at({ prefix: this.worker() }).list(keysOnly));
+  /** Items that have lost their workers are ready again. Resolves to false if there were none. */
+  async moveOrphans(signal: AbortSignal): Promise<boolean> {
+    const keysOf = (shelf: string) => this.#keys.at(numbered(shelf)).list({ keysOnly: true });
+    const txn = this.#keys.txn().then(keysOf(this.taken()), keysOf(this.worker()));
     const done = await retry(() => txn.commit({ signal }), signal);
     check(done.succeeded, 'a transaction without conditions succeeds');
     const [taken, workers] = done.results;
-    const tended = new Set(workers.pairs.map(({ key }) => this.itemOf(key)));
-    for (const { key } of taken.pairs) if (!tended.has(this.itemOf(key))) await this.#moveOrphan(key, signal);
+    const present = new Set(workers.pairs.map(({ key }) => key));
+    const orphans = taken.pairs.filter(({ key }) => this.isOwn(key) && !present.has(this.worker(this.itemOf(key))));
+    for (const { key } of orphans) await this.#moveOrphan(key, signal);
+    return orphans.length > 0;
   }
 
   async #moveOrphan(key: string, signal: AbortSignal): Promise<void> {

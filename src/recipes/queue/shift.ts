@@ -1,5 +1,5 @@
 /** The lease of a worker. If it serves nothing else, it ends with the last item that was taken with it. */
-import { defaultTtlSeconds, type Lease, type LockOptions, type Namespace } from '../../client/index.js';
+import { defaultTtlSeconds, type Lease, type LockOptions, type Namespace, retry } from '../../client/index.js';
 
 export class Shift {
   readonly lease: Lease;
@@ -12,15 +12,22 @@ export class Shift {
   }
 
   static async begin(etcd: Namespace, { lease, ttlSeconds, signal }: LockOptions): Promise<Shift> {
-    return new Shift(lease ?? (await etcd.lease(ttlSeconds ?? defaultTtlSeconds, { signal })), lease === undefined);
+    if (lease !== undefined) return new Shift(lease, false);
+    return new Shift(await retry(() => etcd.lease(ttlSeconds ?? defaultTtlSeconds, { signal }), signal), true);
   }
 
-  join(): void {
+  /** Returns a function for leaving again, which counts once however often it is called. */
+  join(): () => Promise<void> {
     this.#users++;
+    let left: Promise<void> | undefined;
+    return () => {
+      left ??= this.leave();
+      return left;
+    };
   }
 
   async leave(): Promise<void> {
     // If it cannot be revoked, it ends by itself, and nothing depends on it any more.
-    if (--this.#users === 0 && this.#isOwn) await this.lease.revoke().catch(() => {});
+    if (--this.#users === 0 && this.#isOwn) await this.lease.finishBeforeClose(this.lease.revoke()).catch(() => {});
   }
 }

@@ -1,34 +1,35 @@
 /** Queues that hold their items back until something has happened. */
 import { type Namespace, retry } from '../../client/index.js';
+import type { Shelves } from './shelves.js';
+
+/** @deprecated Use `'manual'`. */
+type Deprecated = 'told';
 
 /**
- * - `'told'`: somebody calls `start()`.
+ * - `'manual'`: somebody calls `start()`.
  * - `{ size }`: so many items are ready.
- * - `{ item }`: an item with this value is ready.
+ * - `{ item }`: an item with this text is ready. In a queue of JSON values, the text is the JSON.
  */
-export type StartCondition = 'told' | { readonly size: number } | { readonly item: string };
+export type StartCondition = 'manual' | { readonly size: number } | { readonly item: string } | Deprecated;
 
 export class Start {
   readonly #keys: Namespace;
-  readonly #name: string;
-  /** Undefined when the queue has started. That does not change any more. */
-  #condition: StartCondition | undefined;
+  readonly #key: string;
+  readonly #shelves: Shelves;
+  readonly #condition: StartCondition | undefined;
 
-  constructor(keys: Namespace, name: string, condition: StartCondition | undefined) {
+  constructor(keys: Namespace, name: string, shelves: Shelves, condition: StartCondition | undefined) {
+    if (condition !== undefined && !isCondition(condition))
+      throw new TypeError(`startsWhen must be 'manual', { size } or { item }, not ${JSON.stringify(condition)}`);
     this.#keys = keys;
-    this.#name = name;
+    this.#key = `${name}/started`;
+    this.#shelves = shelves;
     this.#condition = condition;
   }
 
-  get #key(): string {
-    return `${this.#name}/started`;
-  }
-
+  /** Whether the queue has started. Only a restore of the cluster takes that back. */
   async has(signal: AbortSignal): Promise<boolean> {
-    if (this.#condition === undefined) return true;
-    const count = await retry(() => this.#keys.count(this.#key, { signal }), signal);
-    if (count > 0) this.#condition = undefined;
-    return count > 0;
+    return this.#condition === undefined || (await retry(() => this.#keys.count(this.#key, { signal }), signal)) > 0;
   }
 
   async tell(signal?: AbortSignal): Promise<void> {
@@ -43,16 +44,20 @@ export class Start {
   /** Resolves to true when the condition holds, or to false when somebody else has started the queue. */
   async #isReached(signal: AbortSignal): Promise<boolean> {
     const condition = this.#condition;
-    const ready = `${this.#name}/ready/`;
     const size = typeof condition === 'object' && 'size' in condition ? condition.size : Number.POSITIVE_INFINITY;
     const last = typeof condition === 'object' && 'item' in condition ? condition.item : undefined;
     let found = 0;
-    for await (const step of this.#keys.follow({ from: ready, to: `${this.#key}~` }, { signal })) {
+    for await (const step of this.#keys.follow({ from: this.#shelves.ready(), to: `${this.#key}~` }, { signal })) {
       if (step.type === 'reset') found = 0;
       if (step.type !== 'put') continue;
       if (step.key === this.#key) return false;
-      if (++found >= size || step.pair.text() === last) return true;
+      if (this.#shelves.isOwn(step.key) && (++found >= size || step.pair.text() === last)) return true;
     }
     return false;
   }
+}
+
+function isCondition(condition: StartCondition): boolean {
+  if (typeof condition !== 'object' || condition === null) return condition === 'manual' || condition === 'told';
+  return 'size' in condition || 'item' in condition;
 }

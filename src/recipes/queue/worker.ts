@@ -3,6 +3,7 @@ import { randomInt, randomUUID } from 'node:crypto';
 import { anyOf } from '../../base/any-of.js';
 import {
   abortable,
+  type Codec,
   EtcdError,
   LockEndedError,
   type LockOptions,
@@ -10,6 +11,7 @@ import {
   type Pair,
   WaitQueue,
 } from '../../client/index.js';
+import { childOf } from '../names.js';
 import { Item, type Taken } from './item.js';
 import type { Lookout, Window } from './lookout.js';
 import type { Shelves } from './shelves.js';
@@ -17,7 +19,8 @@ import { Shift } from './shift.js';
 import type { Start } from './start.js';
 
 /** What a worker needs to know of its queue. */
-export interface Workplace {
+export interface Workplace<Value> {
+  readonly codec: Codec<never, Value>;
   readonly keys: Namespace;
   readonly name: string;
   readonly shelves: Shelves;
@@ -32,24 +35,26 @@ const overlookedMs = 1_000;
 /** If a look around takes long, this part of the time is spent on it at most. */
 const lookingShare = 1 / 20;
 
-export class Worker {
-  readonly #place: Workplace;
+export class Worker<Value> {
+  readonly #place: Workplace<Value>;
   readonly #shift: Shift;
   /** One for all items: Node keeps a little of each signal that was made of a lasting one. */
   readonly #ended: AbortSignal;
+  /** A restore may take the start back, but that also ends this worker's lease. */
+  #hasStarted = false;
   #window: Window | undefined;
   /** When to look around again. */
   #lookMs = 0;
   /** A worker that is alone takes the first item. The more often others are faster, the more items it chooses among. */
   #choice = 1;
 
-  private constructor(place: Workplace, shift: Shift, signal: AbortSignal | undefined) {
+  private constructor(place: Workplace<Value>, shift: Shift, signal: AbortSignal | undefined) {
     this.#place = place;
     this.#shift = shift;
     this.#ended = anyOf(shift.lease.signal, signal);
   }
 
-  static async begin(place: Workplace, options: LockOptions): Promise<Worker> {
+  static async begin<Value>(place: Workplace<Value>, options: LockOptions): Promise<Worker<Value>> {
     return new Worker(place, await Shift.begin(place.keys, options), options.signal);
   }
 
@@ -66,22 +71,25 @@ export class Worker {
   }
 
   /** Waits for an item if there is none. */
-  async take(): Promise<Item> {
+  async take(): Promise<Item<Value>> {
     const { start } = this.#place;
     const ended = this.#ended;
     ended.throwIfAborted();
-    const found = (await start.has(ended)) ? await this.#takeFirst(ended) : undefined;
+    this.#hasStarted ||= await start.has(ended);
+    const found = this.#hasStarted ? await this.#takeFirst(ended) : undefined;
     return found instanceof Item ? found : this.#waitInLine(ended);
   }
 
   /** Of all workers without work, only the first in a line watches the queue. */
-  async #waitInLine(signal: AbortSignal): Promise<Item> {
+  async #waitInLine(signal: AbortSignal): Promise<Item<Value>> {
     const { keys, name, lookout, start } = this.#place;
     const { lease } = this.#shift;
-    const line = new WaitQueue(keys, `${name}/idle`, { key: `${name}/idle/${randomUUID()}` });
+    const idle = `${name}/idle`;
+    const line = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
     const turn = await line.wait('', { lease, signal });
     try {
-      await start.come(signal);
+      if (!this.#hasStarted) await start.come(signal);
+      this.#hasStarted = true;
       for (;;) {
         const found = await this.#takeFirst(signal);
         if (found instanceof Item) return found;
@@ -93,7 +101,7 @@ export class Worker {
   }
 
   /** Resolves to the revision in which the queue was empty, if there is nothing to take. */
-  async #takeFirst(signal: AbortSignal): Promise<Item | number> {
+  async #takeFirst(signal: AbortSignal): Promise<Item<Value> | number> {
     for (;;) {
       const { ready, revision } = (await this.#lookAhead(signal)) ?? (await this.#lookAround(signal));
       if (ready.length === 0) return revision;
@@ -120,21 +128,21 @@ export class Worker {
       const tookMs = performance.now() - beganMs;
       this.#lookMs = beganMs + Math.max(overlookedMs, tookMs / lookingShare);
       this.#window = look.window;
-      if (look.hasOrphans) await shelves.moveOrphans(signal);
-      else if (look.due.length > 0) await shelves.moveDue(look.due, signal);
+      if (look.mayHaveOrphans && (await shelves.moveOrphans(signal))) continue;
+      if (look.due.length > 0) await shelves.moveDue(look.due, signal);
       else if (look.ready.length > 0 || end === undefined) return look;
     }
   }
 
-  async #take(pair: Pair, signal: AbortSignal): Promise<Item | undefined> {
-    const { shelves } = this.#place;
+  async #take(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
+    const { shelves, codec } = this.#place;
     const shift = this.#shift;
     // The lease may live long, so an item that nobody wants any more is given back.
     const giveBack = (unwanted: Taken | undefined) => unwanted && shelves.settle(unwanted, {});
     const taken = await abortable(shelves.take(pair, shift.lease), signal, giveBack);
     this.#choice = taken === undefined ? Math.min(this.#choice * 2, choiceMax) : Math.max(this.#choice - 1, 1);
     if (taken === undefined) return undefined;
-    shift.join();
-    return new Item(taken, (ending) => shelves.settle(taken, ending).finally(() => shift.leave()));
+    const leave = shift.join();
+    return new Item(taken, codec, (ending) => shelves.settle(taken, ending).finally(leave));
   }
 }

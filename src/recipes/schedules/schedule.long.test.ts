@@ -7,7 +7,7 @@ import { connect, Etcd } from '../../client/index.js';
 import { ObservedChannel } from '../../client/testing/observed-channel.js';
 import { Relay } from '../../client/testing/relay.js';
 import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
-import { type Run, schedule } from '../index.js';
+import { type ScheduledRun, schedule } from '../index.js';
 import { untilThere } from '../testing/until-there.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
@@ -20,7 +20,7 @@ class Log extends EventEmitter {
 
   readonly by =
     (name: string) =>
-    ({ due }: Run) => {
+    ({ due }: ScheduledRun) => {
       this.runs.push({ by: name, dueMs: due.getTime() });
       this.emit(name);
     };
@@ -103,6 +103,6 @@ test('work that throws is reported, and comes again', async () => {
 });
 
 test('a schedule that makes no sense is refused at once', () => {
-  throws(() => schedule(etcd, 'wrong', 'daily', () => {}), /'daily' is no schedule/);
+  throws(() => schedule(etcd, 'wrong', 'daily', () => {}), /'daily' must have five fields/);
   throws(() => schedule(etcd, 'wrong', { everySeconds: 0 }, () => {}), /everySeconds/);
 });

@@ -6,12 +6,21 @@
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Leadership, LockEndedError, type Namespace, retry } from '../../client/index.js';
+import {
+  abortable,
+  type Leadership,
+  type Limits,
+  LockEndedError,
+  type Namespace,
+  retry,
+  signalOf,
+} from '../../client/index.js';
+import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
 import { Cron } from './cron.js';
 
 /** A cron expression such as `30 3 * * MON-FRI`, or the time between two runs. */
-export type When = string | { readonly everySeconds: number };
+export type ScheduleSpec = string | { readonly everySeconds: number };
 
 export interface ScheduleOptions {
   /**
@@ -21,13 +30,13 @@ export interface ScheduleOptions {
    * - `skip`: wait for the next time. The work is never done twice.
    */
   readonly missed?: 'run' | 'skip' | undefined;
-  /** Where the clocks hang that a cron expression means, such as `Europe/Berlin`. Default: UTC. */
+  /** The time zone of a cron expression, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
   /** How long nothing runs after the process whose turn it is has died. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
 }
 
-export interface Run {
+export interface ScheduledRun {
   /** The time for which this run was planned. */
   readonly due: Date;
   /** Aborts when another process may have taken over. */
@@ -48,12 +57,12 @@ const waitMsMax = 60_000;
 export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDisposable {
   readonly #keys: Namespace;
   readonly #next: (afterMs: number) => number;
-  readonly #work: (run: Run) => unknown;
+  readonly #work: (run: ScheduledRun) => unknown;
   readonly #skips: boolean;
   readonly #stopped = new AbortController();
   readonly #over: Promise<void>;
 
-  constructor(keys: Namespace, when: When, work: (run: Run) => unknown, options: ScheduleOptions) {
+  constructor(keys: Namespace, when: ScheduleSpec, work: (run: ScheduledRun) => unknown, options: ScheduleOptions) {
     super();
     this.#keys = keys;
     this.#next = timesOf(when, options.timeZone);
@@ -69,9 +78,9 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   }
 
   /** Lets others take over. Resolves when the work is done that is under way. */
-  stop(): Promise<void> {
+  stop(limits: Limits = {}): Promise<void> {
     this.#stopped.abort();
-    return this.#over;
+    return abortable(this.#over, signalOf(limits));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -92,7 +101,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     }
   }
 
-  async #run(run: Run): Promise<void> {
+  async #run(run: ScheduledRun): Promise<void> {
     try {
       await this.#work(run);
     } catch (cause) {
@@ -119,11 +128,13 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   }
 }
 
-function timesOf(when: When, timeZone: string | undefined): (afterMs: number) => number {
+function timesOf(when: ScheduleSpec, timeZone: string | undefined): (afterMs: number) => number {
   if (typeof when === 'string') {
     const cron = new Cron(when, timeZone);
     return (afterMs) => cron.next(afterMs);
   }
+  if (typeof when !== 'object' || when === null)
+    throw new TypeError(`a schedule must be a cron expression or { everySeconds }, not ${when}`);
   const everyMs = when.everySeconds * 1000;
   if (!(everyMs >= 1)) throw new TypeError(`everySeconds must be 0.001 or more, not ${when.everySeconds}`);
   // All processes agree on these times.
@@ -144,9 +155,9 @@ async function waitUntil(timeMs: number, signal: AbortSignal): Promise<void> {
 export function schedule(
   etcd: Namespace,
   name: string,
-  when: When,
-  work: (run: Run) => unknown,
+  when: ScheduleSpec,
+  work: (run: ScheduledRun) => unknown,
   options: ScheduleOptions = {},
 ): Schedule {
-  return new Schedule(etcd.namespace(`${name}/`), when, work, options);
+  return new Schedule(etcd.namespace(`${checkedName(name, 'the name of a schedule')}/`), when, work, options);
 }

@@ -66,7 +66,7 @@ export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
       this.#config = options['grpc.service_config'] === undefined ? roundRobin : null;
     }
 
-    /** What certificates must be valid for. gRPC cannot connect if it is no host name, such as `shop/payments`. */
+    /** What certificates must be valid for. gRPC cannot connect if it is not a host name, such as `shop/payments`. */
     static getDefaultAuthority({ path }: GrpcTarget): string {
       return /^[\w.-]+$/.test(path) && URL.canParse(`http://${path}`) ? path : 'etcd';
     }

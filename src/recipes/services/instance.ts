@@ -26,7 +26,7 @@ export function endpointText(address: string, metadata: unknown): string {
   return JSON.stringify({ Op: 0, Addr: address, Metadata: metadata ?? null });
 }
 
-/** Returns undefined if the value is no endpoint. An instance that is known already keeps its calls. */
+/** Returns undefined if the value is not an endpoint. An instance that is known already keeps its calls. */
 export function readInstance<Metadata>(
   pair: Pair,
   old: LiveInstance<Metadata> | undefined,

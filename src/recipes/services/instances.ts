@@ -1,10 +1,10 @@
 /** The instances of a service, as its callers see them. */
-import type { Change, Namespace } from '../../client/index.js';
-import { Roster } from '../presence/roster.js';
+import type { Change, Limits, Namespace } from '../../client/index.js';
+import { Roster, type RosterOptions } from '../presence/roster.js';
 import { type Balance, roundRobin } from './balance.js';
 import { type Instance, type LiveInstance, readInstance } from './instance.js';
 
-export interface InstancesOptions<Metadata> {
+export interface InstancesOptions<Metadata> extends RosterOptions {
   /** How `pick` and `use` choose. Default: `roundRobin()`. */
   readonly balance?: Balance<Metadata> | undefined;
 }
@@ -17,10 +17,14 @@ export interface PickOptions<Metadata> {
 export interface UseOptions {
   /** Ends the wait for an instance. */
   readonly signal?: AbortSignal | undefined;
+  /** Limits the wait for an instance, but not the work. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
   /**
    * Whether another instance should do the work after this failure. Say yes only if nothing was done, for example because
    * there was no connection. Default: never.
    */
+  readonly retryIf?: ((cause: unknown) => boolean) | undefined;
+  /** @deprecated Use `retryIf`. */
   readonly triesNext?: ((cause: unknown) => boolean) | undefined;
 }
 
@@ -29,8 +33,8 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
   /** Undefined after a change. */
   #list: readonly Instance<Metadata>[] | undefined;
 
-  constructor(keys: Namespace, { balance = roundRobin() }: InstancesOptions<Metadata>) {
-    super(keys);
+  constructor(keys: Namespace, { balance = roundRobin(), ...options }: InstancesOptions<Metadata>) {
+    super(keys, options);
     this.#balance = balance;
     for (const event of ['join', 'change', 'leave'] as const) {
       this.on(event, () => {
@@ -50,8 +54,8 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
   }
 
   /** Chooses an instance, and waits for one if there is none. */
-  waitFor({ signal }: { readonly signal?: AbortSignal | undefined } = {}): Promise<Instance<Metadata>> {
-    return this.until(() => this.pick(), signal);
+  waitFor(limits: Limits = {}): Promise<Instance<Metadata>> {
+    return this.until(() => this.pick(), limits);
   }
 
   /**
@@ -61,15 +65,16 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
    */
   async use<Result>(
     work: (instance: Instance<Metadata>) => Promise<Result> | Result,
-    { signal, triesNext = () => false }: UseOptions = {},
+    options: UseOptions = {},
   ): Promise<Result> {
+    const { retryIf = options.triesNext } = options;
     const failed = new Set<Instance<Metadata>>();
-    for (let instance = await this.waitFor({ signal }); ; ) {
+    for (let instance = await this.waitFor(options); ; ) {
       try {
         return await counted(instance, work);
       } catch (cause) {
         failed.add(instance);
-        const next = triesNext(cause) ? this.pick({ except: failed }) : undefined;
+        const next = retryIf?.(cause) ? this.pick({ except: failed }) : undefined;
         if (next === undefined) throw cause;
         instance = next;
       }

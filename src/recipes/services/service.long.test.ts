@@ -184,7 +184,7 @@ test('work that fails is done by another instance, if the caller allows it', asy
   };
   await rejects(instances.use(work), /refused/);
   equal(tried.length, 1);
-  await rejects(instances.use(work, { triesNext: () => true }), /refused/);
+  await rejects(instances.use(work, { retryIf: () => true }), /refused/);
   deepEqual(tried.slice(1).toSorted(), ['a:1', 'b:1', 'c:1']);
   for (const registration of registrations) await registration.leave();
 });

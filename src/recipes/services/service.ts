@@ -1,5 +1,6 @@
 /** A service by its name: its instances register, and its callers find them. */
 import type { Namespace } from '../../client/index.js';
+import { checkedName } from '../names.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
 import { endpointText } from './instance.js';
 import { Instances, type InstancesOptions } from './instances.js';
@@ -26,7 +27,8 @@ export class Service<Metadata = unknown> {
    * again by itself if it was lost, for example because the network was cut.
    */
   register(address: string, options: RegisterOptions<Metadata> = {}): Promise<Registration<Metadata>> {
-    if (address === '') throw new TypeError(`an instance of '${this.#name}' needs an address`);
+    if (checkedName(address, 'an address') === '')
+      throw new TypeError(`an instance of '${this.#name}' needs an address`);
     const { metadata, ...terms } = options;
     const encode = (metadata: Metadata | undefined) => endpointText(address, metadata);
     return Presence.begin(this.#keys, { ...terms, key: address, value: metadata, encode });
@@ -50,5 +52,5 @@ export class Service<Metadata = unknown> {
  * As in Go, the instances of `payments/admin` are also instances of `payments`.
  */
 export function service<Metadata = unknown>(etcd: Namespace, name: string): Service<Metadata> {
-  return new Service(etcd, name);
+  return new Service(etcd, checkedName(name, 'the name of a service'));
 }

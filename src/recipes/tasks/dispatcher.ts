@@ -50,7 +50,8 @@ export class Dispatcher {
         else this.#plan.claim({ task: name, worker: pair.text() });
         break;
       case 'workers':
-        this.#plan.offer(name, Number(pair?.text() ?? 0));
+        // A key with a further slash belongs to a longer name.
+        if (!name.includes('/')) this.#plan.offer(name, Number(pair?.text() ?? 0));
         break;
     }
     // All that is known at this moment should be learned first.

@@ -37,12 +37,14 @@ export class Task<Result, Progress> {
   /** Resolves to what the work has returned. Rejects with `TaskFailedError` if it has thrown. */
   async result({ onProgress, ...limits }: ResultOptions<Progress> = {}): Promise<Result> {
     const signal = signalOf(limits);
-    await this.#checkKnown(signal);
     const reports = this.#keys.namespace(`reports/${this.id}/`);
-    for await (const step of reports.follow({ prefix: '' }, signal && { signal })) {
+    // This range leaves out most keys of longer ids, such as `order-7/mail` below `order-7`, but not all.
+    for await (const step of reports.follow({ from: 'progress', to: 'result\0' }, signal && { signal })) {
+      // After a restore, the task may be gone.
+      if (step.type === 'current') await this.#checkKnown(signal);
       if (step.type !== 'put') continue;
       if (step.key === 'progress') onProgress?.(step.pair.json<Progress>());
-      else return this.#resultOf(step.pair.json<Outcome>());
+      if (step.key === 'result') return this.#resultOf(step.pair.json<Outcome>());
     }
     throw new Error(`the client was closed before task '${this.id}' was done`);
   }

@@ -26,7 +26,7 @@ test('tasks are spread over workers, and leave only their results', async () => 
         done.set(name, (done.get(name) ?? 0) + 1);
         return input ** 2;
       };
-      return squares.work(work, { name, slots: 2 });
+      return squares.work(work, { name, concurrency: 2 });
     }),
   );
   deepEqual(
@@ -88,7 +88,7 @@ test('tasks of a worker that is cut off go to others, and its late results are n
       stopped++;
       return 'late';
     },
-    { slots: 10, ttlSeconds: briefSeconds },
+    { concurrency: 10, ttlSeconds: briefSeconds },
   );
   const areWorkedOn = upTo(10).map((i) => once(begun, `${i}`));
   const submitted = await Promise.all(upTo(10).map((i) => slow(etcd).submit(i, { id: `${i}` })));
@@ -149,7 +149,7 @@ test('a worker that leaves while it is cut off gets no more tasks when it is bac
 
 test('a task that loses every worker fails', async () => {
   const deadly = tasks(etcd, 'deadly');
-  await using _worker = await deadly.work(() => ok(false, 'it should not be tried again'), { attemptsMax: 2 });
+  await using _worker = await deadly.work(() => ok(false, 'it should not be tried again'), { maxAttempts: 2 });
   const task = await deadly.submit('x', { id: 'x' });
   await rejects(task.result(), /tried again/);
   await etcd.delete('deadly/reports/x/result');
@@ -196,11 +196,11 @@ test('the same id is one task', async () => {
   equal(runs, 1);
 });
 
-test('a task needs no input, but a worker needs slots', async () => {
+test('a task needs no input, but a worker needs a valid concurrency', async () => {
   const cleanups = tasks<void, string>(etcd, 'cleanups');
   await using _worker = await cleanups.work(({ input }) => typeof input);
   equal(await (await cleanups.submit()).result(), 'undefined');
-  await rejects(tasks<unknown>(etcd, 'cleanups').submit(equal), /JSON, which has no function/);
-  for (const slots of [0, -1, 1.5, Number.NaN])
-    await rejects(cleanups.work(String, { slots }), /slots must be a whole/);
+  await rejects(tasks<unknown>(etcd, 'cleanups').submit(equal), /must be a JSON value, not a function/);
+  for (const concurrency of [0, -1, 1.5, Number.NaN])
+    await rejects(cleanups.work(String, { concurrency }), /concurrency must be a whole/);
 });

@@ -3,15 +3,18 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import { PassingLease } from '../messages/passing-lease.js';
+import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
 import { Dispatcher } from './dispatcher.js';
 import { Task } from './task.js';
 import { encodeInput, taskSpots } from './task-keys.js';
-import { type Work, Worker } from './worker.js';
+import { type TaskHandler, Worker } from './worker.js';
 
 export interface TasksOptions {
   /** How long results are kept. Default: an hour. */
+  readonly retentionSeconds?: number | undefined;
+  /** @deprecated Use `retentionSeconds`. */
   readonly keepSeconds?: number | undefined;
 }
 
@@ -22,27 +25,31 @@ export interface SubmitOptions extends Limits {
 
 export interface WorkOptions extends PresenceOptions {
   /** The number of tasks that this worker takes at a time. Default: 1. */
+  readonly concurrency?: number | undefined;
+  /** @deprecated Use `concurrency`. */
   readonly slots?: number | undefined;
   /** What operators see. Default: the name of the host. */
   readonly name?: string | undefined;
   /** A task fails when it has lost so many workers, because it may be what kills them. Default: 3. */
+  readonly maxAttempts?: number | undefined;
+  /** @deprecated Use `maxAttempts`. */
   readonly attemptsMax?: number | undefined;
 }
 
-const defaultKeepSeconds = 3600;
+const defaultRetentionSeconds = 3600;
 
 export class Tasks<Input, Result, Progress> {
   readonly #keys: Namespace;
   readonly #resultLease: PassingLease;
 
-  constructor(etcd: Namespace, name: string, { keepSeconds = defaultKeepSeconds }: TasksOptions) {
+  constructor(etcd: Namespace, name: string, { keepSeconds, retentionSeconds = keepSeconds }: TasksOptions) {
     this.#keys = etcd.namespace(`${name}/`);
-    this.#resultLease = new PassingLease(etcd.leases, keepSeconds);
+    this.#resultLease = new PassingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
 
   /** Resolves when the task is stored. From then on it is done, whatever happens to this process. */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Task<Result, Progress>> {
-    const { id = newId() } = options;
+    const id = options.id === undefined ? newId() : checkedName(options.id, 'the id of a task');
     const signal = signalOf(options);
     const { task, result } = taskSpots(this.#keys, id);
     const isNew = [task.version.equals(0), result.version.equals(0)];
@@ -56,17 +63,22 @@ export class Tasks<Input, Result, Progress> {
 
   /** Names a task that was submitted before, for example by a process that has ended. */
   task(id: string): Task<Result, Progress> {
-    return new Task(this.#keys, id, this.#resultLease);
+    return new Task(this.#keys, checkedName(id, 'the id of a task'), this.#resultLease);
   }
 
   /** Makes this process a worker. One of the workers also gives the tasks to all of them. */
-  async work(work: Work<Input, Result, Progress>, options: WorkOptions = {}): Promise<Worker<Input, Result, Progress>> {
-    const { slots = 1, name: host = hostname(), ttlSeconds, attemptsMax = 3, signal } = options;
+  async work(
+    work: TaskHandler<Input, Result, Progress>,
+    options: WorkOptions = {},
+  ): Promise<Worker<Input, Result, Progress>> {
+    const { name: host = hostname(), ttlSeconds, signal, timeoutMs } = options;
+    const slots = options.concurrency ?? options.slots ?? 1;
+    const attemptsMax = options.maxAttempts ?? options.attemptsMax ?? 3;
     if (!Number.isInteger(slots) || slots < 1)
-      throw new RangeError(`slots must be a whole number of at least 1, not ${slots}`);
+      throw new RangeError(`concurrency must be a whole number of at least 1, not ${slots}`);
     const keys = this.#keys;
-    const name = `${host.replaceAll('/', '-')}-${randomUUID().slice(0, 8)}`;
-    const offer = { key: `board/workers/${name}`, value: slots, encode: String, ttlSeconds, signal };
+    const name = `${checkedName(host, 'the name of a worker').replaceAll('/', '-')}-${randomUUID().slice(0, 8)}`;
+    const offer = { key: `board/workers/${name}`, value: slots, encode: String, ttlSeconds, signal, timeoutMs };
     const presence = await Presence.begin(keys, offer);
     const dispatch = (signal: AbortSignal) =>
       whileLeading(keys, 'dispatcher', { ttlSeconds, signal }, (_, over) => new Dispatcher(keys, over).run());
@@ -90,5 +102,5 @@ export function tasks<Input, Result = void, Progress = unknown>(
   name: string,
   options: TasksOptions = {},
 ): Tasks<Input, Result, Progress> {
-  return new Tasks(etcd, name, options);
+  return new Tasks(etcd, checkedName(name, 'the name of a kind of tasks'), options);
 }

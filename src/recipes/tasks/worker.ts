@@ -1,6 +1,16 @@
 /** Works on the tasks that are given to this process. */
 import { EventEmitter } from 'node:events';
-import { isClientClosed, type Mirror, type Namespace, type Pair, retry } from '../../client/index.js';
+import { anyOf } from '../../base/any-of.js';
+import {
+  abortable,
+  isClientClosed,
+  type Limits,
+  type Mirror,
+  type Namespace,
+  type Pair,
+  retry,
+  signalOf,
+} from '../../client/index.js';
 import type { PassingLease } from '../messages/passing-lease.js';
 import type { Presence } from '../presence/presence.js';
 import { endForAll } from './end-for-all.js';
@@ -15,10 +25,10 @@ export interface AssignedTask<Input, Progress> {
   /** Aborts when the task was cancelled or given to somebody else. What the work returns then is not used. */
   readonly signal: AbortSignal;
   /** Tells whoever waits for the result how far the work is. */
-  report(progress: Progress): Promise<void>;
+  report(progress: Progress, limits?: Limits): Promise<void>;
 }
 
-export type Work<Input, Result, Progress> = (task: AssignedTask<Input, Progress>) => Promise<Result> | Result;
+export type TaskHandler<Input, Result, Progress> = (task: AssignedTask<Input, Progress>) => Promise<Result> | Result;
 
 export interface WorkerEvents {
   /** The worker gets no more tasks, for example because its user may no longer read them. */
@@ -32,7 +42,7 @@ export interface WorkerParts<Input, Result, Progress> {
   readonly presence: Presence<number>;
   readonly resultLease: PassingLease;
   readonly attemptsMax: number;
-  readonly work: Work<Input, Result, Progress>;
+  readonly work: TaskHandler<Input, Result, Progress>;
   /** Takes part in giving tasks to workers, until the signal is aborted. */
   dispatch(signal: AbortSignal): Promise<void>;
 }
@@ -85,9 +95,9 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   }
 
   /** Takes no more tasks, completes those that it has, and leaves. */
-  leave(): Promise<void> {
+  leave(limits: Limits = {}): Promise<void> {
     this.#leaving ??= this.#leave();
-    return this.#leaving;
+    return abortable(this.#leaving, signalOf(limits));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -133,10 +143,11 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     const look = keys.txn().then(task.get(), tries.get());
     const [pair, { version: attempt } = { version: 1 }] = (await retry(() => look.commit({ signal }), signal)).results;
     if (pair === undefined) return;
-    const report = async (value: Progress) => {
+    const report = async (value: Progress, limits: Limits = {}) => {
+      const ended = anyOf(signal, signalOf(limits));
       const txn = keys.txn().if(claim.createRevision.equals(claimed.createRevision));
       const put = progress.put(JSON.stringify(value), { lease: claimed.lease });
-      await retry(() => txn.then(put).commit({ signal }), signal);
+      await retry(() => txn.then(put).commit({ signal: ended }), ended);
     };
     const made = await this.#make({ id, input: inputOf<Input>(pair), attempt, signal, report });
     if (signal.aborted) return;

@@ -1,0 +1,16 @@
+/**
+ * The key of a message: the lease of its publisher in hex, a slash, and the time in microseconds. Earlier versions wrote a
+ * counter in place of the time, so their messages look old.
+ */
+let lastUs = 0;
+
+/** No other process has this lease, and the time rises with each call. So the key is unique. */
+export function newMessageKey(lease: bigint): string {
+  lastUs = Math.max(lastUs + 1, Date.now() * 1000);
+  return `${BigInt.asUintN(64, lease).toString(16)}/${lastUs}`;
+}
+
+/** Keys of another shape belong to a longer name, such as `orders/messages`. */
+export const isMessageKey = (key: string): boolean => /^[0-9a-f]+\/\d+$/.test(key);
+
+export const publishedUsOf = (key: string): number => Number(key.slice(key.indexOf('/') + 1));

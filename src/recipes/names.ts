@@ -1,0 +1,68 @@
+/**
+ * Names inside keys.
+ *
+ * Names go into keys unchanged, as Go programs and earlier versions expect. So the keys of `jobs/42` lie among those of
+ * `jobs`, and a recipe that reads a range must recognize its own keys by their shape.
+ */
+import { type Namespace, type Pair, retry } from '../client/index.js';
+
+/** Half of a surrogate pair has no UTF-8, so names that differ only there would have the same key. */
+const loneSurrogate = /\p{Surrogate}/u;
+
+/** Returns the name, or throws if it cannot be part of a key. Numbers pass, because JavaScript programs use them as ids. */
+export function checkedName(name: string, what: string): string {
+  if (typeof name === 'number' || typeof name === 'bigint') return String(name);
+  if (typeof name !== 'string')
+    throw new TypeError(`${what} must be a string, not ${name === null ? null : typeof name}`);
+  if (loneSurrogate.test(name)) throw new TypeError(`${what} must be valid Unicode, not ${JSON.stringify(name)}`);
+  return name;
+}
+
+export type KeyTest = (key: string) => boolean;
+
+/** Accepts the keys that begin with `prefix` and have no further slash. */
+export const childOf =
+  (prefix: string): KeyTest =>
+  (key) =>
+    key.startsWith(prefix) && !key.includes('/', prefix.length);
+
+export interface Range {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** The keys that begin with `prefix` and then a digit. A colon follows the digits in ASCII. */
+export const numbered = (prefix: string): Range => ({ from: `${prefix}0`, to: `${prefix}:` });
+
+export interface OwnKeysOptions {
+  readonly isOwn: KeyTest;
+  readonly limit: number;
+  readonly keysOnly?: boolean;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Pages with values are small, because a value may have a megabyte. */
+const pageSizeMax = { keys: 1_024, values: 64 };
+
+/**
+ * Returns the first keys of a range that are a recipe's own, and reads past all others. Without others, this is one call.
+ * A watch that begins after `revision` misses nothing.
+ */
+export async function firstOwn(
+  keys: Namespace,
+  { from: first, to }: Range,
+  { isOwn, limit, keysOnly = false, signal }: OwnKeysOptions,
+): Promise<{ readonly pairs: readonly Pair[]; readonly revision: number }> {
+  const sizeMax = keysOnly ? pageSizeMax.keys : pageSizeMax.values;
+  let from: string | Uint8Array = first;
+  let revision: number | undefined;
+  for (let size = limit; ; size = Math.min(size * 8, sizeMax)) {
+    const range = { from, to };
+    const page = await retry(() => keys.list(range, { limit: size, keysOnly, signal }), signal);
+    revision ??= page.revision;
+    const pairs = page.pairs.filter(({ key }) => isOwn(key)).slice(0, limit);
+    const last: Pair | undefined = page.pairs.at(-1);
+    if (pairs.length > 0 || !page.more || last === undefined) return { pairs, revision };
+    from = Buffer.concat([last.keyBytes, new Uint8Array(1)]);
+  }
+}

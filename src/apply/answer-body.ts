@@ -8,10 +8,23 @@
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import { Slab } from '../base/slab.js';
+import type { RangeRequest } from '../wire/messages/kv-requests.js';
 import { Writer } from '../wire/proto/writer.js';
 
 /** The length of the parts in which a large response is sent. */
 const pieceBytes = 1 << 16;
+
+/** The key-values of a range, which are read only when it is their turn to be sent. */
+export interface DeferredRange {
+  readonly request: RangeRequest;
+  /** The revision of the transaction. */
+  readonly revision: number;
+  /** How many bytes they take. */
+  readonly length: number;
+}
+
+export type Piece = Bytes | DeferredRange;
+export const isDeferred = (piece: Piece): piece is DeferredRange => 'request' in piece;
 
 /** The position of a nested message whose length is not known yet. */
 export interface Mark {
@@ -21,7 +34,7 @@ export interface Mark {
 }
 
 export class AnswerBody {
-  #pieces: Bytes[] = [];
+  #pieces: Piece[] = [];
   #piecesBytes = 0;
   readonly #slab = new Slab();
   readonly #head = new Writer(32);
@@ -53,7 +66,14 @@ export class AnswerBody {
     this.tail = new Writer(pieceBytes);
   }
 
-  #add(piece: Bytes): void {
+  /** A body with such ranges must be taken with `takePieces`. */
+  defer(range: DeferredRange): void {
+    this.#add(this.tail.copy());
+    this.tail.reset();
+    this.#add(range);
+  }
+
+  #add(piece: Piece): void {
     this.#pieces.push(piece);
     this.#piecesBytes += piece.length;
   }
@@ -90,6 +110,10 @@ export class AnswerBody {
    * about the same time.
    */
   take(): readonly Bytes[] {
+    return this.takePieces() as readonly Bytes[];
+  }
+
+  takePieces(): readonly Piece[] {
     const { tail } = this;
     const pieces = this.#pieces;
     if (pieces.length === 0) {

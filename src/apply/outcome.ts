@@ -5,6 +5,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { LeaseId, MemberId } from '../base/ids.js';
 import type { Answer } from '../v2/store.js';
 import type { ErrorName } from '../wire/errors.js';
+import type { Piece } from './answer-body.js';
 
 export type Alarm = { readonly memberId: MemberId; readonly alarm: number };
 
@@ -21,6 +22,8 @@ export type Outcome =
   | { readonly kind: 'put'; readonly revision: number; readonly prevKv: Bytes | undefined }
   /** `body` is the encoded response without its header, in pieces. A small response, which most are, is one piece. */
   | { readonly kind: 'deleteRange' | 'txn'; readonly revision: number; readonly body: readonly Bytes[] }
+  /** A read-only transaction with a response that is too large to hold in memory. It is never the outcome of an entry. */
+  | { readonly kind: 'largeRead'; readonly revision: number; readonly body: readonly Piece[] }
   /** The compaction has been scheduled. A client that asked for a `physical` one is answered after its last slice. */
   | { readonly kind: 'compaction'; readonly revision: number; readonly compacted: number }
   | { readonly kind: 'leaseGrant'; readonly revision: number; readonly id: LeaseId; readonly ttlSeconds: number }

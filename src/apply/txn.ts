@@ -34,6 +34,8 @@ import { putIn } from './put.js';
 
 /** A range whose response is no longer than this is answered at once. */
 const smallBytesMax = 4096;
+/** A read-only transaction holds this much of its response. Further ranges are read as the response is sent. */
+export const heldBytesMax = 256 * 1024;
 /** Number of operations that are checked before the budget is looked at again. */
 const checkedOps = 1000;
 
@@ -63,6 +65,8 @@ export class TxnApplier {
   /** Whether a response is built, and its length if it turned out too long. */
   #wanted = true;
   #tooLargeBytes = 0;
+  #mayDefer = false;
+  #hasDeferred = false;
   /** The operations checked so far delete all keys from this one on. */
   #deletedFrom: Bytes | undefined;
   readonly #state = new KeyState();
@@ -96,10 +100,11 @@ export class TxnApplier {
 
   /**
    * Executes a read-only transaction at the newest revision. If it takes more than one turn, the caller must protect
-   * that revision from compaction.
+   * that revision from compaction, and keep the bytes of the request. A `largeRead` always takes more than one.
    */
   *read(request: TxnRequest): Work<Outcome> {
     const chosen = this.#begin(true);
+    this.#mayDefer = true;
     yield* this.#compare(request, chosen);
     // Checking a range costs next to nothing, so the budget is not looked at.
     for (let from = 0; from < chosen.ops.length; from += checkedOps) {
@@ -124,12 +129,14 @@ export class TxnApplier {
     this.#compactedRevision = this.#store.compactedRevision;
     this.#wanted = wanted;
     this.#tooLargeBytes = 0;
+    this.#mayDefer = this.#hasDeferred = false;
     this.#deletedFrom = undefined;
     this.#body.reset();
     return { ops: [], held: [] };
   }
 
   #end(revision: number): Outcome {
+    if (this.#wanted && this.#hasDeferred) return { kind: 'largeRead', revision, body: this.#body.takePieces() };
     const body = this.#wanted ? this.#body.take() : [];
     if (this.#tooLargeBytes > 0) return { kind: 'tooLarge', revision, bytes: this.#tooLargeBytes };
     return { kind: 'txn', revision, body };
@@ -235,7 +242,7 @@ export class TxnApplier {
         writeNestedHeader(body.tail, held[begun++] === true);
       } else if (op.kind === 'range') {
         reading.countRead();
-        if (this.#wanted && !this.#smallRange(op, reading.revision)) yield* this.#range(reading.revision);
+        if (this.#wanted && !this.#smallRange(op, reading.revision)) yield* this.#range(op, reading.revision);
       } else if (txn !== undefined && op.kind === 'put') this.#put(txn, op);
       else if (txn !== undefined && op.kind === 'deleteRange') yield* this.#deleteRange(txn, op);
       else if (this.#wanted) writeOpEmpty(body.tail);
@@ -249,19 +256,32 @@ export class TxnApplier {
     const [cursor, { tail }] = [this.#cursor, this.#body];
     // The revision was checked before, and nothing that it needs can be compacted in the meantime.
     cursor.openAt(request, revision);
-    if (!cursor.planSome() || cursor.bodyBytes > smallBytesMax) return false;
+    if (!cursor.planSome() || cursor.bodyBytes > smallBytesMax || this.#defers) return false;
     if (!this.#answers(cursor.bodyBytes)) return true;
     writeOpRangeHead(tail, revision, cursor.bodyBytes);
     cursor.write(tail);
     return true;
   }
 
-  *#range(revision: number): Work<void> {
+  /** Whether the range that was just planned is left for later. */
+  get #defers(): boolean {
+    return this.#mayDefer && this.#body.bytes + this.#cursor.bodyBytes > heldBytesMax;
+  }
+
+  *#range(request: RangeRequest, revision: number): Work<void> {
     const [cursor, body] = [this.#cursor, this.#body];
     while (!cursor.planSome()) yield;
     if (!this.#answers(cursor.bodyBytes)) return cursor.close();
+    const defers = this.#defers;
     writeOpRangeHead(body.tail, revision, cursor.bodyBytes);
     let left = cursor.bodyBytes;
+    if (defers) {
+      cursor.close();
+      body.defer({ request, revision, length: left });
+      if (!this.#hasDeferred) yield;
+      this.#hasDeferred = true;
+      return;
+    }
     while (!cursor.done) {
       const room = body.room(left);
       const { tail } = body;

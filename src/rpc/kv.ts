@@ -118,7 +118,8 @@ class CompactMethod extends WriteMethod {
   }
 }
 
-const isLarge = (outcome: Outcome): boolean => outcome.kind === 'txn' && outcome.body.length > 1;
+const isLarge = (outcome: Outcome): boolean =>
+  outcome.kind === 'largeRead' || (outcome.kind === 'txn' && outcome.body.length > 1);
 
 class TxnMethod extends WriteMethod {
   #seconds: Histogram | undefined;

@@ -1,25 +1,40 @@
 /**
- * A response that is held in memory in pieces. Each piece is sent when the client has room for it, and released
- * afterwards.
+ * A response in pieces. Each piece is sent when the client has room for it, and released afterwards. The large ranges of
+ * a read-only transaction are not even read before that.
  */
 
+import { isDeferred, type Piece } from '../apply/answer-body.js';
 import { answerBytesMax } from '../apply/outcome.js';
 import type { LastingPermission } from '../auth/lasting-permission.js';
-import type { Bytes } from '../base/bytes.js';
 import type { Chore, Chores } from '../base/chores.js';
+import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import { refuse, refuseTooLarge } from './answers.js';
+import { DeferredRanges } from './deferred-ranges.js';
 
 const piecesPerSlice = 2;
 
+interface LargeAnswerParts {
+  readonly store: Store;
+  readonly chores: Chores;
+}
+
 export class LargeAnswer implements Chore {
   readonly #call: Call;
-  readonly #pieces: Bytes[];
+  readonly #pieces: Piece[];
+  readonly #ranges: DeferredRanges | undefined;
   readonly #chores: Chores;
   readonly #permission: LastingPermission | undefined;
   #next = 0;
 
-  private constructor(call: Call, pieces: Bytes[], chores: Chores, permission?: LastingPermission) {
+  private constructor(
+    call: Call,
+    pieces: Piece[],
+    { store, chores }: LargeAnswerParts,
+    permission?: LastingPermission,
+  ) {
+    const deferred = pieces.filter(isDeferred);
+    this.#ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
     this.#call = call;
     this.#pieces = pieces;
     this.#chores = chores;
@@ -27,19 +42,20 @@ export class LargeAnswer implements Chore {
   }
 
   /** The answer to a write has no `permission`, because the client must learn that the write has happened. */
-  static send(call: Call, pieces: Bytes[], chores: Chores, permission?: LastingPermission): void {
+  static send(call: Call, pieces: Piece[], parts: LargeAnswerParts, permission?: LastingPermission): void {
     let length = 0;
     for (const piece of pieces) length += piece.length;
     if (length > answerBytesMax) return refuseTooLarge(call, length);
-    const answer = new LargeAnswer(call, pieces, chores, permission);
+    const answer = new LargeAnswer(call, pieces, parts, permission);
     call.state = answer;
     call.beginMessage(length);
-    chores.wake(answer);
+    parts.chores.wake(answer);
   }
 
   /** The client canceled the call. */
   drop(): void {
     this.#pieces.length = 0;
+    this.#ranges?.close();
     this.#chores.remove(this);
   }
 
@@ -49,22 +65,19 @@ export class LargeAnswer implements Chore {
   }
 
   step(): number {
-    const refusal = this.#permission?.refusal;
-    if (refusal !== undefined) {
-      this.#pieces.length = 0;
-      refuse(this.#call, refusal);
-      return Number.POSITIVE_INFINITY;
-    }
-    for (let count = 0; count < piecesPerSlice; count++) {
-      if (this.#call.ended || !this.#call.writable) return Number.POSITIVE_INFINITY; // `drained` wakes it.
-      const piece = this.#pieces[this.#next];
-      if (piece === undefined) {
-        this.#call.end();
-        return Number.POSITIVE_INFINITY;
-      }
-      delete this.#pieces[this.#next++];
-      if (piece.length > 0) this.#call.sendPart(piece);
-    }
-    return 0;
+    const call = this.#call;
+    const refusal = this.#ranges?.isLost === true ? 'compacted' : this.#permission?.refusal;
+    if (refusal !== undefined) refuse(call, refusal);
+    for (let count = 0; count < piecesPerSlice && call.writable && !call.ended; count++) this.#sendPart();
+    if (call.ended) this.drop();
+    return call.writable && !call.ended ? 0 : Number.POSITIVE_INFINITY; // `drained` wakes it.
+  }
+
+  #sendPart(): void {
+    const piece = this.#pieces[this.#next];
+    if (piece === undefined) return this.#call.end();
+    const part = isDeferred(piece) ? this.#ranges?.next(piece) : piece;
+    if (part === undefined || part === piece) delete this.#pieces[this.#next++];
+    if (part !== undefined && part.length > 0) this.#call.sendPart(part);
   }
 }

@@ -58,10 +58,14 @@ export class WriteReply implements ProposalWaiter {
         const writer = answers.begin(outcome.revision);
         answers.header.write(writer);
         const [body = noBytes, ...rest] = outcome.body;
-        if (rest.length > 0)
-          return LargeAnswer.send(call, [writer.copy(), body, ...rest], this.parts.chores, permission);
+        if (rest.length > 0) return LargeAnswer.send(call, [writer.copy(), body, ...rest], this.parts, permission);
         writer.raw(body, 0, body.length);
         return call.reply(writer.bytes, 0, writer.at);
+      }
+      case 'largeRead': {
+        const writer = answers.begin(outcome.revision);
+        answers.header.write(writer);
+        return LargeAnswer.send(call, [writer.copy(), ...outcome.body], this.parts, permission);
       }
       case 'compaction':
         if (!this.physical) return answers.headerOnly(call, outcome.revision);

@@ -1,0 +1,97 @@
+// Proves: a large read-only transaction reads its values only as its client takes them, and gives the same response as
+// one that is built at once, whatever is written meanwhile. It holds back a compaction only while it is sent.
+import { equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
+import { KvApplier } from '../apply/kv-applier.js';
+import { heldBytesMax } from '../apply/txn.js';
+import { concatBytes, equalBytes, noBytes, utf8 } from '../base/bytes.js';
+import { Chores } from '../base/chores.js';
+import { ServerCounters } from '../base/counters.js';
+import type { Random } from '../base/random.js';
+import { forSeeds } from '../base/seeds.js';
+import { finish } from '../base/work.js';
+import { type RequestOpSchema, TxnRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import { RecordingCall } from '../testing/recording-call.js';
+import { SoloMember } from '../testing/solo-member.js';
+import type { Method } from '../wire/grpc/service.js';
+import { TxnRequest } from '../wire/messages/txn-request.js';
+import { kvMethods } from './kv.js';
+
+type Op = MessageInitShape<typeof RequestOpSchema>;
+const everything = { key: utf8('k'), rangeEnd: utf8('l') };
+const readAll: Op = { request: { case: 'requestRange', value: everything } };
+
+function start() {
+  const member = new SoloMember();
+  const { answers, store, book: leases } = member;
+  const kv = new KvApplier(store, Number.POSITIVE_INFINITY);
+  const chores = new Chores();
+  const limits = { maxTxnOps: 128, maxRequestBytes: 1_572_864, alarms: { corrupt: false } };
+  const parts = { answers, store, leases, kv, chores, counters: new ServerCounters(), outOfSpace() {}, ...limits };
+  const method = new Map(kvMethods(parts)).get('/etcdserverpb.KV/Txn') as Method;
+  for (let i = 0; i < 10; i++) member.put(utf8(`k${i}`), new Uint8Array(heldBytesMax / 8).fill(i));
+  const run = () => {
+    while (chores.run(0) === 0);
+  };
+  /** Begins a call whose client does not read yet. */
+  const ask = (success: Op[]) => {
+    const bytes = toBinary(TxnRequestSchema, create(TxnRequestSchema, { success }));
+    const call = new RecordingCall(method);
+    call.writable = false;
+    call.write(bytes);
+    member.settle();
+    run();
+    return { call, bytes };
+  };
+  return { member, store, kv, ask, run };
+}
+
+function someOp(random: Random, depth: number): Op {
+  if (depth > 0 && random.oneIn(3)) {
+    const success = Array.from({ length: random.below(3) }, () => someOp(random, depth - 1));
+    return { request: { case: 'requestTxn', value: { success } } };
+  }
+  const value = {
+    ...random.pick([everything, everything, { key: utf8('k1') }, { key: utf8('none') }]),
+    limit: BigInt(random.pick([0, 3])),
+    revision: BigInt(random.pick([0, 0, 8])),
+    sortTarget: random.below(5),
+    sortOrder: random.below(3),
+    keysOnly: random.oneIn(5),
+    countOnly: random.oneIn(8),
+  };
+  return { request: { case: 'requestRange', value } };
+}
+
+test('the response is that of the revision at which the transaction began', () => {
+  forSeeds(10, (random) => {
+    const { member, store, kv, ask, run } = start();
+    const ops = Array.from({ length: 6 }, () => someOp(random, 2));
+    const { call, bytes } = ask(ops.toSpliced(random.below(6), 0, readAll));
+    equal(store.pins.size, 1, 'values are still to be read');
+    const request = new TxnRequest();
+    request.decode(bytes, 0, bytes.length);
+    // As a write, the transaction is built in one go.
+    const whole = finish(kv.txn(request));
+    ok(whole.kind === 'txn');
+    for (const key of ['k1', 'k5', 'k55']) member.put(utf8(key), utf8('new'));
+    call.drain();
+    run();
+    const body = concatBytes(whole.body);
+    equal(call.status?.code, 0);
+    ok(equalBytes((call.sent[0] ?? noBytes).subarray(-body.length), body));
+    equal(store.pins.size, 0);
+  });
+});
+
+test('a client that leaves releases the revision, and one that loses it is told', () => {
+  const { store, ask, run } = start();
+  ask([readAll]).call.cancel();
+  equal(store.pins.size, 0);
+  const { call } = ask([readAll]);
+  store.pins.lose(Number.POSITIVE_INFINITY);
+  call.drain();
+  run();
+  equal(call.status?.text, 'etcdserver: mvcc: required revision has been compacted');
+});

@@ -9,6 +9,8 @@ import type { Exchange, Receiver } from '../exchange.js';
 
 /** Events that may wait for a client that does not read. Source: etcd's buffer for each watcher. */
 const unreadMax = 100;
+/** An event may have several megabytes. */
+const unreadBytesMax = 32 << 20;
 
 type Watched = Pick<Watcher, 'path' | 'recursive' | 'stream'>;
 
@@ -26,6 +28,7 @@ export class Poll implements Receiver, Watcher {
   /** Set when the request is admitted. */
   isAllowed: () => boolean = notAdmitted;
   #unread: Bytes[] | undefined;
+  #unreadBytes = 0;
 
   constructor(exchange: Exchange, watchers: Watchers, { path, recursive, stream }: Watched) {
     this.#exchange = exchange;
@@ -43,16 +46,19 @@ export class Poll implements Receiver, Watcher {
     if (exchange.writable && this.#unread === undefined) return exchange.write(line);
     this.#unread ??= [];
     this.#unread.push(line);
-    if (this.#unread.length > unreadMax) this.cleared();
+    this.#unreadBytes += line.length;
+    if (this.#unread.length > unreadMax || this.#unreadBytes > unreadBytesMax) this.cleared();
   }
 
   drained(): void {
     const unread = this.#unread ?? [];
     this.#unread = undefined;
+    this.#unreadBytes = 0;
     for (const line of unread) this.#exchange.write(line);
   }
 
   cleared(): void {
+    this.#unread = undefined;
     this.#watchers.remove(this);
     this.#exchange.end();
   }

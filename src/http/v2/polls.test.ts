@@ -7,6 +7,10 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
 import { FewMembers } from '../../testing/few-members.js';
 import { serveV2 } from '../../testing/v2-member.js';
+import type { EventFacts } from '../../v2/event.js';
+import { Watchers } from '../../v2/watchers.js';
+import type { Exchange } from '../exchange.js';
+import { Poll } from './poll.js';
 
 /** A member, and connections to it. */
 class Stage {
@@ -114,6 +118,18 @@ test('a client that does not read is given up', async () => {
   for (; stage.watchers > 0 && changes < 500; changes++) await stage.put('/a', value);
   // 128 KiB wait in the connection, and 100 events after them.
   ok(changes > 100 && changes < 200, `${changes} changes`);
+});
+
+test('a client that does not read is given up sooner if the events are large', () => {
+  const watchers = new Watchers();
+  const exchange = { writable: false, end() {} } as Exchange;
+  const poll = new Poll(exchange, watchers, { path: '/a', recursive: false, stream: true });
+  poll.isAllowed = () => true;
+  watchers.add(poll);
+  const event = { line: new Uint8Array(4 << 20) } as Partial<EventFacts> as EventFacts;
+  let events = 0;
+  for (; watchers.size > 0; events++) poll.notify(event);
+  equal(events, 9);
 });
 
 test('a key with very many levels is refused', async () => {

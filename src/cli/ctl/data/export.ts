@@ -1,7 +1,5 @@
 /** `quoratectl export` and `quoratectl import`: keys and values as lines of JSON, to edit, to compare, to carry elsewhere. */
 import { createReadStream } from 'node:fs';
-import { createInterface } from 'node:readline';
-import { decoded } from '../../../base/go-text.js';
 import type { Init } from '../../../base/message-table.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { pagesOf } from '../../../client/kv/pages.js';
@@ -14,6 +12,7 @@ import { keyRange } from '../kv/key-range.js';
 import { inSession, type Session } from '../session.js';
 import { batchesOf, type ReadPair, readPairs } from './pair-file.js';
 import { pairLine } from './pair-line.js';
+import { textLines } from './text-lines.js';
 
 export const exportCommand: Command = {
   use: 'export [prefix]',
@@ -65,10 +64,8 @@ Pairs that had a lease are left out, because their lease does not exist any more
 async function* pairsIn(session: Session, file: string | undefined, skipped: () => void): AsyncIterable<ReadPair> {
   const input = file === undefined || file === '-' ? process.stdin : createReadStream(file);
   let number = 0;
-  // Node's own decoding would replace invalid bytes silently.
-  for await (const letters of createInterface({ input: input.setEncoding('latin1') })) {
+  for await (const line of textLines(input)) {
     number++;
-    const line = decoded(Buffer.from(letters, 'latin1'));
     if (line === undefined) throw invalidInput(`line ${number} is not UTF-8`);
     const pairs = line.trim() === '' ? [] : readPairs(line);
     if (pairs === undefined)

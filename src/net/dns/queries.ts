@@ -101,13 +101,16 @@ async function askServers<Found>(
   return failure;
 }
 
+/** A resolver waits no longer for one try. During the next, it still accepts the answer to an earlier one. */
+const tryMsMax = 5000;
+
 async function askServer<Found>(
   server: string,
   ask: (resolver: Resolver) => Promise<Found[]>,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<Found[]> {
-  const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
+  const resolver = new Resolver({ timeout: timeoutMs, tries: Math.ceil(timeoutMs / tryMsMax) });
   // `setServers` drops the zone of an address. A resolver that is left alone reads it from `resolv.conf` itself.
   if (!server.includes('%')) resolver.setServers([server]);
   const cancel = () => resolver.cancel();

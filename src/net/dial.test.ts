@@ -11,6 +11,7 @@ import { listenPlace, placeText } from './listen-place.js';
 import { parseProxy } from './proxy-rules.js';
 import { factsOf } from './socket-facts.js';
 import { listen } from './test-server.js';
+import { dialErrorText } from './tls-errors.js';
 import { authority, ofServer } from './tls-places.js';
 
 const trusting = { ca: authority.cert };
@@ -79,6 +80,13 @@ test('a caller that gives up closes its connection to a silent proxy', async () 
   const closed = once(proxy, 'connection').then(([socket]) => new Promise((resolve) => socket.on('close', resolve)));
   await rejects(readThrough(`127.0.0.1:${await listen(proxy)}`, { signal: caller.signal }), { message: 'too late' });
   await closed;
+});
+
+test('a signal without a reason of its own gives an error that can be worded', async () => {
+  for (const url of ['', `127.0.0.1:${greeting}`]) {
+    const dialing = readThrough(url, { host: '127.0.0.1', port: greeting, signal: AbortSignal.abort() });
+    equal(await dialing.catch(dialErrorText), 'context canceled');
+  }
 });
 
 const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ address }) => address === '::1'));

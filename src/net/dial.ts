@@ -41,6 +41,16 @@ const keepaliveDelayMs = 15_000;
 
 /** Resolves once the connection is established, with its tunnel and its TLS handshake. */
 export async function dial(options: DialOptions): Promise<Socket> {
+  try {
+    return await dialThrough(options);
+  } catch (cause) {
+    // The default reasons of signals have a number as their `code`, where all other errors have a text.
+    if (!(cause instanceof DOMException)) throw cause;
+    throw new Error(cause.name === 'TimeoutError' ? 'context deadline exceeded' : 'context canceled', { cause });
+  }
+}
+
+async function dialThrough(options: DialOptions): Promise<Socket> {
   const { host, port, path = '', tls, proxy } = options;
   if (proxy === undefined || path !== '') return dialDirectly(options);
   const socket = await dialProxy(proxy, options);
@@ -71,6 +81,7 @@ async function dialProxy({ host, port, protocol }: ProxyServer, options: DialOpt
   try {
     return await dialDirectly({ host, port, tls, localAddress, isBackground, signal });
   } catch (cause) {
+    signal?.throwIfAborted();
     const why = cause instanceof Error ? dialErrorText(cause) : faultText(cause);
     throw Object.assign(new Error(`proxyconnect tcp: ${why}`, { cause }), { code: 'EPROXY' });
   }

@@ -36,14 +36,22 @@ export class NameServer implements AsyncDisposable {
     this.#socket = socket;
   }
 
-  static async start(records: NameRecords, port = 0): Promise<NameServer> {
+  /** Each answer is sent `delayMs` after its query. */
+  static async start(records: NameRecords, port = 0, delayMs = 0): Promise<NameServer> {
     const socket = createSocket('udp4');
     const asked: string[] = [];
+    let isOpen = true;
+    socket.on('close', () => {
+      isOpen = false;
+    });
     socket.on('message', (query, from) => {
       const { name } = readName(query);
       asked.push(name);
       const known = records[name.toLowerCase()];
-      if (known !== 'silent') socket.send(answerTo(query, known), from.port, from.address);
+      if (known === 'silent') return;
+      const answer = () => isOpen && socket.send(answerTo(query, known), from.port, from.address);
+      if (delayMs === 0) answer();
+      else setTimeout(answer, delayMs).unref();
     });
     socket.bind(port, '127.0.0.1');
     await once(socket, 'listening');

@@ -37,8 +37,8 @@ for (const name of Object.keys(usualFiles)) execFileSync('mount', ['--bind', joi
  * @param {Scope} scope
  * @param {NameRecords} records
  */
-export async function serveNames(scope, records) {
-  const server = await NameServer.start(records, 53);
+export async function serveNames(scope, records, delayMs = 0) {
+  const server = await NameServer.start(records, 53, delayMs);
   defer(scope, () => server[Symbol.asyncDispose]());
   return server;
 }

@@ -53,6 +53,14 @@ test('two members keep their quorum while DNS ignores the third, and all reverse
   await untilPut('quorate', ['--endpoints=127.0.0.1:2002']);
 });
 
+test('members connect although each answer takes longer than their dial timeout', async (t) => {
+  writeNameFiles(patient);
+  await serveNames(t, { 'm1.test': [right], 'm2.test': [right] }, 7000);
+  const cluster = { size: 2, dir: tempDir(t) };
+  for (const number of [1, 2]) start(t, ['quorate', ...namedMember(number, cluster)]);
+  await untilPut('quorate', ['--endpoints=127.0.0.1:2001']);
+});
+
 test('a running member notices a change of the hosts file', async (t) => {
   writeNameFiles();
   const cluster = { size: 2, dir: tempDir(t) };

@@ -38,7 +38,7 @@ export class CallSites implements Caller {
 }
 
 /** The key that a request is about, or the first one of a transaction. */
-function keyOf(request: object): Uint8Array | undefined {
+export function keyOf(request: object): Uint8Array | undefined {
   if ('key' in request) return request.key as Uint8Array;
   if (!('success' in request)) return undefined;
   const [first] = request.success as readonly Init<RequestOp>[];

@@ -3,6 +3,7 @@
  * a namespace, a cache or a test can stand in between.
  */
 import type { Init, Method } from '../base/message-table.js';
+import type { CallHeaders } from './channel/headers.js';
 import type { EtcdError } from './errors.js';
 
 export interface CallOptions {
@@ -19,6 +20,8 @@ export interface CallOptions {
   readonly requireLeader?: boolean | undefined;
   /** The call is made with this token, and not as the user of the client. Empty: with none. */
   readonly token?: string | undefined;
+  /** Sent with the call, in addition to those of the client. */
+  readonly headers?: CallHeaders | undefined;
 }
 
 export interface Caller {

@@ -1,8 +1,10 @@
 /** Opens a client. */
+
 import { Channel } from './channel/channel.js';
 import { type AuthCredentials, checkCredentials } from './channel/credentials.js';
-import type { ChannelOptions } from './channel/options.js';
+import type { ChannelOptions, ClientChannelOptions } from './channel/options.js';
 import { Etcd, type EtcdOptions } from './etcd.js';
+import { logEvents, loggerOf } from './log.js';
 import { checkConnectOptions } from './mistyped-options.js';
 
 /** Where the cluster is: URLs of some members, or a domain whose SRV records name them. */
@@ -10,7 +12,7 @@ export type Endpoints = string | readonly string[] | Required<Pick<ChannelOption
 
 export interface ConnectOptions
   extends Omit<
-      ChannelOptions,
+      ClientChannelOptions,
       'endpoints' | 'srv' | 'user' | 'password' | 'authToken' | 'credentials' | 'detectsHistoryReset'
     >,
     EtcdOptions {
@@ -32,11 +34,14 @@ export interface ConnectOptions
  * An idle client does not keep the process running, but open watches and leases do. Throws if an endpoint or a
  * certificate is invalid, or if `auth` lacks something.
  */
-export function connect(place: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
+export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   checkConnectOptions(options);
   const credentials = auth === undefined ? {} : credentialsOf(auth);
-  const found = typeof place === 'object' && 'srv' in place ? place : { endpoints: place };
-  return new Etcd(new Channel({ ...options, ...credentials, ...found, detectsHistoryReset: true }), options);
+  const found = typeof endpoints === 'object' && 'srv' in endpoints ? endpoints : { endpoints };
+  const log = options.log && loggerOf(options.log);
+  const channel = new Channel({ ...options, ...credentials, ...found, detectsHistoryReset: true });
+  if (log) logEvents(channel.monitor, log);
+  return new Etcd(channel, options);
 }
 
 function credentialsOf(auth: NonNullable<ConnectOptions['auth']>): ChannelOptions {

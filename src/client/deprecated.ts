@@ -67,7 +67,7 @@ export type LineOptions = LockOptions;
 export type Standing = WaitOptions;
 
 /** @deprecated Use `Acquired`. */
-export type Won = Acquired;
+export type Won = Omit<Acquired, 'entry'>;
 
 /** @deprecated Use `WaitCondition`. */
 export type Turn = WaitCondition;

@@ -1,4 +1,5 @@
 /** The errors that a cluster answers with. Their names, codes and texts stand in `wire/errors.ts`. */
+import { faultText } from '../base/fault.js';
 import { quoteBytes } from '../base/go-text.js';
 import { codeNames, errors } from '../wire/errors.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
@@ -83,6 +84,7 @@ export class EtcdError extends Error {
 
   /** The same error with the present stack, and with more of what the client was doing. */
   here(context: ErrorContext): EtcdError {
+    // The error of a time limit gets its cause later.
     const cause = this.cause === undefined ? {} : { cause: this.cause };
     return new EtcdError(this.code, this.text, { ...this.#context, ...cause, ...context });
   }
@@ -104,6 +106,10 @@ const unreachableText = 'no endpoint can be reached';
 /** `faults` says why, for each endpoint. */
 export const unreachable = (faults: string, context: ErrorContext): EtcdError =>
   new EtcdError(grpcCode.unavailable, `${unreachableText}: ${faults}`, context);
+
+/** A function among the options has thrown. It may succeed the next time. */
+export const callbackFailed = (option: string, cause: unknown): EtcdError =>
+  new EtcdError(grpcCode.unavailable, `the ${option} callback has failed: ${faultText(cause)}`, { cause });
 
 /** Long keys are cut in messages. */
 const keyLengthMax = 100;

@@ -6,6 +6,7 @@ import { Maintenance } from './admin/maintenance.js';
 import { CallSites } from './call-sites.js';
 import type { Caller, CallOptions } from './caller.js';
 import { Monitor } from './channel/monitor.js';
+import { Intercepted, type Interceptor } from './interceptors.js';
 import type { Key } from './kv/keys.js';
 import { revisionOf } from './kv/requests.js';
 import { wholeSpace } from './kv/space.js';
@@ -32,13 +33,16 @@ export interface EtcdOptions {
    * the next member answers. With it, they need a leader in such a moment. Default: false.
    */
   readonly ordered?: boolean | undefined;
+  /** Functions that wrap each call and stream, to add headers, to measure or to log. */
+  readonly interceptors?: readonly Interceptor[] | undefined;
 }
 
 export class Etcd extends Namespace implements AsyncDisposable {
   readonly #channel: ClosableCaller;
 
-  constructor(channel: ClosableCaller, { namespace = '', ordered = false }: EtcdOptions = {}) {
-    const caller = new CallSites(ordered ? new OrderedReads(channel) : channel);
+  constructor(channel: ClosableCaller, { namespace = '', ordered = false, interceptors }: EtcdOptions = {}) {
+    const intercepted = new Intercepted(channel, interceptors);
+    const caller = new CallSites(ordered ? new OrderedReads(intercepted) : intercepted);
     const { monitor = new Monitor() } = channel;
     const parts = { caller, monitor, watches: new WatchHub(caller, monitor), keeper: new LeaseKeeper(caller, monitor) };
     monitor.on('historyReset', (error) => {

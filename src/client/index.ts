@@ -16,6 +16,7 @@ export type { Cluster, Member } from './admin/cluster.js';
 export type { Alarm, AlarmKind, Maintenance, MemberStatus } from './admin/maintenance.js';
 export type { Caller, CallOptions } from './caller.js';
 export type { AuthCredentials } from './channel/credentials.js';
+export type { CallHeaders } from './channel/headers.js';
 export type { ClientEvents, ConnectionState } from './channel/monitor.js';
 export { Collection } from './collection.js';
 export { type ConnectOptions, connect, type Endpoints } from './connect.js';
@@ -23,6 +24,7 @@ export * from './deprecated.js';
 export { type ClientErrorName, type ErrorName, EtcdError, isClientClosed } from './errors.js';
 export { Etcd, type EtcdOptions } from './etcd.js';
 export { HistoryResetError } from './history-reset-error.js';
+export type { CallRequest, CallResponse, CallTrace, Interceptor } from './interceptors.js';
 export { type Codec, InvalidValueError, jsonCodec, type StandardSchema } from './kv/codec.js';
 export type { Comparison } from './kv/comparison.js';
 export type { Key, KeyRange, Keys } from './kv/keys.js';
@@ -57,6 +59,7 @@ export {
   WaitQueue,
 } from './lock/wait-queue.js';
 export { WaitQueueEntry } from './lock/wait-queue-entry.js';
+export type { ClientLogger } from './log.js';
 export { Mirror, type MirrorEvents } from './mirror.js';
 export { Namespace } from './namespace.js';
 export { retry } from './retry.js';

@@ -62,8 +62,8 @@ export class Namespace extends Collection {
    *     await using lease = await etcd.lease(10);
    *     await etcd.put('services/web/1', address, { lease });
    */
-  lease(ttlSeconds: number, options: CallOptions = {}): Promise<Lease> {
-    return this.leases.keep(ttlSeconds, options);
+  lease(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
+    return this.leases.grantAndKeepAlive(ttlSeconds, options);
   }
 
   /**
@@ -80,8 +80,8 @@ export class Namespace extends Collection {
 
   /** Takes a lock if nobody holds it or waits for it. Otherwise resolves to undefined at once. */
   async tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
-    const won = await new WaitQueue(this, name).takeIfFree('', options);
-    return won && new Lock(won);
+    const acquired = await new WaitQueue(this, name).tryAcquire('', options);
+    return acquired && new Lock(acquired);
   }
 
   /** Names an election, to take part in it or to watch it. */

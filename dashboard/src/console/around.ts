@@ -48,8 +48,18 @@ export const setTimeout = (ms: number): Promise<void> =>
 /** Of `node:perf_hooks`. */
 export const { performance } = globalThis;
 /** Of `node:events`. The commands offered here wait for nothing. */
-export class EventEmitter {}
+export class EventEmitter {
+  on(): void {}
+  setMaxListeners(): this {
+    return this;
+  }
+}
 export const once = readFileSync;
 export const setMaxListeners = (): void => {};
 /** Of `node:util`. The client shows an invalid option with it. */
 export const inspect = (value: unknown): string => (typeof value === 'string' ? `'${value}'` : String(value));
+/** Of `node:diagnostics_channel`. Nobody subscribes here. */
+export function tracingChannel() {
+  const unheard = { hasSubscribers: false };
+  return { start: unheard, end: unheard, asyncStart: unheard, asyncEnd: unheard, error: unheard };
+}

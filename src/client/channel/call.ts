@@ -2,6 +2,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import type { CallHead, ClientCall, ClientEvents } from '../../wire/grpc/client.js';
 import type { GrpcCode } from '../../wire/grpc/service.js';
+import type { Header } from '../../wire/http2/hpack-encoder.js';
 import { type ErrorContext, EtcdError } from '../errors.js';
 import { listenForAbort } from '../listen-for-abort.js';
 import { explainTimeout } from '../time-limit.js';
@@ -17,6 +18,8 @@ export interface Terms {
   readonly signal: AbortSignal | undefined;
   /** Sent instead of the token of the channel's own user. */
   readonly token?: string | undefined;
+  /** Those of the user. */
+  readonly headers?: readonly Header[] | undefined;
   /** 0 means no limit. */
   readonly timeoutMs: number;
   /** The client makes the call for itself, so the process need not live until it ends. */
@@ -74,7 +77,8 @@ export abstract class Call implements ClientEvents {
     this.link = link;
     this.token = token;
     this.waitingSinceMs = 0;
-    this.attempt(link, link.headOf(terms.traits.path, token, terms.needsLeader, usualMs), leftMs);
+    const head = link.headOf(terms.traits.path, token, terms.needsLeader, usualMs);
+    this.attempt(link, terms.headers === undefined ? head : link.headWith(head, terms.headers), leftMs);
   }
 
   abstract readonly isStream: boolean;

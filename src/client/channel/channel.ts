@@ -7,25 +7,28 @@
  *
  * It connects with the first call, and does not keep the process alive between calls.
  */
-import { silentLogger } from '../../base/logger.js';
 import type { Init, Method } from '../../base/message-table.js';
 import { timerMsMax } from '../../base/timer-limit.js';
 import { clusterService } from '../../gen/api.js';
-import { SecureDialing } from '../../net/secure-dialing.js';
 import { type ClientLimits, clientDefaults } from '../../wire/grpc/client.js';
 import { keepaliveDefaults } from '../../wire/http2/pings.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../caller.js';
 import { Dialer } from '../connection.js';
+import { DeferredStream } from '../deferred-stream.js';
+import { clientClosed, EtcdError } from '../errors.js';
+import { loggerOf } from '../log.js';
 import type { Call, Terms } from './call.js';
 import { Credentials } from './credentials.js';
 import { Dispatcher } from './dispatcher.js';
 import { type Endpoint, endpointsOf } from './endpoint.js';
+import { type CallHeaders, headersFrom, headersOf } from './headers.js';
 import { Links } from './links.js';
 import { Monitor } from './monitor.js';
-import { type ChannelOptions, channelDefaults, checkTimes } from './options.js';
+import { type ClientChannelOptions, channelDefaults, checkTimes } from './options.js';
 import { SrvSource } from './srv-source.js';
 import { StreamCall } from './stream-call.js';
+import { TlsSource } from './tls-source.js';
 import { needsLeader, type Traits, traitsOf } from './traits.js';
 import { UnaryCall } from './unary-call.js';
 
@@ -37,9 +40,9 @@ const noOptions: CallOptions = {};
 export class Channel implements Caller, Disposable {
   /** The state of the connections, and events. */
   readonly monitor = new Monitor();
-  readonly #options: ChannelOptions;
+  readonly #options: ClientChannelOptions;
   readonly #dialer = new Dialer(undefined, false);
-  readonly #dialing: SecureDialing;
+  readonly #tls: TlsSource;
   readonly #limits: Partial<ClientLimits>;
   readonly #links: Links;
   readonly #dispatcher: Dispatcher;
@@ -48,10 +51,11 @@ export class Channel implements Caller, Disposable {
   #syncTimer: NodeJS.Timeout | undefined;
 
   /** Throws if an endpoint or a time is invalid, or if a certificate cannot be read. */
-  constructor(options: ChannelOptions = {}) {
+  constructor(options: ClientChannelOptions = {}) {
     checkTimes(options);
     this.#options = options;
-    this.#dialing = new SecureDialing(options.tls ?? {}, options.log ?? silentLogger);
+    this.#tls = new TlsSource(options);
+    if (typeof options.headers !== 'function') headersOf(options.headers);
     this.#limits = { ...clientDefaults, keepalive: keepaliveOf(options) };
     this.#links = new Links((endpoint, lost) => this.#dial(endpoint, lost), {
       dialing: () => this.monitor.dialing(),
@@ -66,6 +70,7 @@ export class Channel implements Caller, Disposable {
       credentials: new Credentials(options),
       monitor: this.monitor,
       detectsHistoryReset: options.detectsHistoryReset === true,
+      headers: () => this.#headersOf(undefined),
       tick: (nowMs) => this.#dialer.tick(nowMs),
       resume: (nowMs) => this.#dialer.resume(nowMs),
     });
@@ -75,9 +80,8 @@ export class Channel implements Caller, Disposable {
       this.#syncTimer = setInterval(() => this.#syncQuietly(), Math.min(syncIntervalMs, timerMsMax)).unref();
   }
 
-  #findEndpoints({ endpoints, order, srv, srvName = '', dns }: ChannelOptions): void {
+  #findEndpoints({ endpoints, order, srv, srvName = '', dns }: ClientChannelOptions): void {
     if (srv !== undefined) {
-      this.#dialing.requireDomain(srv);
       this.#links.source = new SrvSource({ domain: srv, suffix: srvName, dns }, (urls) => this.useEndpoints(urls));
       if (endpoints === undefined || endpoints.length === 0) return;
     }
@@ -108,7 +112,7 @@ export class Channel implements Caller, Disposable {
   }
 
   async #syncQuietly(): Promise<void> {
-    const { log = silentLogger } = this.#options;
+    const log = loggerOf(this.#options.log);
     await this.sync().catch((cause: Error) => log.info('Auto sync endpoints failed.', { error: cause.message }));
   }
 
@@ -116,10 +120,12 @@ export class Channel implements Caller, Disposable {
     return endpointsOf(given, this.#options.tls !== undefined);
   }
 
-  #dial({ place, isSecure, serverName }: Endpoint, onGone: (reason: string) => void) {
+  async #dial({ place, isSecure, serverName }: Endpoint, onGone: (reason: string) => void) {
+    const tls = isSecure && (await this.#tls.to(this.#options.serverName ?? serverName));
+    if (this.monitor.state === 'closed') throw clientClosed();
     return this.#dialer.dial({
       ...place,
-      ...(isSecure && { tls: this.#dialing.to(this.#options.serverName ?? serverName) }),
+      ...(tls && { tls }),
       dialTimeoutMs: Math.min(this.#options.dialTimeoutMs ?? channelDefaults.dialTimeoutMs, timerMsMax),
       limits: this.#limits,
       isBackground: true,
@@ -148,7 +154,16 @@ export class Channel implements Caller, Disposable {
   ): Stream<Request> {
     options.signal?.throwIfAborted();
     const traits = traitsOf(method.path);
-    const terms = this.#termsOf(traits, { ...options, timeoutMs: options.timeoutMs ?? 0 }, !traits.isLocal);
+    let terms: Terms;
+    try {
+      terms = this.#termsOf(traits, { ...options, timeoutMs: options.timeoutMs ?? 0 }, !traits.isLocal);
+    } catch (cause) {
+      // Watches and leases open their streams from timers, where an exception would end the process.
+      if (!(cause instanceof EtcdError)) throw cause;
+      const failed = new DeferredStream<Request, Response>(events);
+      queueMicrotask(() => failed.abandon(cause));
+      return failed;
+    }
     const call = new StreamCall(this.#dispatcher, terms, method, events);
     this.#dispatcher.submit(call);
     return call;
@@ -163,7 +178,22 @@ export class Channel implements Caller, Disposable {
     const { signal, endpoint, token, requireLeader = usuallyNeedsLeader } = options;
     const { timeoutMs = traits.isLong ? 0 : this.#dispatcher.usualTimeoutMs } = options;
     const link = endpoint === undefined ? undefined : this.#links.at(this.#endpointsOf(endpoint)[0] as Endpoint);
-    return { traits, signal, token, timeoutMs, needsLeader: requireLeader, link };
+    return {
+      traits,
+      signal,
+      token,
+      timeoutMs,
+      needsLeader: requireLeader,
+      link,
+      headers: this.#headersOf(options.headers),
+    };
+  }
+
+  #headersOf(own: CallHeaders | undefined): Terms['headers'] {
+    const { headers } = this.#options;
+    if (headers === undefined && own === undefined) return undefined;
+    const all = headersOf(typeof headers === 'function' ? headersFrom(headers) : headers, own);
+    return all.length === 0 ? undefined : all;
   }
 
   /**
@@ -186,7 +216,10 @@ export class Channel implements Caller, Disposable {
   }
 }
 
-function keepaliveOf({ keepaliveTimeMs = 0, keepaliveTimeoutMs = channelDefaults.keepaliveTimeoutMs }: ChannelOptions) {
+function keepaliveOf({
+  keepaliveTimeMs = 0,
+  keepaliveTimeoutMs = channelDefaults.keepaliveTimeoutMs,
+}: ClientChannelOptions) {
   const intervalMs = Math.max(keepaliveTimeMs, keepaliveMsMin);
   return { ...keepaliveDefaults, intervalMs, silenceMs: silenceMsMax, timeoutMs: keepaliveTimeoutMs };
 }

@@ -7,12 +7,10 @@
  * A Go etcd that was restored from a backup does not refuse an old token. It waits until its log has reached the index in
  * the token, so calls hang. That is why a token is also replaced after all connections were lost, and after a timeout.
  */
-import { faultText } from '../../base/fault.js';
-import { grpcCode } from '../../wire/grpc/service.js';
 import { abortable } from '../abortable.js';
-import { EtcdError } from '../errors.js';
+import { callbackFailed } from '../errors.js';
 import { signalOf } from '../time-limit.js';
-import type { ChannelOptions } from './options.js';
+import type { ClientChannelOptions } from './options.js';
 
 /** A user with a password, or a token that was obtained elsewhere. */
 export type AuthCredentials = { readonly user: string; readonly password: string } | { readonly token: string };
@@ -30,11 +28,11 @@ export class Credentials {
   /** Calls that need a leader wait for a new token. Others use the old one, because a login needs a leader too. */
   isSuspect = false;
   readonly #given: AuthCredentials;
-  readonly #callback: ChannelOptions['credentials'];
+  readonly #callback: ClientChannelOptions['credentials'];
   #hasLoggedIn = false;
   #timedOutMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ user = '', password = '', authToken = '', credentials }: ChannelOptions) {
+  constructor({ user = '', password = '', authToken = '', credentials }: ClientChannelOptions) {
     this.#given = { user, password };
     this.#callback = credentials;
     this.token = authToken;
@@ -53,8 +51,7 @@ export class Credentials {
     try {
       return checkCredentials(await abortable(Promise.resolve(this.#callback()), signalOf({ timeoutMs })));
     } catch (cause) {
-      const text = `the auth callback has failed: ${faultText(cause)}`;
-      throw Object.assign(new EtcdError(grpcCode.unavailable, text), { cause });
+      throw callbackFailed('auth', cause);
     }
   }
 

@@ -44,6 +44,8 @@ export interface DispatcherOptions {
   readonly credentials: Credentials;
   readonly monitor: Monitor;
   readonly detectsHistoryReset: boolean;
+  /** The user's headers for calls that the client makes for itself. */
+  readonly headers: () => Terms['headers'];
   /** Time passes for the connections. */
   readonly tick: (nowMs: number) => void;
   /** The same after a pause without calls, in which it stood still. */
@@ -57,6 +59,7 @@ export class Dispatcher {
   readonly history: History | undefined;
   readonly #dialTimeoutMs: number;
   readonly #links: Links;
+  readonly #headers: () => Terms['headers'];
   readonly #tick: (nowMs: number) => void;
   readonly #resume: (nowMs: number) => void;
   readonly #pulse = new Pulse({
@@ -78,6 +81,7 @@ export class Dispatcher {
     this.credentials = credentials;
     this.#dialTimeoutMs = dialTimeoutMs;
     this.#links = links;
+    this.#headers = options.headers;
     this.#tick = tick;
     this.#resume = resume;
     this.#silence = new Silence(links);
@@ -257,8 +261,9 @@ export class Dispatcher {
     request: Init<Request>,
     own: Partial<Terms> & Pick<Terms, 'timeoutMs'>,
   ): Promise<Response> {
-    const terms = { needsLeader: true, link: undefined, signal: undefined, traits: traitsOf(method.path), ...own };
     return new Promise((resolve, reject) => {
+      const usual = { needsLeader: true, link: undefined, signal: undefined };
+      const terms = { ...usual, traits: traitsOf(method.path), headers: this.#headers(), ...own };
       this.submit(new UnaryCall(this, terms, encode(method.request, request), method.response, resolve, reject));
     });
   }

@@ -2,6 +2,7 @@
 import { faultText } from '../../base/fault.js';
 import { dialErrorText } from '../../net/tls-errors.js';
 import { CallHead, type ClientConnection } from '../../wire/grpc/client.js';
+import type { Header } from '../../wire/http2/hpack-encoder.js';
 import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
 
@@ -176,6 +177,17 @@ export class Link {
       heads.set(path, head);
     }
     return head;
+  }
+
+  /** `head` with headers of the user. It is not kept, because those may differ for each call. */
+  headWith({ path, headers, timeoutMs }: CallHead, added: readonly Header[]): CallHead {
+    const { authority, isSecure } = this.endpoint;
+    const own = headers.filter(({ name }) => name === 'token' || name === 'hasleader');
+    return new CallHead(path, authority, {
+      scheme: isSecure ? 'https' : 'http',
+      metadata: [...own, ...added],
+      timeoutMs,
+    });
   }
 
   #headsOf(token: string): readonly Map<string, CallHead>[] {

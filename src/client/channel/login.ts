@@ -1,5 +1,6 @@
 /** Gets a token when calls need one. All calls that wait meanwhile share one login. */
 
+import { faultText } from '../../base/fault.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { EtcdError } from '../errors.js';
 import type { Credentials } from './credentials.js';
@@ -47,9 +48,9 @@ export class Login {
     this.#host.ended();
   }
 
-  #failed(cause: unknown): void {
+  #failed(thrown: unknown): void {
     this.#running = undefined;
-    if (!(cause instanceof EtcdError)) throw cause;
+    const cause = thrown instanceof EtcdError ? thrown : new EtcdError(grpcCode.unknown, faultText(thrown));
     // Like etcd's clients, this ignores a login that the cluster does not need.
     if (cause.is('authNotEnabled')) return this.#succeeded(undefined, '');
     // With this code, watches and waits try again instead of ending.

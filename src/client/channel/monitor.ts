@@ -83,8 +83,9 @@ export class Monitor {
     this.emit('connect', { endpoint });
   }
 
-  /** `isNeeded`: calls or streams are open. */
-  disconnected(endpoint: string, reason: string, isNeeded: boolean): void {
+  disconnected(endpoint: string, reason: string, hasCalls: boolean): void {
+    // The streams of the connection have ended by now, and wait for their next attempt.
+    const isNeeded = hasCalls || this.lastError !== undefined;
     if (--this.#connections === 0) this.#enter(isNeeded ? 'reconnecting' : 'idle');
     this.emit('disconnect', { endpoint, reason });
   }

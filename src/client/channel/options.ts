@@ -2,7 +2,9 @@
 import type { Logger } from '../../base/logger.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import type { TlsSettings } from '../../net/tls-settings.js';
+import type { ClientLogger } from '../log.js';
 import type { AuthCredentials } from './credentials.js';
+import type { CallHeaders } from './headers.js';
 
 export interface ChannelOptions {
   /**
@@ -56,8 +58,21 @@ export interface ChannelOptions {
   readonly keepaliveTimeMs?: number | undefined;
   /** Time limit for the answer to a ping. Default 5 seconds. */
   readonly keepaliveTimeoutMs?: number | undefined;
+  /** Sent with every call, also with logins. A function is called for each call. */
+  readonly headers?: CallHeaders | (() => CallHeaders) | undefined;
   /** Default: nothing is logged. */
   readonly log?: Logger | undefined;
+}
+
+/** The same with what only programs can pass: callbacks, and their own loggers. */
+export interface ClientChannelOptions extends Omit<ChannelOptions, 'tls' | 'log'> {
+  /**
+   * Our certificate (`cert`, `key`) and the authorities that have signed the servers' (`ca`): paths, or PEM. Files that
+   * change are read again. A function is called for each new connection. `isSelfSigned` accepts any certificate.
+   */
+  readonly tls?: TlsSettings | (() => TlsSettings | Promise<TlsSettings>) | undefined;
+  /** Gets a line for connections, retries, logins and restores. Default: nothing is logged. */
+  readonly log?: ClientLogger | Logger | undefined;
 }
 
 export const channelDefaults = {
@@ -76,7 +91,7 @@ const times = [
 ] as const satisfies readonly (keyof ChannelOptions)[];
 
 /** Timers take NaN, which is what an unset variable becomes, for "at once". Then no connection would ever be made. */
-export function checkTimes(options: ChannelOptions): void {
+export function checkTimes(options: ClientChannelOptions): void {
   for (const name of times)
     if (Number.isNaN(options[name])) throw new TypeError(`${name} must be a number of milliseconds, not NaN`);
 }

@@ -1,19 +1,22 @@
 /** A lease that this client keeps alive. */
 import type { CallOptions } from '../caller.js';
 import { jsonOf } from '../printable.js';
-import { Places } from './places.js';
+import { QueuedKeys } from './queued-keys.js';
 
 /** Why a lease has ended. It is the reason of the lease's signal. */
 export class LeaseEndedError extends Error {
   override readonly name = 'LeaseEnded';
+  /** @deprecated Use `reason`. */
+  readonly how: 'lost' | 'revoked' | 'closed';
 
   constructor(
     /** `lost`: it has expired, was revoked by somebody else, or can no longer be trusted to live. */
-    readonly how: 'lost' | 'revoked' | 'closed',
+    readonly reason: 'lost' | 'revoked' | 'closed',
     text: string,
     options?: ErrorOptions,
   ) {
     super(text, options);
+    this.how = reason;
   }
 }
 
@@ -41,7 +44,7 @@ export class Lease implements AsyncDisposable {
   /** On this process' clock. */
   #endMs: number;
   /** @internal */
-  readonly places = new Places();
+  readonly queuedKeys = new QueuedKeys();
 
   /** `askedMs` is when the lease was asked for. */
   constructor(host: LeaseHost, id: bigint, ttlSeconds: number, askedMs: number) {

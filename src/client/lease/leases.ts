@@ -52,8 +52,13 @@ export class Leases implements LeaseHost {
     return printable({ id, ttlSeconds: TTL });
   }
 
-  /** Grants a lease and keeps it alive. */
-  async keep(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
+  /** @deprecated Use `etcd.lease`. */
+  keep(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
+    return this.grantAndKeepAlive(ttlSeconds, options);
+  }
+
+  /** @internal */
+  async grantAndKeepAlive(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
     const askedMs = performance.now();
     const granted = await this.#grantAbortably(ttlSeconds, options);
     return this.#kept(granted.id, granted.ttlSeconds, askedMs);
@@ -71,12 +76,17 @@ export class Leases implements LeaseHost {
   }
 
   /** Keeps a lease alive that exists already. Rejects with `leaseNotFound` if it does not. */
-  async adopt(id: bigint, options: CallOptions = {}): Promise<Lease> {
+  async keepAlive(id: bigint, options: CallOptions = {}): Promise<Lease> {
     const askedMs = performance.now();
     const { remainingSeconds, ttlSeconds } = await this.status(id, options);
     if (remainingSeconds === undefined) throw EtcdError.of('leaseNotFound');
     const passedMs = (ttlSeconds - remainingSeconds) * 1000;
     return this.#keeper.find(id) ?? this.#kept(id, ttlSeconds, askedMs - passedMs);
+  }
+
+  /** @deprecated Use `keepAlive`. */
+  adopt(id: bigint, options?: CallOptions): Promise<Lease> {
+    return this.keepAlive(id, options);
   }
 
   #kept(id: bigint, ttlSeconds: number, askedMs: number): Lease {

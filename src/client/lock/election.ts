@@ -8,7 +8,7 @@ import { untilLeft } from '../until-left.js';
 import { untilChanged } from '../watch/until-changed.js';
 import { isEntry, leasedKey, queueKeysOf } from './leased.js';
 import { LockHandle } from './lock-handle.js';
-import { type Acquired, type LockOptions, WaitQueue } from './wait-queue.js';
+import { type LockOptions, type WaitOptions, WaitQueue } from './wait-queue.js';
 
 type ObserveOptions = Limits & { readonly vacancies?: boolean };
 
@@ -16,15 +16,15 @@ type ObserveOptions = Limits & { readonly vacancies?: boolean };
 export class Leadership extends LockHandle {
   readonly #keys: Namespace;
 
-  constructor(keys: Namespace, won: Acquired) {
-    super(won);
+  constructor(keys: Namespace, acquired: ConstructorParameters<typeof LockHandle>[0]) {
+    super(acquired);
     this.#keys = keys;
   }
 
   /** Changes the value that others see, and stays leader. Rejects if the leadership is lost. */
   async proclaim(value: string, options?: CallOptions): Promise<void> {
     this.signal.throwIfAborted();
-    const { lease } = this.place;
+    const { lease } = this.entry;
     const put = this.#keys.at(this.key).put(value, { lease });
     const { succeeded } = await this.#keys.txn().if(this.held).then(put).commit(options);
     if (!succeeded) this.lost('its key was deleted');
@@ -46,15 +46,17 @@ export class Leadership extends LockHandle {
 export class Election {
   readonly #keys: Namespace;
   readonly #name: string;
+  readonly #rules: Pick<WaitOptions, 'filter' | 'failFast'>;
 
-  constructor(keys: Namespace, name: string) {
+  constructor(keys: Namespace, name: string, rules: Pick<WaitOptions, 'filter' | 'failFast'> = {}) {
+    this.#rules = rules;
     this.#keys = keys;
     this.#name = name;
   }
 
   /** Resolves when this candidate leads. `value` tells the others who or where the leader is. */
   async campaign(value: string, options: LockOptions = {}): Promise<Leadership> {
-    return new Leadership(this.#keys, await new WaitQueue(this.#keys, this.#name).wait(value, options));
+    return new Leadership(this.#keys, await new WaitQueue(this.#keys, this.#name, this.#rules).wait(value, options));
   }
 
   /** Returns the leader's key and value, or undefined if nobody leads. */
@@ -64,7 +66,7 @@ export class Election {
 
   async #look(options: CallOptions) {
     const oldest = { ...options, sortBy: 'createRevision', limit: 1 } as const;
-    const queue = queueKeysOf(this.#name);
+    const queue = { ...queueKeysOf(this.#name), ...this.#rules };
     const { pairs, revision } = await this.#keys.list({ prefix: queue.prefix }, oldest);
     const [first] = pairs;
     const leader =

@@ -1,4 +1,4 @@
-/** The first place in a line, as long as it is held: what a lock and the leadership of an election have in common. */
+/** The first entry in a queue, as long as it is held: what a lock and the leadership of an election have in common. */
 import type { CallOptions } from '../caller.js';
 import type { Comparison } from '../kv/comparison.js';
 import { disposalMsMax, type LeaseEndedError } from '../lease/lease.js';
@@ -8,45 +8,50 @@ import type { Acquired } from './wait-queue.js';
 import type { WaitQueueEntry } from './wait-queue-entry.js';
 
 export class LockHandle implements AsyncDisposable {
-  protected readonly place: WaitQueueEntry;
-  readonly #won: Acquired;
+  protected readonly entry: WaitQueueEntry;
+  readonly #acquired: Pick<Acquired, 'leave'>;
   readonly #controller = new AbortController();
   /** There is nothing left to release. */
   #isGone = false;
 
-  constructor(won: Acquired) {
-    this.#won = won;
-    this.place = won.place;
-    listenForAbort(won.place.lease.signal, this.#leaseEnded);
-    won.place.removed(this.#controller.signal).then(
+  constructor(acquired: Omit<Acquired, 'place'> | Omit<Acquired, 'entry'>) {
+    this.#acquired = acquired;
+    this.entry = 'entry' in acquired ? acquired.entry : acquired.place;
+    listenForAbort(this.entry.lease.signal, this.#leaseEnded);
+    this.entry.untilDeleted(this.#controller.signal).then(
       () => this.lost('its key was deleted'),
       (cause: unknown) => this.lost('its key cannot be watched', cause),
     );
   }
 
+  /** @deprecated Use `entry`. */
+  protected get place(): WaitQueueEntry {
+    return this.entry;
+  }
+
   readonly #leaseEnded = () => {
-    const { reason } = this.place.lease.signal;
+    const { reason } = this.entry.lease.signal;
     this.lost((reason as LeaseEndedError).message, reason);
   };
 
   #end(cause: LockEndedError): void {
-    this.place.lease.signal.removeEventListener('abort', this.#leaseEnded);
+    this.entry.lease.signal.removeEventListener('abort', this.#leaseEnded);
     this.#controller.abort(cause);
   }
 
-  /** The key that stands for the holder. It exists as long as the holding does. */
+  /** The key that stands for the holder. It exists as long as this is held. */
   get key(): string {
-    return this.place.key;
+    return this.entry.key;
   }
 
   /**
    * Greater than that of every earlier holder. Send it along when you write to another system, and let that refuse
-   * numbers smaller than the greatest it has seen: then a holder that has lost its place without knowing does no harm.
+   * numbers smaller than the greatest it has seen: then a holder that has lost it without knowing does no harm.
    *
    * It is a revision, so a restore from a backup sets it back, unless that is made with `--bump-revision`.
    */
   get fencingToken(): number {
-    return this.place.revision;
+    return this.entry.revision;
   }
 
   /**
@@ -54,7 +59,7 @@ export class LockHandle implements AsyncDisposable {
    * property reads the clock, so the signal has aborted even if the process was stopped and no timer has fired yet.
    */
   get signal(): AbortSignal {
-    if (!this.place.lease.isAlive) this.#leaseEnded();
+    if (!this.entry.lease.isAlive) this.#leaseEnded();
     return this.#controller.signal;
   }
 
@@ -69,7 +74,7 @@ export class LockHandle implements AsyncDisposable {
    *     await etcd.txn().if(lock.held).then(etcd.at('result').put(result)).commit();
    */
   get held(): Comparison {
-    return this.place.isKept;
+    return this.entry.exists;
   }
 
   protected lost(why: string, cause?: unknown): void {
@@ -77,18 +82,18 @@ export class LockHandle implements AsyncDisposable {
     this.#end(new LockEndedError('lost', `'${this.key}' is no longer held: ${why}`, { cause }));
     // Something may be left in the cluster, but nobody has to wait until it is gone.
     this.#isGone = true;
-    this.#won.leave().catch(() => {});
+    this.#acquired.leave().catch(() => {});
   }
 
   /**
-   * Gives the place to the next in line. If the cluster cannot be reached, this rejects: with a lease of yours only
+   * Lets the next waiter have it. If the cluster cannot be reached, this rejects: with a lease of yours only
    * when that has ended, or after `timeoutMs`. The next one comes at the latest when the lease has ended.
-   * If the place is lost already, there is nothing to do. After a failure, you can call it again.
+   * If it is lost already, there is nothing to do. After a failure, you can call it again.
    */
   async release(options?: CallOptions): Promise<void> {
     if (this.#isGone) return;
     this.#end(new LockEndedError('released', `'${this.key}' was released`));
-    await this.#won.leave(options);
+    await this.#acquired.leave(options);
     this.#isGone = true;
   }
 

@@ -1,8 +1,8 @@
 /**
- * One attempt of a lease to stand in a line: it puts a key, and sees to it that the key goes again.
+ * One attempt of a lease to wait in a queue: it puts a key, and sees to it that the key goes again.
  *
  * Rule: no key is left behind, whenever the attempt is given up. A lease that serves other things too may live as long
- * as its process, and its key would block the line until then.
+ * as its process, and its key would block the queue until then.
  */
 import { anyOf } from '../../base/any-of.js';
 import { abortable } from '../abortable.js';
@@ -16,17 +16,17 @@ import { untilChanged } from '../watch/until-changed.js';
 import { WaitQueueEntry } from './wait-queue-entry.js';
 
 export interface TicketTerms {
-  /** The name of the line. */
-  readonly line: string;
+  /** The name of the queue. */
+  readonly queue: string;
   readonly key: string;
   readonly lease: Lease;
   /** The lease serves nothing else, so it ends with the ticket. */
   readonly ownsLease: boolean;
 }
 
-/** A place at the end of the line. */
+/** An entry at the end of the queue. */
 export interface Taken {
-  readonly place: WaitQueueEntry;
+  readonly entry: WaitQueueEntry;
   readonly isFirst: boolean;
 }
 
@@ -41,16 +41,16 @@ export class Ticket {
   #hasUnansweredPut = false;
 
   constructor(keys: Namespace, terms: TicketTerms) {
-    const { line, key, lease } = terms;
-    if (lease.places.has(key))
-      throw new Error(`the lease ${lease.id.toString(16)} already stands in line for '${line}'`);
+    const { queue, key, lease } = terms;
+    if (lease.queuedKeys.has(key))
+      throw new Error(`the lease ${lease.id.toString(16)} already stands in line for '${queue}'`);
     this.#keys = keys;
     this.#terms = terms;
   }
 
   /** Repeats `put` until it succeeds. `signal` ends the wait at once, but does not cancel a put that is on its way. */
   take(put: () => Promise<Taken>, signal: AbortSignal): Promise<Taken> {
-    const { line, key, lease } = this.#terms;
+    const { queue, key, lease } = this.#terms;
     const attempt = () => {
       signal.throwIfAborted();
       return put().catch((cause: unknown) => {
@@ -58,17 +58,17 @@ export class Ticket {
         throw cause;
       });
     };
-    this.#taking = lease.places.take(line, key).then(() => retry(attempt, signal));
+    this.#taking = lease.queuedKeys.take(queue, key).then(() => retry(attempt, signal));
     return abortable(this.#taking, signal);
   }
 
   /** `options` limit how long the caller waits. With a lease that lives on, the key is deleted nevertheless. */
   async leave(options?: CallOptions): Promise<void> {
-    const { line, key, lease, ownsLease } = this.#terms;
+    const { queue, key, lease, ownsLease } = this.#terms;
     if (ownsLease) return lease.finishBeforeClose(lease.revoke(options));
     if (this.#leaving === undefined) {
       this.#leaving = lease.finishBeforeClose(this.#deleteOwn());
-      lease.places.leave(line, key, this.#leaving);
+      lease.queuedKeys.leave(queue, key, this.#leaving);
       // The next call tries again.
       this.#leaving.catch(() => {
         this.#leaving = undefined;
@@ -82,24 +82,24 @@ export class Ticket {
 
   async #deleteOwn(): Promise<void> {
     const taken = await this.#taking?.catch(() => undefined);
-    if (taken !== undefined) await this.#delete(taken.place);
+    if (taken !== undefined) await this.#delete(taken.entry);
     if (this.#hasUnansweredPut) this.#deleteLate().catch(() => {});
   }
 
-  #delete(place: WaitQueueEntry): Promise<void> {
-    return retry(() => place.leave(), place.lease.signal);
+  #delete(entry: WaitQueueEntry): Promise<void> {
+    return retry(() => entry.leave(), entry.lease.signal);
   }
 
-  /** Deletes the key whenever it is there although the lease does not stand in the line with it. */
+  /** Deletes the key whenever it is there although the lease does not wait in the queue with it. */
   async #deleteLate(): Promise<never> {
     const keys = this.#keys;
-    const { line, key, lease } = this.#terms;
+    const { queue, key, lease } = this.#terms;
     const signal = signalOf({ signal: lease.signal, timeoutMs: latePutMsMax });
     for (;;) {
       const { pairs, revision } = await retry(() => keys.list(key, { signal }), signal);
       const [late] = pairs;
-      if (late !== undefined && !lease.places.has(key))
-        lease.places.leave(line, key, this.#delete(new WaitQueueEntry(keys, key, lease, late.createRevision)));
+      if (late !== undefined && !lease.queuedKeys.has(key))
+        lease.queuedKeys.leave(queue, key, this.#delete(new WaitQueueEntry(keys, key, lease, late.createRevision)));
       await untilChanged(keys, key, { revision: revision + 1, only: 'put', signal });
     }
   }

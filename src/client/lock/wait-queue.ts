@@ -1,8 +1,8 @@
 /**
- * A line of keys, in which the older ones come first: the common ground of locks, elections and other recipes.
+ * A queue of keys, in which the older ones come first: the common ground of locks, elections and other recipes.
  *
  * Each waits for the key before its own, so the end of one wakes only the next. By default, keys, order and conditions
- * are those of the package `concurrency` of etcd's Go client, so programs of both kinds stand in the same line.
+ * are those of the package `concurrency` of etcd's Go client, so programs of both kinds wait in the same queue.
  */
 import { anyOf } from '../../base/any-of.js';
 import type { CallOptions } from '../caller.js';
@@ -19,17 +19,17 @@ import { WaitQueueEntry } from './wait-queue-entry.js';
 
 export interface LockOptions extends Limits {
   /**
-   * How long the place is kept if this process dies. Default: 15 seconds. A process that stops for longer, for example
-   * because the machine sleeps, loses its place too.
+   * How long the entry is kept if this process dies. Default: 15 seconds. A process that stops for longer, for example
+   * because the machine sleeps, loses its entry too.
    */
   readonly ttlSeconds?: number | undefined;
   /** Uses this lease instead of a new one. If it ends, so does the wait, with `LockEndedError`. */
   readonly lease?: Lease | undefined;
 }
 
-/** Where one stands in a line, and behind whom. */
+/** Where one waits in a queue, and behind whom. */
 export interface WaitOptions {
-  /** The key of the place. Default: one for each lease. */
+  /** The key of the entry. Default: one for each lease. */
   readonly key?: string;
   /** Older keys with this prefix come first. Default: the name of the queue and a slash. */
   readonly prefix?: string;
@@ -38,24 +38,34 @@ export interface WaitOptions {
    * without a further slash, so that `jobs` does not wait for `jobs/42`.
    */
   readonly filter?: (key: string) => boolean;
+  /**
+   * `wait` fails if the cluster cannot be reached at its start.
+   * @internal
+   */
+  readonly failFast?: boolean;
   /** @deprecated Use `prefix`. */
   readonly rivals?: string;
 }
 
-/** A place that was reached. A lease that serves nothing else ends when it is left. */
+/** An entry whose turn has come. A lease that serves nothing else ends when it is left. */
 export interface Acquired {
+  readonly entry: WaitQueueEntry;
+  /** @deprecated Use `entry`. */
   readonly place: WaitQueueEntry;
   leave(options?: CallOptions): Promise<void>;
 }
 
-/** Resolves when it is the turn of a place. Rejects with the reason of the signal. */
-export type WaitCondition = (place: WaitQueueEntry, signal: AbortSignal) => Promise<void>;
+/** Resolves when it is the turn of an entry. Rejects with the reason of the signal. */
+export type WaitCondition = (entry: WaitQueueEntry, signal: AbortSignal) => Promise<void>;
+
+/** For command lines, which behave as `etcdctl` does: `jobs` waits for `jobs/42`, and nothing waits for a cluster. */
+export const etcdctlRules = { filter: () => true, failFast: true } as const satisfies WaitOptions;
 
 export const defaultTtlSeconds = 15;
 
-type Joined<Result> = (won: Acquired, isFirst: boolean, ended: AbortSignal) => Promise<Result>;
+type Joined<Result> = (acquired: Acquired, isFirst: boolean, ended: AbortSignal) => Promise<Result>;
 
-/** One attempt to stand in a line. */
+/** One attempt to wait in a queue. */
 interface Attempt {
   readonly value: string;
   readonly lease: Lease;
@@ -69,8 +79,14 @@ export class WaitQueue {
   readonly #name: string;
   readonly #key: string | undefined;
   readonly #queue: QueueKeys;
+  readonly #failFast: boolean;
 
-  constructor(keys: Namespace, name: string, { key, rivals, prefix = rivals, filter }: WaitOptions = {}) {
+  constructor(
+    keys: Namespace,
+    name: string,
+    { key, rivals, prefix = rivals, filter, failFast = false }: WaitOptions = {},
+  ) {
+    this.#failFast = failFast;
     this.#keys = keys;
     this.#name = name;
     this.#key = key;
@@ -79,104 +95,109 @@ export class WaitQueue {
     this.#queue = { prefix: prefix ?? usual.prefix, filter: filter ?? (isUsual ? usual.filter : () => true) };
   }
 
-  /** Resolves when all that came earlier have left, or when `turn` does. Leaves nothing behind if that fails. */
-  wait(value: string, options: LockOptions, turn?: WaitCondition): Promise<Acquired> {
-    return this.#join(value, options, true, async (won, isFirst, ended) => {
-      if (turn !== undefined) await turn(won.place, ended);
-      else if (!isFirst) await this.#becomeFirst(won.place, ended);
-      return alive(won);
+  /** Resolves when all that came earlier have left, or when `condition` does. Leaves nothing behind if that fails. */
+  wait(value: string, options: LockOptions, condition?: WaitCondition): Promise<Acquired> {
+    return this.#join(value, options, !this.#failFast, async (acquired, isFirst, ended) => {
+      if (condition !== undefined) await condition(acquired.entry, ended);
+      else if (!isFirst) await this.#becomeFirst(acquired.entry, ended);
+      return alive(acquired);
     });
   }
 
   /** Resolves to undefined if somebody else is first. */
-  takeIfFree(value: string, options: LockOptions): Promise<Acquired | undefined> {
-    return this.#join(value, options, false, async (won, isFirst, ended) => {
-      if (isFirst || (await this.#predecessor(won.place, ended)) === undefined) return alive(won);
-      await won.leave();
+  tryAcquire(value: string, options: LockOptions): Promise<Acquired | undefined> {
+    return this.#join(value, options, false, async (acquired, isFirst, ended) => {
+      if (isFirst || (await this.#predecessor(acquired.entry, ended)) === undefined) return alive(acquired);
+      await acquired.leave();
       return undefined;
     });
   }
 
+  /** @deprecated Use `tryAcquire`. */
+  takeIfFree(value: string, options: LockOptions): Promise<Acquired | undefined> {
+    return this.tryAcquire(value, options);
+  }
+
   /**
-   * Joins the line with a lease. One of its own ends if the cluster cannot be reached, or this process is stopped, for
+   * Joins the queue with a lease. One of its own ends if the cluster cannot be reached, or this process is stopped, for
    * longer than the lease lives. As long as nothing is held, that does no harm, so the wait begins again at the end of the
-   * line.
+   * queue.
    */
   async #join<Result>(value: string, options: LockOptions, waits: boolean, joined: Joined<Result>): Promise<Result> {
     checkLockOptions(options);
     const { ttlSeconds = defaultTtlSeconds, lease: given } = options;
     const signal = signalOf(options);
     signal?.throwIfAborted();
-    if (given !== undefined) return this.#stand({ value, lease: given, ownsLease: false, signal }, joined);
+    if (given !== undefined) return this.#enqueue({ value, lease: given, ownsLease: false, signal }, joined);
     const grant = () => this.#keys.lease(ttlSeconds, { signal });
     let lease = await (waits ? retry(grant, signal) : grant());
     for (;;) {
       try {
-        return await this.#stand({ value, lease, ownsLease: true, signal }, joined);
+        return await this.#enqueue({ value, lease, ownsLease: true, signal }, joined);
       } catch (cause) {
-        const { reason } = lease.signal;
-        if (signal?.aborted || !(reason instanceof LeaseEndedError) || reason.how !== 'lost') throw cause;
+        const ended: unknown = lease.signal.reason;
+        if (signal?.aborted || !(ended instanceof LeaseEndedError) || ended.reason !== 'lost') throw cause;
         lease = await retry(grant, signal);
       }
     }
   }
 
-  async #stand<Result>({ value, lease, ownsLease, signal }: Attempt, joined: Joined<Result>): Promise<Result> {
+  async #enqueue<Result>({ value, lease, ownsLease, signal }: Attempt, joined: Joined<Result>): Promise<Result> {
     const key = this.#key ?? `${this.#name}/${BigInt.asUintN(64, lease.id).toString(16)}`;
-    const ticket = new Ticket(this.#keys, { line: this.#name, key, lease, ownsLease });
+    const ticket = new Ticket(this.#keys, { queue: this.#name, key, lease, ownsLease });
     const leave = (options?: CallOptions) => ticket.leave(options);
     const ended = anyOf(lease.signal, signal);
     try {
-      const { place, isFirst } = await ticket.take(() => this.#put(key, value, lease), ended);
-      return await joined({ place, leave }, isFirst, ended);
+      const { entry, isFirst } = await ticket.take(() => this.#put(key, value, lease), ended);
+      return await joined({ entry, place: entry, leave }, isFirst, ended);
     } catch (cause) {
       explainTimeout(cause, this.#keys.lastError);
       const hadEnded = !lease.isAlive;
       // Nobody waits for this. If it fails, the key ends with the lease.
       leave().catch(() => {});
-      throw hadEnded && !signal?.aborted ? this.#lostPlace(lease.signal.reason) : cause;
+      throw hadEnded && !signal?.aborted ? this.#lostEntry(lease.signal.reason) : cause;
     }
   }
 
-  #lostPlace(cause: LeaseEndedError): Error {
+  #lostEntry(cause: LeaseEndedError): Error {
     return new LockEndedError('lost', `lost the place in the line for '${this.#name}': ${cause.message}`, { cause });
   }
 
-  /** Joins the line at its end. */
+  /** Joins the queue at its end. */
   async #put(key: string, value: string, lease: Lease): Promise<Taken> {
     const keys = this.#keys;
-    const spot = keys.at(key);
-    const put = spot.put(value, { lease });
+    const ref = keys.at(key);
+    const put = ref.put(value, { lease });
     const oldest = keys.at({ prefix: this.#queue.prefix }).list({ sortBy: 'createRevision', limit: 1 });
     // If the key exists, it is left from an attempt whose answer was lost. Another put would change its `modRevision`, by
-    // which Go programs sort some lines.
-    const putOther = keys.txn().if(spot.value.equals(value)).else(put);
-    const txn = keys.txn().if(spot.version.equals(0)).then(put, oldest).else(putOther, oldest, spot.get());
+    // which Go programs sort some queues.
+    const putOther = keys.txn().if(ref.value.equals(value)).else(put);
+    const txn = keys.txn().if(ref.version.equals(0)).then(put, oldest).else(putOther, oldest, ref.get());
     const done = await txn.commit();
     const revision = done.succeeded ? done.revision : (done.results[2]?.createRevision ?? 0);
     const [first] = done.results[1].pairs;
-    // Without a rival, nobody can be earlier.
+    // Without another key, nobody can be earlier.
     const isFirst = first === undefined || first.createRevision >= revision;
-    return { place: new WaitQueueEntry(keys, key, lease, revision), isFirst };
+    return { entry: new WaitQueueEntry(keys, key, lease, revision), isFirst };
   }
 
-  /** Resolves when all that came earlier have left. Rejects if the place is lost before. */
-  async #becomeFirst(place: WaitQueueEntry, signal: AbortSignal): Promise<void> {
+  /** Resolves when all that came earlier have left. Rejects if the entry is lost before. */
+  async #becomeFirst(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     for (;;) {
-      const before = await this.#predecessor(place, signal);
+      const before = await this.#predecessor(entry, signal);
       if (before === undefined) return;
       await untilDeleted(this.#keys, before, signal);
     }
   }
 
-  /** The newest of the older rivals, or undefined if there is none. */
-  async #predecessor(place: WaitQueueEntry, signal: AbortSignal): Promise<SeenKey | undefined> {
+  /** The newest of the older entries, or undefined if there is none. */
+  async #predecessor(entry: WaitQueueEntry, signal: AbortSignal): Promise<SeenKey | undefined> {
     const newest = { sortBy: 'createRevision', order: 'descending', limit: 1 } as const;
-    const earlier = { maxCreateRevision: place.revision - 1 };
+    const earlier = { maxCreateRevision: entry.revision - 1 };
     const older = this.#keys.at({ prefix: this.#queue.prefix }).list({ ...newest, ...earlier });
-    const txn = this.#keys.txn().if(place.isKept).then(older);
+    const txn = this.#keys.txn().if(entry.exists).then(older);
     const { succeeded, results, revision } = await retry(() => txn.commit({ signal }), signal);
-    if (!succeeded) throw new LockEndedError('lost', `'${place.key}' was deleted`);
+    if (!succeeded) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
     let [before] = results[0].pairs;
     if (before !== undefined && !isEntry(before, this.#queue)) {
       const find = () => leasedKey(this.#keys, this.#queue, 'newest', { ...earlier, signal });
@@ -187,7 +208,7 @@ export class WaitQueue {
 }
 
 /** This process may have been stopped since the cluster has answered. */
-function alive(won: Acquired): Acquired {
-  won.place.lease.signal.throwIfAborted();
-  return won;
+function alive(acquired: Acquired): Acquired {
+  acquired.entry.lease.signal.throwIfAborted();
+  return acquired;
 }

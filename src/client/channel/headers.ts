@@ -1,0 +1,42 @@
+/** Headers that the user adds to calls: gRPC's metadata. */
+import type { Header } from '../../wire/http2/hpack-encoder.js';
+import { callbackFailed } from '../errors.js';
+
+/** By name. Those with an undefined value are left out. */
+export type CallHeaders = Readonly<Record<string, string | undefined>>;
+
+/** The client sets these itself, or HTTP/2 forbids them. */
+const reserved =
+  /^(token|hasleader|te|host|content-(type|length)|grpc-(timeout|encoding|accept-encoding)|(proxy-)?connection|keep-alive|transfer-encoding|upgrade)$/;
+
+/** Of headers with the same name, the last one counts. Throws a `TypeError` if gRPC does not allow a name or a value. */
+export function headersOf(...all: readonly (CallHeaders | undefined)[]): readonly Header[] {
+  const headers = new Map<string, Header>();
+  for (const given of all) {
+    if (given === undefined) continue;
+    if (typeof given !== 'object' || given === null || Symbol.iterator in given || given instanceof Promise)
+      throw new TypeError('headers must be a plain object');
+    for (const [anyCase, value] of Object.entries(given)) {
+      const name = anyCase.toLowerCase();
+      if (value === undefined) continue;
+      if (!/^[0-9a-z_.-]+$/.test(name)) throw new TypeError(`${JSON.stringify(anyCase)} is not a valid header name`);
+      if (reserved.test(name)) throw new TypeError(`the header '${name}' is reserved`);
+      // The value may be a secret, so the message leaves it out.
+      if (typeof value !== 'string' || !/^[ -~]*$/.test(value))
+        throw new TypeError(`the header '${name}' must be a string of printable ASCII characters`);
+      headers.set(name, { name, value: value.trim(), index: 'passing' });
+    }
+  }
+  return [...headers.values()];
+}
+
+/** If the callback fails, the error is `unavailable`, so that watches and leases try again. */
+export function headersFrom(callback: () => CallHeaders): CallHeaders {
+  try {
+    const headers = callback();
+    headersOf(headers);
+    return headers;
+  } catch (cause) {
+    throw callbackFailed('headers', cause);
+  }
+}

@@ -1,0 +1,77 @@
+/** A stream that its user has before it is opened, because interceptors run first and may take their time. */
+import { faultText } from '../base/fault.js';
+import type { Init } from '../base/message-table.js';
+import { grpcCode } from '../wire/grpc/service.js';
+import type { Stream, StreamEvents } from './caller.js';
+import { EtcdError } from './errors.js';
+
+export class DeferredStream<Request, Response> implements Stream<Request> {
+  readonly #events: StreamEvents<Response>;
+  #stream: Stream<Request> | undefined;
+  /** What the user has done before the stream was opened. */
+  #pending: ((stream: Stream<Request>) => void)[] = [];
+  #isAbandoned = false;
+  #isCanceled = false;
+
+  constructor(events: StreamEvents<Response>) {
+    this.#events = events;
+  }
+
+  /** Settles when the stream has ended. If its user has cancelled it, that is no failure. */
+  open(open: (events: StreamEvents<Response>) => Stream<Request>): Promise<void> {
+    return new Promise((resolve, reject) => {
+      if (this.#isAbandoned) return resolve();
+      if (this.#stream !== undefined) throw new TypeError('next() can be called only once for a stream');
+      const stream = open({
+        message: (response) => this.#events.message(response),
+        silent: () => this.#events.silent?.(),
+        ended: (error) => {
+          if (error === undefined || this.#isCanceled) resolve();
+          else reject(error);
+          this.#events.ended(error);
+        },
+      });
+      this.#stream = stream;
+      for (const act of this.#pending.splice(0)) act(stream);
+    });
+  }
+
+  /** Ends a stream that was never opened. */
+  abandon(cause: unknown): void {
+    if (this.#stream !== undefined || this.#isAbandoned) return;
+    this.#isAbandoned = true;
+    this.#pending = [];
+    if (cause instanceof EtcdError) this.#events.ended(cause);
+    else
+      this.#events.ended(
+        new EtcdError(grpcCode.failedPrecondition, `an interceptor has failed: ${faultText(cause)}`, { cause }),
+      );
+  }
+
+  #do(act: (stream: Stream<Request>) => void): void {
+    if (this.#stream !== undefined) act(this.#stream);
+    else if (!this.#isAbandoned) this.#pending.push(act);
+  }
+
+  send(request: Init<Request>): void {
+    this.#do((stream) => stream.send(request));
+  }
+
+  halfClose(): void {
+    this.#do((stream) => stream.halfClose());
+  }
+
+  cancel(why?: 'unanswered'): void {
+    this.#isCanceled = true;
+    if (this.#stream !== undefined) this.#stream.cancel(why);
+    else this.abandon(EtcdError.of('contextCanceled'));
+  }
+
+  pause(): void {
+    this.#do((stream) => stream.pause());
+  }
+
+  resume(): void {
+    this.#do((stream) => stream.resume());
+  }
+}

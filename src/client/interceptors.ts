@@ -1,0 +1,153 @@
+/**
+ * Lets a program see and change the calls of a client: with interceptors, and through `node:diagnostics_channel`.
+ *
+ * Without an interceptor or a subscriber, a call passes straight through, and nothing is allocated for it.
+ */
+import { tracingChannel } from 'node:diagnostics_channel';
+import { type Bytes, text } from '../base/bytes.js';
+import type { Init, Method } from '../base/message-table.js';
+import { abortable } from './abortable.js';
+import { keyOf } from './call-sites.js';
+import type { Caller, CallOptions, Stream, StreamEvents } from './caller.js';
+import { DeferredStream } from './deferred-stream.js';
+
+/** A call on its way to the cluster. */
+export interface CallRequest {
+  /** `etcdserverpb.KV` */
+  readonly service: string;
+  /** `Put` */
+  readonly method: string;
+  /** True for a stream, such as the one that all watches share. It has no `message`, and `next` resolves at its end. */
+  readonly stream: boolean;
+  /** The key that the call is about, with its namespace: the start of a range, or the first key of a transaction. */
+  readonly key: string | undefined;
+  /** The request as etcd's API defines it. It may contain values and passwords. */
+  readonly message: object | undefined;
+  /** Add to these to send headers. */
+  readonly headers: Record<string, string>;
+  readonly signal: AbortSignal | undefined;
+}
+
+export interface CallResponse {
+  /** The response as etcd's API defines it. Undefined for a stream. */
+  readonly message: object | undefined;
+}
+
+/**
+ * Wraps each call, with all its attempts. The first interceptor in the list is the outermost.
+ *
+ *     const tenant: Interceptor = (next) => (request) => {
+ *       request.headers['x-tenant'] = 'acme';
+ *       return next(request);
+ *     };
+ */
+export type Interceptor = (
+  next: (request: CallRequest) => Promise<CallResponse>,
+) => (request: CallRequest) => Promise<CallResponse>;
+
+/** What subscribers of the tracing channel `quorate:client:call` get. In `start`, they can add to `headers`. */
+export interface CallTrace extends CallRequest {
+  result?: CallResponse;
+  error?: unknown;
+}
+
+type Send = (request: CallRequest) => Promise<CallResponse>;
+
+const tracing = tracingChannel<unknown, CallTrace>('quorate:client:call');
+const { start, end, asyncStart, asyncEnd, error } = tracing;
+
+const isTraced = (): boolean =>
+  start.hasSubscribers ||
+  end.hasSubscribers ||
+  asyncStart.hasSubscribers ||
+  asyncEnd.hasSubscribers ||
+  error.hasSubscribers;
+
+export class Intercepted implements Caller {
+  readonly #inner: Caller;
+  readonly #intercept: Send | undefined;
+
+  constructor(inner: Caller, interceptors: readonly Interceptor[] = []) {
+    if (!Array.isArray(interceptors) || interceptors.some((each) => typeof each !== 'function'))
+      throw new TypeError('interceptors must be an array of functions');
+    this.#inner = inner;
+    // As in Connect, an interceptor may keep state between its two arrows, so the chain is built once.
+    if (interceptors.length > 0)
+      this.#intercept = interceptors.reduceRight<Send>((next, wrap) => wrap(next), sendTraced);
+  }
+
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Init<Request>,
+    options?: CallOptions,
+  ): Promise<Response> {
+    if (this.#intercept === undefined && !isTraced()) return this.#inner.call(method, request, options);
+    return this.#call(method, request, options);
+  }
+
+  async #call<Request, Response>(method: Method<Request, Response>, request: Init<Request>, options?: CallOptions) {
+    const send: Send = async ({ message, headers, signal }) => ({
+      message: (await this.#inner.call(method, message as Init<Request>, { ...options, headers, signal })) as object,
+    });
+    const response = await this.#run(requestOf(method.path, request as object, options, send));
+    if (response?.message === undefined) throw new TypeError('an interceptor must return the response of next()');
+    return response.message as Response;
+  }
+
+  open<Request, Response>(
+    method: Method<Request, Response>,
+    events: StreamEvents<Response>,
+    options?: CallOptions,
+  ): Stream<Request> {
+    if (this.#intercept === undefined && !isTraced()) return this.#inner.open(method, events, options);
+    options?.signal?.throwIfAborted();
+    const stream = new DeferredStream<Request, Response>(events);
+    const send: Send = async ({ headers, signal }) => {
+      await stream.open((own) => this.#inner.open(method, own, { ...options, headers, signal }));
+      return { message: undefined };
+    };
+    this.#run(requestOf(method.path, undefined, options, send)).then(
+      () => stream.abandon(new TypeError('an interceptor must call next() for a stream')),
+      (cause: unknown) => stream.abandon(cause),
+    );
+    return stream;
+  }
+
+  async #run(request: CallRequest): Promise<CallResponse> {
+    if (this.#intercept === undefined) return sendTraced(request);
+    return abortable(Promise.resolve(this.#intercept(request)), request.signal);
+  }
+}
+
+/** A request carries the way to send it, and a copy that is made with `...` does too. */
+const sender = Symbol('send');
+
+type OwnRequest = CallRequest & { readonly [sender]?: Send };
+
+function requestOf(
+  path: string,
+  message: object | undefined,
+  options: CallOptions | undefined,
+  send: Send,
+): OwnRequest {
+  const [, service = '', method = ''] = path.split('/');
+  const key = message && keyOf(message);
+  return {
+    service,
+    method,
+    stream: message === undefined,
+    key: key && text(key as Bytes),
+    message,
+    headers: { ...(options?.headers as Record<string, string>) },
+    signal: options?.signal,
+    [sender]: send,
+  };
+}
+
+async function sendTraced(request: OwnRequest): Promise<CallResponse> {
+  const send = request?.[sender];
+  if (send === undefined) throw new TypeError('an interceptor must pass its request to next(), or a copy of it');
+  if (!isTraced()) return send(request);
+  const trace: CallTrace = { ...request, headers: { ...request.headers } };
+  return tracing.tracePromise(() => send(trace), trace);
+}

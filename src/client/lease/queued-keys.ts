@@ -1,0 +1,29 @@
+/**
+ * The keys with which one lease waits for locks and elections.
+ *
+ * Rule: the lease joins a queue only after its earlier keys have left it. Otherwise the cluster might apply a deletion
+ * last, or the lease might count its own old key as that of another waiter.
+ */
+export class QueuedKeys {
+  readonly #taken = new Set<string>();
+  /** By queue: resolves when all deletions so far were answered. */
+  readonly #deletions = new Map<string, Promise<void>>();
+
+  has(key: string): boolean {
+    return this.#taken.has(key);
+  }
+
+  /** Resolves when the key may be put. */
+  async take(queue: string, key: string): Promise<void> {
+    this.#taken.add(key);
+    await this.#deletions.get(queue);
+  }
+
+  leave(queue: string, key: string, deletion: Promise<unknown>): void {
+    this.#taken.delete(key);
+    const all = Promise.allSettled([this.#deletions.get(queue), deletion]).then(() => {
+      if (this.#deletions.get(queue) === all) this.#deletions.delete(queue);
+    });
+    this.#deletions.set(queue, all);
+  }
+}

@@ -1,0 +1,66 @@
+/** Writes the events of a client to the logger of a program. */
+import { type Fields, type Logger, silentLogger } from '../base/logger.js';
+import type { Monitor } from './channel/monitor.js';
+
+/** `console`, or a logger of pino, Bunyan or winston. */
+export interface ClientLogger {
+  debug(message: string, fields?: Fields): void;
+  info(message: string, fields?: Fields): void;
+  warn(message: string, fields?: Fields): void;
+  error(message: string, fields?: Fields): void;
+}
+
+const levels = ['debug', 'info', 'warn', 'error'] as const;
+
+/** While a failure lasts, it is logged this often. */
+const repeatIntervalMs = 10_000;
+const failuresMax = 100;
+
+export function loggerOf(log: ClientLogger | undefined): Logger {
+  if (log === undefined) return silentLogger;
+  if (levels.some((level) => typeof log?.[level] !== 'function'))
+    throw new TypeError('log must have the methods debug, info, warn and error, as console has');
+  // pino and Bunyan take the fields first, and ignore them after the message.
+  const hasFieldsFirst = 'bindings' in log || 'addSerializers' in log;
+  const writerOf = (level: (typeof levels)[number]) => {
+    return (message: string, fields: Fields = {}) => {
+      Reflect.apply(log[level], log, hasFieldsFirst ? [fields, message] : [message, fields]);
+    };
+  };
+  const logger: Logger = {
+    debugEnabled: true,
+    debug: writerOf('debug'),
+    info: writerOf('info'),
+    warn: writerOf('warn'),
+    error: writerOf('error'),
+    named: () => logger,
+  };
+  return logger;
+}
+
+export function logEvents(monitor: Monitor, log: Logger): void {
+  const loggedMs = new Map<string, number>();
+  const warn = (message: string, fields: Fields, kind: string) => {
+    const nowMs = performance.now();
+    if (nowMs - (loggedMs.get(message + kind) ?? Number.NEGATIVE_INFINITY) < repeatIntervalMs) return;
+    if (loggedMs.size >= failuresMax) loggedMs.clear();
+    loggedMs.set(message + kind, nowMs);
+    log.warn(message, fields);
+  };
+  monitor.on('connect', ({ endpoint }) => {
+    loggedMs.clear();
+    log.info('connected to etcd', { endpoint });
+  });
+  monitor.on('disconnect', ({ endpoint, reason }) => log.warn('lost the connection to etcd', { endpoint, reason }));
+  monitor.on('connectError', ({ endpoint, reason }) => {
+    warn('cannot connect to etcd', { endpoint, reason }, endpoint + reason);
+  });
+  monitor.on('retry', ({ error, delayMs }) => {
+    warn('retrying a call to etcd', { error: error.message, delayMs: Math.round(delayMs) }, error.method + error.text);
+  });
+  monitor.on('login', ({ user }) => log.info('logged in to etcd', { user }));
+  monitor.on('loginError', ({ message, text }) => warn('cannot log in to etcd', { error: message }, text));
+  monitor.on('historyReset', ({ detail, previousRevision, revision }) => {
+    log.error('etcd was restored from a backup or replaced', { detail, previousRevision, revision });
+  });
+}

@@ -16,7 +16,7 @@ export async function startTestedProxy(
   tls?: TlsSettings,
 ): Promise<TestedProxy> {
   const proxy = new GrpcProxy({
-    channel: new Channel({ endpoints }),
+    channel: new Channel({ endpoints, detectsHistoryReset: true }),
     dialing: new SecureDialing({}, silentLogger),
     sentBytesMax: 2 << 20,
     receivedBytesMax: 0x7fff_ffff,

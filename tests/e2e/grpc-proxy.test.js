@@ -5,6 +5,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { connect } from '../../dist/client/index.js';
 import { freePort, startMember } from '../harness/member.js';
 import { outputOf, TestProcess } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
@@ -56,6 +57,12 @@ for (const [program, utl] of [
     await ctl(proxy.address, 'lease', 'keep-alive', '--once', lease);
     for (const n of [1, 2]) await ctl(member.endpoint, 'put', `w/discarded${n}`, '');
     await old.shows('w/discarded2');
+    // Unlike etcd's client, ours reports a restore if its stream ends.
+    const client = connect(proxy.address);
+    defer(t, () => client.close());
+    const watch = client.watch({ prefix: 'w/' });
+    await watch.ready;
+    const outcome = watch.next().catch((error) => error.is('historyReset'));
 
     await member.stop();
     rmSync(member.dataDir, { recursive: true });
@@ -63,6 +70,7 @@ for (const [program, utl] of [
     await outputOf(commandOf(utl, 'snapshot', 'restore', backup, `--data-dir=${member.dataDir}`, ...names));
     await member.start().ready();
     await proxy.healthy();
+    equal(await outcome, true);
 
     const fresh = follow(t, proxy.address, 'watch', '--prefix', '--rev=3', 'w/');
     for (const n of [1, 2, 3]) await ctl(member.endpoint, 'put', `w/real${n}`, '');

@@ -44,7 +44,11 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const changed = (key: Bytes) => {
     if (cache.size > 0) cache.invalidate(new Span(namespace?.request({ key }).key ?? key, noBytes));
   };
-  const watch = new JoiningWatchMethod(caller, { changed, restored: () => cache.clear() }, windowBytesMax);
+  const watch = new JoiningWatchMethod(caller, changed, windowBytesMax);
+  channel.monitor.on('historyReset', () => {
+    cache.clear();
+    watch.restored();
+  });
   const keepAlive = new JoiningKeepAliveMethod(channel);
   const methods = new Map<string, Method>();
   for (const method of forwardedMethods) {

@@ -5,6 +5,7 @@ import type { Call } from '../../wire/grpc/service.js';
 import { requiresLeader, tokenOf } from './identity.js';
 
 export interface Upstream {
+  /** Must have the option `detectsHistoryReset`, or running watches learn nothing of a restore. */
   readonly channel: Channel;
   /** Longer requests are refused. */
   readonly sentBytesMax: number;

@@ -40,12 +40,11 @@ class Cluster implements Caller {
   }
 }
 
-const ignored = { changed() {}, restored() {} };
 const turn = () => new Promise(setImmediate);
 
 test('a watch that begins after a progress request is not part of the answer', async () => {
   const cluster = new Cluster();
-  const method = new JoiningWatchMethod(cluster, ignored);
+  const method = new JoiningWatchMethod(cluster, () => {});
   const client = new RecordingCall(method);
   const ask = (request: Init<WatchRequest>) => client.write(encode(WatchRequest, request));
   const answers = () =>
@@ -71,7 +70,7 @@ test('a watch that begins after a progress request is not part of the answer', a
 });
 
 test('an id may be any number of 64 bits', async () => {
-  const method = new JoiningWatchMethod(new Cluster(), ignored);
+  const method = new JoiningWatchMethod(new Cluster(), () => {});
   const client = new RecordingCall(method);
   for (const watchId of [2n ** 62n + 1n, -(2n ** 63n), 5n]) {
     const request = { requestUnion: { case: 'createRequest', value: { key: utf8('a'), watchId } } } as const;

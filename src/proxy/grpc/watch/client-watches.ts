@@ -171,10 +171,6 @@ export class ClientWatches implements WatcherStream, WatchClient {
     return true;
   }
 
-  restored(): void {
-    if (this.#watchers.size > 0) this.interrupt('the cluster has been restored from a backup');
-  }
-
   lostLeader(): void {
     if (!requiresLeader(this.#call)) return;
     this.close();

@@ -14,8 +14,7 @@ export interface FeedEvents {
   readonly progressRequests: number;
   /** Sends a watcher what it has not had. */
   catchUp(watcher: ClientWatcher): void;
-  /** Returns false if the response has ended the feed. */
-  received(response: WatchResponse): boolean;
+  received(response: WatchResponse): void;
   /** All watchers of the feed have had everything, so they can go on with another one. */
   settled(feed: Feed): void;
 }
@@ -37,6 +36,8 @@ export class Feed implements Served {
   /** Whether the cluster has accepted the watch, and how many progress requests it had been sent before it was asked. */
   #isServed = false;
   #requestsBefore = 0;
+  /** Whether the cluster has accepted it on any stream. */
+  wasServed = false;
   /** Since when nobody has watched. */
   idleSinceMs = Number.POSITIVE_INFINITY;
 
@@ -109,6 +110,7 @@ export class Feed implements Served {
 
   created(): void {
     this.#isServed = true;
+    this.wasServed = true;
   }
 
   #settle(): void {
@@ -117,7 +119,7 @@ export class Feed implements Served {
   }
 
   receive(response: WatchResponse): void {
-    if (!this.#events.received(response)) return;
+    this.#events.received(response);
     const { events, header } = response;
     if (events.length === 0) {
       const revision = header?.revision ?? 0;

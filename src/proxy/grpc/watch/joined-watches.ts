@@ -12,7 +12,7 @@
  * Clients do not notice when the proxy has to connect again, except where they must act themselves: if their token is not
  * accepted any more, or if the cluster has been restored. Then their streams end, as they would at a member.
  */
-import { type Bytes, noBytes } from '../../../base/bytes.js';
+import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
 import { Backoff, isPassing } from '../../../client/retry.js';
@@ -23,11 +23,9 @@ import { statusText } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
 import type { Shared } from '../by-token.js';
 import { wantsLogin } from '../identity.js';
-import { Span } from '../span.js';
 import type { ClientWatcher } from './client-watcher.js';
 import { Entrance } from './entrance.js';
 import { Feed, type FeedEvents } from './feed.js';
-import type { History } from './history.js';
 import type { Windows } from './window.js';
 
 /** Whoever waits for the answer to a progress request, or requires a leader. */
@@ -35,16 +33,6 @@ export interface WatchClient {
   /** Returns false if that is not true of its watches yet. */
   progressed(revision: number): boolean;
   lostLeader(): void;
-  /** The events that its watches have had are not part of the cluster's history any more. */
-  restored(): void;
-}
-
-/** What the watches of all tokens share. */
-export interface WatchParts {
-  readonly windows: Windows;
-  readonly history: History;
-  /** Called with the key of each event. */
-  changed(key: Bytes): void;
 }
 
 /** Feeds without watchers are kept for this long, for clients that connect again. */
@@ -57,7 +45,6 @@ export class JoinedWatches implements FeedEvents, Shared {
   readonly entrance: Entrance;
   readonly #caller: Caller;
   readonly #windows: Windows;
-  readonly #history: History;
   readonly #changed: (key: Bytes) => void;
   /** By the name of their range. */
   readonly #feeds = new Map<string, Set<Feed>>();
@@ -69,18 +56,15 @@ export class JoinedWatches implements FeedEvents, Shared {
   #retry: NodeJS.Timeout | undefined;
   readonly #backoff = new Backoff();
   #leaderless = 0;
-  /** A stream was lost, and the cluster has not been asked since whether it was restored. */
-  #isInDoubt = false;
   readonly clients = new Set<WatchClient>();
   readonly #awaitingProgress = new Set<WatchClient>();
   progressRequests = 0;
   /** The latest one that the cluster has sent. */
   header: ResponseHeader | undefined;
 
-  constructor(caller: Caller, { windows, history, changed }: WatchParts) {
+  constructor(caller: Caller, windows: Windows, changed: (key: Bytes) => void) {
     this.#caller = caller;
-    this.entrance = new Entrance(caller, history);
-    this.#history = history;
+    this.entrance = new Entrance(caller);
     this.#windows = windows;
     this.#changed = changed;
   }
@@ -156,12 +140,10 @@ export class JoinedWatches implements FeedEvents, Shared {
   }
 
   /** From `Feed`. */
-  received({ header, events }: WatchResponse): boolean {
-    if (!this.#history.saw(header)) return false;
+  received({ header, events }: WatchResponse): void {
     for (const { kv } of events) if (kv !== undefined) this.#changed(kv.key);
     this.header = header;
     this.#leaderless = 0;
-    return true;
   }
 
   settled(feed: Feed): void {
@@ -195,26 +177,19 @@ export class JoinedWatches implements FeedEvents, Shared {
     this.#backoff.succeeded();
     // The stream asks nothing before it has a watch.
     if (this.#awaitingProgress.size > 0) this.#askProgress();
-    if (this.#isInDoubt) void this.#checkHistory();
   }
 
-  /** Asks about a key that the cluster lets this token read. The entrance reports a restore. */
-  async #checkHistory(): Promise<void> {
-    const feed = this.feeds.find(({ isServed }) => isServed);
-    if (feed === undefined) return;
-    this.#isInDoubt = false;
-    try {
-      this.header = await this.entrance.ask(new Span(feed.span.key, noBytes), false);
-    } catch {
-      this.#isInDoubt = true;
-    }
-  }
-
-  /** From `History`. */
+  /** Feeds that the cluster has not accepted yet have nothing of the discarded history, so they go on. */
   restored(): void {
     this.header = undefined;
-    for (const client of this.clients) client.restored();
-    this.close();
+    this.#end();
+    for (const feed of this.feeds.filter(({ wasServed }) => wasServed)) {
+      const watchers = [...feed.watchers];
+      for (const watcher of watchers) feed.delete(watcher);
+      this.#forget(feed);
+      for (const watcher of watchers) watcher.interrupt('the cluster has been restored from a backup');
+    }
+    if (this.#feeds.size > 0) this.#begin();
   }
 
   #end(): void {
@@ -244,7 +219,6 @@ export class JoinedWatches implements FeedEvents, Shared {
   #lost(cause: EtcdError | undefined): void {
     this.#stream = undefined;
     if (isClientClosed(cause)) return;
-    this.#isInDoubt = true;
     for (const feed of this.#idle) this.#forget(feed);
     for (const feed of this.feeds) feed.lost();
     if (cause !== undefined && !isPassing(cause) && cause.code !== grpcCode.canceled) {

@@ -6,7 +6,7 @@ import { utf8 } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
 import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
-import { type RangeRequest, WatchRequest, WatchResponse } from '../../../gen/api.js';
+import { WatchRequest, WatchResponse } from '../../../gen/api.js';
 import { RecordingCall } from '../../../testing/recording-call.js';
 import { errors } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
@@ -18,20 +18,17 @@ const key = utf8('key');
 /** One key, whose values have the revisions from 2 on. */
 class Cluster implements Caller {
   values: string[] = [];
-  clusterId = 1n;
-  raftTerm = 3;
-  /** How many revisions the member is behind the leader. */
-  lag = 0;
   refusal = '';
+  /** New streams wait, as they do while the channel looks for a restore. */
+  isHeld = false;
   readonly #streams = new Map<StreamEvents<WatchResponse>, Map<number, number>>();
 
-  #header(lag = this.lag) {
-    return { clusterId: this.clusterId, memberId: 1n, revision: this.values.length + 1 - lag, raftTerm: this.raftTerm };
+  #header() {
+    return { clusterId: 1n, memberId: 1n, revision: this.values.length + 1, raftTerm: 1 };
   }
 
-  call<Request, Response>(_method: unknown, request: Init<Request>): Promise<Response> {
-    const { serializable } = request as Init<RangeRequest>;
-    return Promise.resolve({ header: this.#header(serializable === true ? this.lag : 0) } as Response);
+  call<_, Response>(): Promise<Response> {
+    return Promise.resolve({ header: this.#header() } as Response);
   }
 
   open<Request, Response>(_method: unknown, given: StreamEvents<Response>): Stream<Request> {
@@ -44,7 +41,7 @@ class Cluster implements Caller {
 
   #serve(events: StreamEvents<WatchResponse>, { createRequest, cancelRequest }: Init<WatchRequest>): void {
     if (cancelRequest !== undefined) this.#streams.get(events)?.delete(cancelRequest.watchId ?? 0);
-    if (createRequest === undefined) return;
+    if (createRequest === undefined || this.isHeld) return;
     const { watchId = 0, startRevision = 0 } = createRequest;
     if (this.refusal !== '')
       return this.#send(events, { watchId: -1, created: true, canceled: true, cancelReason: this.refusal });
@@ -79,8 +76,7 @@ class Cluster implements Caller {
 async function watched(t: TestContext) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const cluster = new Cluster();
-  const seen = { restores: 0 };
-  const method = new JoiningWatchMethod(cluster, { changed() {}, restored: () => void seen.restores++ });
+  const method = new JoiningWatchMethod(cluster, () => {});
   t.after(() => method.close());
   const settle = async () => {
     t.mock.timers.tick(1_000);
@@ -95,34 +91,36 @@ async function watched(t: TestContext) {
   const old = await watch(2);
   cluster.put('kept', 'lost 1', 'lost 2');
   deepEqual(valuesOf(old), ['kept', 'lost 1', 'lost 2']);
-  return { cluster, old, watch, settle, seen };
+  return { cluster, old, watch, settle, method };
 }
 
 const valuesOf = ({ sent }: RecordingCall): readonly string[] =>
   sent.flatMap((bytes) => decode(WatchResponse, bytes).events).map(({ kv }) => Buffer.from(kv?.value ?? []).toString());
 
 const overtaken = ['kept', 'a', 'b', 'c'];
-const restores = {
-  'a lower revision': { values: ['kept'] },
-  'another cluster id': { values: overtaken, clusterId: 2n },
-  'a lower term': { values: overtaken, raftTerm: 2 },
-};
 
-for (const [sign, state] of Object.entries(restores))
-  for (const notices of [true, false])
-    test(`a restore with ${sign}, ${notices ? 'after' : 'before'} the old stream has ended`, async (t) => {
-      const { cluster, old, watch, settle, seen } = await watched(t);
-      cluster.restart(notices);
-      Object.assign(cluster, structuredClone(state));
-      await settle();
-      equal(old.ended, notices);
-      const fresh = await watch(3);
-      cluster.put('real');
-      deepEqual(valuesOf(fresh), cluster.values.slice(1));
-      equal(old.status?.code, grpcCode.unavailable);
-      equal(fresh.ended, false);
-      equal(seen.restores, 1);
-    });
+for (const notices of [true, false])
+  test(`a restore is reported ${notices ? 'after' : 'before'} the old stream has ended`, async (t) => {
+    const { cluster, old, watch, method } = await watched(t);
+    cluster.restart(notices);
+    cluster.values = ['kept'];
+    cluster.isHeld = true;
+    const early = notices ? [await watch(3)] : [];
+    cluster.isHeld = false;
+    method.restored();
+    equal(old.status?.code, grpcCode.unavailable);
+    const fresh = [...early, await watch(3)];
+    cluster.put('real');
+    for (const call of fresh) deepEqual([valuesOf(call), call.ended], [['real'], false]);
+  });
+
+test('after a restart, a watch goes on unnoticed', async (t) => {
+  const { cluster, old, settle } = await watched(t);
+  cluster.restart();
+  cluster.put('missed');
+  await settle();
+  deepEqual([valuesOf(old), old.ended], [cluster.values, false]);
+});
 
 for (const isLeft of [false, true])
   test(`a restore that nothing shows, when the old watch ${isLeft ? 'has ended' : 'goes on'}`, async (t) => {
@@ -135,18 +133,6 @@ for (const isLeft of [false, true])
     cluster.put('real');
     deepEqual(valuesOf(fresh), ['a', 'b', 'c', 'real']);
   });
-
-test('a member that is behind is no restore', async (t) => {
-  const { cluster, old, watch, settle, seen } = await watched(t);
-  cluster.restart();
-  cluster.lag = 2;
-  await settle();
-  const fresh = await watch(3);
-  cluster.put('next');
-  deepEqual(valuesOf(old), cluster.values);
-  deepEqual(valuesOf(fresh), cluster.values.slice(1));
-  deepEqual([old.ended, seen.restores], [false, 0]);
-});
 
 for (const error of ['invalidAuthToken', 'authOldRevision', 'userEmpty', 'permissionDenied'] as const)
   test(`a running watch that the next member refuses with ${error}`, async (t) => {

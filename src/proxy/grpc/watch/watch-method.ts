@@ -7,7 +7,6 @@ import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
 import { ByToken } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 import { ClientWatches } from './client-watches.js';
-import { History } from './history.js';
 import { JoinedWatches } from './joined-watches.js';
 import { Windows } from './window.js';
 
@@ -27,14 +26,6 @@ export interface WatchFigures {
   readonly windowBytes: number;
 }
 
-/** Each is called before clients are told. */
-export interface WatchNews {
-  /** Called with the key of each event. */
-  changed(key: Bytes): void;
-  /** The cluster has been restored from a backup. */
-  restored(): void;
-}
-
 export class JoiningWatchMethod implements Method {
   readonly kind = 'bidi';
   readonly standing = true;
@@ -42,14 +33,10 @@ export class JoiningWatchMethod implements Method {
   readonly #joined: ByToken<JoinedWatches>;
   readonly #request = new WatchRequest();
 
-  constructor(caller: Caller, { changed, restored }: WatchNews, bytesMax = windowBytesMax) {
+  /** `changed` is called with the key of each event, before clients are sent the event. */
+  constructor(caller: Caller, changed: (key: Bytes) => void, bytesMax = windowBytesMax) {
     this.#windows = new Windows(bytesMax);
-    const history = new History(() => {
-      restored();
-      for (const joined of this.#joined.all()) joined.restored();
-    });
-    const shared = { windows: this.#windows, history, changed };
-    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, shared));
+    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, changed));
   }
 
   open(call: Call): void {
@@ -78,6 +65,11 @@ export class JoiningWatchMethod implements Method {
 
   drained(call: Call): void {
     if (call.state instanceof ClientWatches) call.state.drained();
+  }
+
+  /** The cluster has been restored from a backup. */
+  restored(): void {
+    for (const joined of this.#joined.all()) joined.restored();
   }
 
   tick(nowMs: number): void {

@@ -1,7 +1,7 @@
 // Proves: connections pass through each kind of proxy, a bad proxy gives a clear error, and wildcards accept IPv6.
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, createServer, type Socket } from 'node:net';
+import { connect, createServer, Server, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { test } from 'node:test';
 import { createServer as createSecureServer } from 'node:tls';
@@ -87,6 +87,18 @@ test('a signal without a reason of its own gives an error that can be worded', a
     const dialing = readThrough(url, { host: '127.0.0.1', port: greeting, signal: AbortSignal.abort() });
     equal(await dialing.catch(dialErrorText), 'context canceled');
   }
+});
+
+test('without IPv6, a wildcard accepts IPv4', async (t) => {
+  const unsupported = Object.assign(new Error('no IPv6'), { code: 'EAFNOSUPPORT' });
+  t.mock.method(Server.prototype, 'listen').mock.mockImplementationOnce(function (this: Server) {
+    process.nextTick(() => this.emit('error', unsupported));
+    return this;
+  });
+  const { server, place } = await bind(listenPlace('http://[::]:0'), (socket) => socket.end('hello'));
+  t.after(() => server.close());
+  equal(place.host, '0.0.0.0');
+  equal(await readThrough('', { host: '127.0.0.1', port: place.port }), 'hello');
 });
 
 const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ address }) => address === '::1'));

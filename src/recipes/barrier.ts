@@ -49,10 +49,9 @@ export function barrier(etcd: Namespace, name: string): Barrier {
     async hold({ lease, ...options } = {}) {
       const spot = etcd.at(name);
       const txn = etcd.txn().if(spot.version.equals(0)).then(spot.put('', { lease }));
-      await explained(
-        what,
-        retry(() => txn.commit(options), signalOf(options)),
-      );
+      const signal = signalOf(options);
+      const commit = () => txn.commit({ ...options, signal, timeoutMs: undefined });
+      await explained(what, retry(commit, signal));
     },
     async release(options) {
       await explained(what, etcd.delete(name, options));

@@ -3,12 +3,12 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, EtcdError, type Limits } from '../client/index.js';
+import { connect, type Etcd, EtcdError, type Limits } from '../client/index.js';
 import { Relay } from '../client/testing/relay.js';
 import { startTestedClient } from '../host/tested-member.js';
 import * as recipes from './index.js';
 import { untilThere } from './testing/until-there.js';
-import { waits } from './testing/waits.js';
+import { type Wait, waits } from './testing/waits.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 
@@ -73,24 +73,40 @@ function faultOf(call: Promise<unknown>, isExpected: (cause: unknown) => boolean
   return Promise.race([ended, sleep(20_000, 'still waits', { ref: false })]);
 }
 
+const prepareAll = (client: Etcd, prefix: string) =>
+  Promise.all(
+    Object.entries(waits).map(
+      async ([name, prepare]) => [name, await prepare(client.namespace(`${prefix}/${name}/`), client)] as const,
+    ),
+  );
+
+async function faultsOf(
+  prepared: readonly (readonly [name: string, wait: Wait])[],
+  limits: () => Limits,
+  isExpected: (cause: unknown) => boolean,
+): Promise<string[]> {
+  const faults = await Promise.all(prepared.map(([, wait]) => faultOf(wait(limits()), isExpected)));
+  return prepared.flatMap(([name], i) => (faults[i] === undefined ? [] : `${name}: ${faults[i]}`));
+}
+
 for (const [way, [limits, isExpected]] of Object.entries(ways))
   test(`while the member hangs, every wait ends by ${way}`, async () => {
     using relay = await Relay.to(member.clientUrl);
     await using client = connect(relay.url, patient);
-    const prepared = await Promise.all(
-      Object.entries(waits).map(
-        async ([name, prepare]) => [name, await prepare(client.namespace(`${way}/${name}/`), client)] as const,
-      ),
-    );
+    const prepared = await prepareAll(client, way);
     relay.stick();
-    const faults = await Promise.all(
-      prepared.map(async ([name, wait]) => [name, await faultOf(wait(limits()), isExpected)]),
-    );
-    deepEqual(
-      faults.filter(([, fault]) => fault !== undefined),
-      [],
-    );
+    deepEqual(await faultsOf(prepared, limits, isExpected), []);
   });
+
+test('while no connection can be made, every wait whose time is over says so', async () => {
+  using relay = await Relay.to(member.clientUrl);
+  await using client = connect(relay.url, patient);
+  const prepared = await prepareAll(client, 'shut');
+  relay.shut();
+  while (client.lastError === undefined) await client.get('x', { timeoutMs: 100 }).catch(() => {});
+  const namesCause = (cause: unknown) => cause instanceof EtcdError && /no endpoint can be reached/.test(cause.message);
+  deepEqual(await faultsOf(prepared, () => ({ timeoutMs: 300 }), namesCause), []);
+});
 
 test('waits for others end too, whether the member works or hangs meanwhile', async () => {
   await recipes.semaphore(etcd, 'semaphore', 1).acquire();

@@ -1,8 +1,9 @@
 /** Reports the state of a machine from time to time. */
 import { EventEmitter } from 'node:events';
 import { timerMsMax } from '../../base/timer-limit.js';
-import { abortable, type Limits, type Namespace, signalOf } from '../../client/index.js';
+import { abortable, type Limits, type Namespace } from '../../client/index.js';
 import type { Presence } from '../presence/presence.js';
+import { limitOf } from '../time-limit.js';
 
 export interface HeartbeatEvents {
   /** A report could not be made or sent. The next one follows in its time. */
@@ -48,7 +49,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
   report(limits: Limits = {}): Promise<void> {
     const report = this.#report();
     this.#reported = Promise.allSettled([this.#reported, report]);
-    return abortable(report, signalOf(limits));
+    return abortable(report, limitOf(this.#parts.reports, limits));
   }
 
   async #report(): Promise<void> {
@@ -59,7 +60,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
 
   /** Says goodbye. If that fails, or the process ends without it, others see that the machine is silent. */
   leave(limits: Limits = {}): Promise<void> {
-    return abortable(this.#leave(), signalOf(limits));
+    return abortable(this.#leave(), limitOf(this.#parts.reports, limits));
   }
 
   async #leave(): Promise<void> {

@@ -18,6 +18,7 @@ import {
   type Watch,
 } from '../../client/index.js';
 import { checkedName } from '../names.js';
+import { limitOf } from '../time-limit.js';
 import { Bookmark } from './bookmark.js';
 import { Cursor } from './cursor.js';
 import { newMessageKey } from './message-key.js';
@@ -68,7 +69,7 @@ export class Topic<Value> {
    * this tries again until `signal` is aborted, or `timeoutMs` is over.
    */
   publish(value: Value, limits: Limits = {}): Promise<number> {
-    const signal = signalOf(limits);
+    const signal = limitOf(this.#keys, limits);
     return this.#lease.use((lease) => {
       const key = newMessageKey(lease);
       return retry(() => this.#put(key, value, { lease, signal }), signal);

@@ -18,6 +18,7 @@ import {
   signalOf,
   untilDeleted,
 } from '../../client/index.js';
+import { limitOf } from '../time-limit.js';
 
 export interface PresenceOptions {
   /** How long others still see the key after the process has died. Default: 10 seconds. */
@@ -110,7 +111,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   /** Deletes the key. If this rejects, others see it until its lease ends. */
   leave(limits: Limits = {}): Promise<void> {
     this.#left.abort();
-    return abortable(this.#over, signalOf(limits));
+    return abortable(this.#over, limitOf(this.#keys, limits));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,7 +1,8 @@
 /** A live view of those who are there, with events for those that come, change and go. */
-import { EventEmitter, once } from 'node:events';
+import { EventEmitter, once, setMaxListeners } from 'node:events';
 import { anyOf } from '../../base/any-of.js';
-import { type Change, type Limits, type Mirror, type Namespace, signalOf } from '../../client/index.js';
+import type { Change, Limits, Mirror, Namespace } from '../../client/index.js';
+import { limitOf } from '../time-limit.js';
 
 export interface RosterEvents<Item> {
   join: [item: Item];
@@ -23,6 +24,7 @@ export interface RosterOptions {
  */
 export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> implements Iterable<Item>, Disposable {
   readonly #items = new Map<string, Item>();
+  readonly #keys: Namespace;
   readonly #mirror: Mirror;
   readonly #over = new AbortController();
   /** Resolves when the view is complete for the first time. */
@@ -30,9 +32,10 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
 
   constructor(keys: Namespace, { signal, timeoutMs }: RosterOptions = {}) {
     super();
-    // Any number of callers may wait for an item.
-    this.setMaxListeners(0);
+    this.#keys = keys;
     this.#mirror = keys.mirror({ prefix: '' }, { signal, timeoutMs });
+    // Any number of callers may wait for an item.
+    setMaxListeners(0, this, this.#mirror, this.#over.signal);
     this.#mirror.on('change', (change) => this.learn(change));
     this.#mirror.on('error', (cause) => {
       this.#over.abort(cause);
@@ -77,7 +80,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
 
   /** Resolves as soon as `find` returns something. It is asked again after every change. */
   async until<Found>(find: () => Found | undefined, limits: Limits | AbortSignal = {}): Promise<Found> {
-    const ended = anyOf(this.#over.signal, limits instanceof AbortSignal ? limits : signalOf(limits));
+    const ended = anyOf(this.#over.signal, limits instanceof AbortSignal ? limits : limitOf(this.#keys, limits));
     for (;;) {
       ended.throwIfAborted();
       const found = find();

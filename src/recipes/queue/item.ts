@@ -7,11 +7,12 @@ import {
   type Limits,
   LockEndedError,
   LockHandle,
+  type Namespace,
   type Operation,
   type Pair,
-  signalOf,
   type WaitQueueEntry,
 } from '../../client/index.js';
+import { limitOf } from '../time-limit.js';
 import { dueAfter } from './delay.js';
 
 /** An item that was taken. */
@@ -32,11 +33,13 @@ export interface ReleaseOptions extends CallOptions {
 /** Carries out the end of an item. That goes on when a caller stops waiting, and the next caller waits for the same. */
 class Settlement {
   ending: Ending = {};
+  readonly #keys: Namespace;
   readonly #place: WaitQueueEntry;
   readonly #settle: (ending: Ending) => Promise<void>;
   #settled: Promise<void> | undefined;
 
-  constructor(place: WaitQueueEntry, settle: (ending: Ending) => Promise<void>) {
+  constructor(keys: Namespace, place: WaitQueueEntry, settle: (ending: Ending) => Promise<void>) {
+    this.#keys = keys;
     this.#place = place;
     this.#settle = settle;
   }
@@ -47,7 +50,7 @@ class Settlement {
       if (!('also' in this.ending) && this.#place.lease.isAlive) this.#settled = undefined;
       throw cause;
     });
-    return abortable(this.#settled, signalOf(limits));
+    return abortable(this.#settled, limitOf(this.#keys, limits));
   }
 }
 
@@ -61,8 +64,12 @@ export class Item<Value = Uint8Array> extends LockHandle {
   #value: { readonly decoded: Value } | undefined;
   #isDoneUnconfirmed = false;
 
-  constructor({ place, pair, attempt }: Taken, codec: Codec<never, Value>, settle: (ending: Ending) => Promise<void>) {
-    const settlement = new Settlement(place, settle);
+  constructor(
+    { place, pair, attempt }: Taken,
+    { keys, codec }: { readonly keys: Namespace; readonly codec: Codec<never, Value> },
+    settle: (ending: Ending) => Promise<void>,
+  ) {
+    const settlement = new Settlement(keys, place, settle);
     super({ place, leave: (limits) => settlement.wait(limits) });
     this.valueBytes = pair.valueBytes;
     this.attempt = attempt;

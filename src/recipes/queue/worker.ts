@@ -135,7 +135,7 @@ export class Worker<Value> {
   }
 
   async #take(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
-    const { shelves, codec } = this.#place;
+    const { shelves } = this.#place;
     const shift = this.#shift;
     // The lease may live long, so an item that nobody wants any more is given back.
     const giveBack = (unwanted: Taken | undefined) => unwanted && shelves.settle(unwanted, {});
@@ -143,6 +143,6 @@ export class Worker<Value> {
     this.#choice = taken === undefined ? Math.min(this.#choice * 2, choiceMax) : Math.max(this.#choice - 1, 1);
     if (taken === undefined) return undefined;
     const leave = shift.join();
-    return new Item(taken, codec, (ending) => shelves.settle(taken, ending).finally(leave));
+    return new Item(taken, this.#place, (ending) => shelves.settle(taken, ending).finally(leave));
   }
 }

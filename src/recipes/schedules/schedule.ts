@@ -6,17 +6,10 @@
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  abortable,
-  type Leadership,
-  type Limits,
-  LockEndedError,
-  type Namespace,
-  retry,
-  signalOf,
-} from '../../client/index.js';
+import { abortable, type Leadership, type Limits, LockEndedError, type Namespace, retry } from '../../client/index.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
+import { limitOf } from '../time-limit.js';
 import { Cron } from './cron.js';
 
 /** A cron expression such as `30 3 * * MON-FRI`, or the time between two runs. */
@@ -80,7 +73,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   /** Lets others take over. Resolves when the work is done that is under way. */
   stop(limits: Limits = {}): Promise<void> {
     this.#stopped.abort();
-    return abortable(this.#over, signalOf(limits));
+    return abortable(this.#over, limitOf(this.#keys, limits));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

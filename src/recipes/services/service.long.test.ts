@@ -228,3 +228,15 @@ test('calls are spread as the caller wants', async () => {
   );
   for (const registration of registrations) await registration.leave();
 });
+
+test('many callers wait for an instance without a warning', async () => {
+  const warnings: Error[] = [];
+  const warn = (warning: Error) => warnings.push(warning);
+  process.on('warning', warn);
+  using instances = service(etcd, 'awaited').instances();
+  const waits = Array.from({ length: 50 }, () => instances.waitFor());
+  await using _ = await service(etcd, 'awaited').register('a:80');
+  await Promise.all(waits);
+  process.off('warning', warn);
+  deepEqual(warnings, []);
+});

@@ -1,6 +1,7 @@
 /** A task that somebody has submitted. */
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import type { PassingLease } from '../messages/passing-lease.js';
+import { limitOf } from '../time-limit.js';
 import { endForAll } from './end-for-all.js';
 import { failure, type Outcome, taskSpots } from './task-keys.js';
 
@@ -65,7 +66,7 @@ export class Task<Result, Progress> {
 
   /** Ends the task, whether somebody works on it or not. If it is done already, its result stays. */
   async cancel(limits: Limits = {}): Promise<void> {
-    const signal = signalOf(limits);
+    const signal = limitOf(this.#keys, limits);
     const outcome = failure('it was cancelled');
     await this.#resultLease.use((lease) => endForAll(this.#keys, { id: this.id, outcome, lease }, signal), signal);
   }

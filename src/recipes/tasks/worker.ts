@@ -13,6 +13,7 @@ import {
 } from '../../client/index.js';
 import type { PassingLease } from '../messages/passing-lease.js';
 import type { Presence } from '../presence/presence.js';
+import { limitOf } from '../time-limit.js';
 import { endForAll } from './end-for-all.js';
 import { endTask, failure, inputOf, type Outcome, taskSpots } from './task-keys.js';
 
@@ -97,7 +98,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   /** Takes no more tasks, completes those that it has, and leaves. */
   leave(limits: Limits = {}): Promise<void> {
     this.#leaving ??= this.#leave();
-    return abortable(this.#leaving, signalOf(limits));
+    return abortable(this.#leaving, limitOf(this.#parts.keys, limits));
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -150,7 +150,7 @@ for (const [role, ours] of Object.entries({ client: weVerifyClient, server: weVe
   }
 }
 
-/** OpenSSL does not present these. `docs/compatibility.md` lists them. */
+/** OpenSSL does not present these, or only in its newest versions. `docs/compatibility.md` lists them. */
 const notPresented = {
   'TLS 1.2': new RegExp(`leaf: SHA-1|${refusedByOpenSsl['server, TLS 1.2'].source}`),
   'TLS 1.3': /leaf: SHA-1/,
@@ -163,7 +163,7 @@ for (const [name, version] of Object.entries(versions)) {
       if ((await ask({ case: each.index, version, role: 'server', etcd: true })).received === '') continue;
       const tls = { cert: pemOf(each.presented), key: each.key };
       const { error, received, reason } = await ourServer(tls, { case: each.index, version, verify: true });
-      if ((received === '') !== notPresented[name].test(each.name))
+      if (received === '' && !notPresented[name].test(each.name))
         differences.push(`${each.name}: ${reason ?? error}`);
     }
     deepEqual(differences, []);

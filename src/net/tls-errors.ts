@@ -42,12 +42,13 @@ export function tlsErrorText(error: TlsError): string {
   const { code = '', reason, message, syscall } = error;
   // Node reports this code also for a client that just disconnected, but then without a system call.
   if (code === 'ECONNRESET') return syscall === undefined ? 'EOF' : faultText(error);
-  return textOf(code) ?? reason ?? message;
+  return textOf(String(code)) ?? reason ?? message;
 }
 
 /** Words the error of a connection that this member has opened. */
 export function dialErrorText(error: TlsError): string {
-  const { code = '' } = error;
+  // The code of an aborted attempt, a `DOMException`, is a number.
+  const code = String(error.code);
   if (unknownAuthority.test(code))
     return 'tls: failed to verify certificate: x509: certificate signed by unknown authority';
   return textOf(code) ?? faultText(error);

@@ -59,9 +59,6 @@ export function judgeChain(chain: Chain, { trusted, host, isAllowed, revocations
   return unwanted === undefined ? { ok: true, leaf } : { ...refusal(unwanted), leaf };
 }
 
-/** Takes an `X509Certificate`. Without a common name, the name is empty, and no user has that name. */
-export const commonNameOf = ({ raw }: { readonly raw: Buffer }): string => parseCertificate(raw).subject.commonName;
-
 /** Throws etcd's error if both lists are set. Returns a function that tells whether a certificate is allowed by them. */
 export function allowanceOf({ allowedCommonNames: names = [], allowedHosts: hosts = [] }: TlsSettings) {
   const shown = (texts: readonly string[]) => `[${texts.map(quote).join(' ')}]`;

@@ -175,5 +175,3 @@ export class Handshakes {
     for (const socket of sockets) socket.destroy();
   }
 }
-
-export { socketBeneath };

@@ -1,9 +1,9 @@
 /**
  * The certificates that the other side of a handshake has presented.
  *
- * Only `getPeerX509Certificate` returns all of them, but before Node 24 it leaks the memory of all but the first.
+ * Only `getPeerX509Certificate` returns all of them, but in older versions of Node it leaks the memory of all but the first.
  * `getPeerCertificate` does not leak, but returns only those that OpenSSL takes for the leaf's issuers. On those
- * versions of Node, the complete list is therefore read once for each owner, and refused connections may leak only a
+ * versions, the complete list is therefore read once for each owner, and refused connections may leak only a
  * fixed amount. After that, a new owner gets in only if the issuers that OpenSSL has found are enough.
  */
 import { createHash } from 'node:crypto';
@@ -12,7 +12,9 @@ import type { DetailedPeerCertificate, TLSSocket } from 'node:tls';
 /** In DER, the leaf first. */
 export type Chain = readonly Buffer[];
 
-const nodeLeaks = Number.parseInt(process.versions.node, 10) < 24;
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+/** Node 20.20 and 24.0 leak. 24.24 and 26.15 do not. */
+const nodeLeaks = !(major > 26 || (major === 26 && minor >= 15) || (major === 24 && minor >= 24));
 const rememberedMax = 4096;
 /** OpenSSL needs about this much for a certificate, and twice its size. */
 const overheadBytes = 4096;

@@ -163,8 +163,7 @@ for (const [name, version] of Object.entries(versions)) {
       if ((await ask({ case: each.index, version, role: 'server', etcd: true })).received === '') continue;
       const tls = { cert: pemOf(each.presented), key: each.key };
       const { error, received, reason } = await ourServer(tls, { case: each.index, version, verify: true });
-      if (received === '' && !notPresented[name].test(each.name))
-        differences.push(`${each.name}: ${reason ?? error}`);
+      if (received === '' && !notPresented[name].test(each.name)) differences.push(`${each.name}: ${reason ?? error}`);
     }
     deepEqual(differences, []);
   });

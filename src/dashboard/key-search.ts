@@ -7,7 +7,16 @@ import type { Bytes } from '../base/bytes.js';
 import type { Chore } from '../base/chores.js';
 import { endOfKey, endOfPrefix } from '../base/range-ends.js';
 import type { Store } from '../mvcc/store.js';
-import { entryOf, type Folder, type KeyEntry, laterOf, type TreePage, within } from './key-tree.js';
+import {
+  entryOf,
+  type Folder,
+  type KeyEntry,
+  laterOf,
+  pageKeyBytesMax,
+  shortestFrom,
+  type TreePage,
+  within,
+} from './key-tree.js';
 import type { Pattern } from './pattern/pattern.js';
 
 const sliceMs = 2;
@@ -37,6 +46,9 @@ export class KeySearch implements Chore {
   /** Looks at the present key that did not suffice. */
   #looks = 0;
   #hasReadKey = false;
+  #keyBytes = 0;
+  /** A key was found that has no room in the page. */
+  #isCut = false;
 
   /** `done` gets nothing if the pattern takes too long. */
   constructor(parts: SearchParts, folder: Folder, pattern: Pattern, done: (page: TreePage | undefined) => void) {
@@ -49,7 +61,7 @@ export class KeySearch implements Chore {
 
   step(nowMs: number): number {
     if (this.#sinceMs < 0) this.#sinceMs = nowMs;
-    const isFull = () => this.#entries.length >= this.#folder.limit;
+    const isFull = () => this.#isCut || this.#entries.length >= this.#folder.limit;
     const isStuck = () => this.#looks > looksMax;
     while (this.#at !== undefined && !isFull() && !isStuck() && this.#parts.nowMs() - nowMs < sliceMs)
       this.#at = this.#look(this.#at);
@@ -77,6 +89,12 @@ export class KeySearch implements Chore {
           if (isIn === undefined) stop = key.slice();
           else this.#hasReadKey = true;
           if (!isIn) return isIn === false;
+          this.#isCut = this.#keyBytes >= pageKeyBytesMax;
+          if (this.#isCut) {
+            stop = shortestFrom(endOfKey(this.#entries.at(-1)?.key ?? from), key);
+            return false;
+          }
+          this.#keyBytes += key.length;
           this.#entries.push(entryOf(key, state));
           if (this.#entries.length < limit) return true;
           stop = endOfKey(key);

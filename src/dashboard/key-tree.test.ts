@@ -132,3 +132,17 @@ function plainly(keys: readonly string[], prefix: string): readonly string[] {
   }
   return rows.map(({ name, count }) => (count === 0 ? name : `${name} ${count}`));
 }
+
+test('long keys make short pages, and the next one begins at a short key', () => {
+  const long = 'x'.repeat(100_000);
+  const keys = ['a', 'b', 'c', 'd', 'e', 'f', 'g'].map((name, at) => `${name}${long}${at % 2 === 0 ? '' : '/z'}`);
+  const index = indexOf(keys);
+  const page = listFolder(index, [allKeys], { prefix: noBytes, from: noBytes, limit: 1000, revision: 0 });
+  deepEqual([page.entries.length, page.next], [3, utf8('d')]);
+  equal(
+    listed(index, [allKeys], '')
+      .map(([first]) => first)
+      .join(''),
+    'abcdefg',
+  );
+});

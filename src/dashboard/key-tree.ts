@@ -45,6 +45,8 @@ export interface TreePage {
 /** Deleted keys stay in the index until the next compaction. A page that has passed this many of them ends early. */
 const lookedMax = 20_000;
 const slash = 0x2f;
+/** A page is built in one piece, so it ends when its keys are this long together. */
+export const pageKeyBytesMax = 256 * 1024;
 
 /** Small folders are added up key by key, as long as a page has not looked at this many keys. */
 const summedMax = 20_000;
@@ -66,6 +68,8 @@ export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folde
   const entries: TreeEntry[] = [];
   let at = laterOf(prefix, from);
   const scans = new Scans(index, revision, lookedMax);
+  let keyBytes = 0;
+  let next: Bytes | undefined;
   const sums = new Sums(index, readable, revision);
   for (const range of within(readable, { start: at, end })) {
     at = laterOf(at, range.start);
@@ -73,12 +77,18 @@ export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folde
       if (entries.length >= limit || scans.left <= 0) return { entries, next: at };
       let below: Bytes | undefined;
       const cut = scans.scan(at, range.end, (key, state) => {
+        if (keyBytes >= pageKeyBytesMax) {
+          next = shortestFrom(at, key);
+          return false;
+        }
         below = folderOf(key, prefix);
+        keyBytes += (below ?? key).length;
         if (below !== undefined) return false;
         at = endOfKey(key);
         entries.push(entryOf(key, state));
         return entries.length < limit;
       });
+      if (next !== undefined) return { entries, next };
       if (below !== undefined) {
         const whole = { start: below, end: endOfPrefix(below) };
         entries.push({ kind: 'folder', key: below, ...sums.of(whole) });
@@ -89,6 +99,13 @@ export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folde
     }
   }
   return { entries, next: undefined };
+}
+
+/** The shortest beginning of `key` that is not before `from`. The next request must have room for it in its URL. */
+export function shortestFrom(from: Bytes, key: Bytes): Bytes {
+  let shared = 0;
+  while (shared < from.length && from[shared] === key[shared]) shared++;
+  return key.slice(0, shared + 1);
 }
 
 export function countWithin(index: KeyIndex, readable: readonly KeyRange[], wanted: KeyRange): number {

@@ -11,6 +11,7 @@ import { inSlices } from '../base/in-slices.js';
 import { endOfPrefix } from '../base/range-ends.js';
 import { type Budget, cost, type Work } from '../base/work.js';
 import { KeyState } from '../mvcc/key-index.js';
+import { pageKeyBytesMax } from './key-tree.js';
 import { covers, type KeyView, type KeyViewParts } from './key-view.js';
 import type { Locks } from './views.js';
 
@@ -27,11 +28,14 @@ export const locksView: KeyView = (parts, { limit }, answer) =>
 
 function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budget: Budget): Work<Locks> {
   const [locks, queues] = [new Set<string>(), new Set<string>()];
-  const isFull = () => locks.size + queues.size >= limit;
+  let nameBytes = 0;
+  const isFull = () => locks.size + queues.size >= limit || nameBytes >= pageKeyBytesMax;
   const add = (names: Set<string>, name: string) => {
     const start = utf8(`${name}/`);
     // Somebody who may read only a part of it would see a wrong order.
-    if (!isFull() && covers(readable, { start, end: endOfPrefix(start) })) names.add(name);
+    if (isFull() || names.has(name) || !covers(readable, { start, end: endOfPrefix(start) })) return;
+    names.add(name);
+    nameBytes += start.length;
   };
   const exists = (key: string) => store.index.find(utf8(key), new KeyState());
   for (let slot = 0; slot < leases.slotsEnd && !isFull(); slot++) {

@@ -17,6 +17,11 @@ import { RequestJson } from './request-json.js';
 /** Limit for the memory of all incomplete requests. Once it is reached, only short ones are accepted. */
 const heldBytesMax = 256 << 20;
 const shortBytes = 65_536;
+/**
+ * Many clients read nothing before they have sent the whole body, so the rest of one that is too long is discarded
+ * before it is refused. If the rest is longer than this, it is refused at once.
+ */
+export const discardedBytesMax = 64 << 20;
 
 const scanner = new JsonScanner();
 const json = new RequestJson();
@@ -28,6 +33,9 @@ export class OneRequest implements Receiver {
   #pieces: Bytes[] = [];
   #heldBytes = 0;
   #receivedBytes = 0;
+  /** The rest of the body is discarded. */
+  #isCut = false;
+  #isHandled = false;
   #call: GatewayCall | undefined;
 
   constructor(exchange: Exchange, head: GatewayHead) {
@@ -38,15 +46,24 @@ export class OneRequest implements Receiver {
 
   /** What exceeds the limits is discarded. */
   data(bytes: Bytes, start: number, end: number): void {
+    if (this.#isHandled) return;
     this.#receivedBytes += end - start;
-    if (this.#isCut) return;
-    this.#pieces.push(bytes.slice(start, end));
-    this.#hold(end - start);
+    if (!this.#isCut) {
+      this.#pieces.push(bytes.slice(start, end));
+      this.#hold(end - start);
+      this.#isCut = this.#holdsTooMuch;
+    }
+    if (this.#bodyBytes > this.#exchange.bodyBytesMax + discardedBytesMax) this.received();
   }
 
-  get #isCut(): boolean {
-    if (this.#heldBytes > this.#exchange.bodyBytesMax) return true;
-    return this.#heldBytes > shortBytes && this.#endpoint.state.heldBytes > heldBytesMax;
+  get #bodyBytes(): number {
+    return Math.max(this.#receivedBytes, this.#exchange.announcedBytes);
+  }
+
+  get #holdsTooMuch(): boolean {
+    const { bodyBytesMax } = this.#exchange;
+    if (this.#heldBytes <= shortBytes) return this.#heldBytes > bodyBytesMax;
+    return this.#bodyBytes > bodyBytesMax || this.#endpoint.state.heldBytes > heldBytesMax;
   }
 
   whole(bytes: Bytes, start: number, end: number): void {
@@ -57,7 +74,9 @@ export class OneRequest implements Receiver {
   }
 
   received(): void {
-    const isCut = this.#isCut;
+    if (this.#isHandled) return;
+    this.#isHandled = true;
+    const isCut = this.#isCut || this.#bodyBytes > this.#receivedBytes;
     const [first, ...rest] = this.#pieces;
     const body = first !== undefined && rest.length === 0 ? first : concatBytes(this.#pieces);
     this.#release();
@@ -92,7 +111,7 @@ export class OneRequest implements Receiver {
     const found = scanner.scan(body, 0, body.length);
     if (scanner.fault !== undefined) return invalid(scanner.fault);
     const isWhole = found !== undefined || scanner.finish();
-    if (!isWhole && isCut) return tooLarge(this.#receivedBytes, messageBytesMax);
+    if (!isWhole && isCut) return tooLarge(this.#bodyBytes, messageBytesMax);
     if (!isWhole && scanner.begun) return invalid('unexpected EOF');
     if (!isWhole) return json.empty();
     if (!json.convert(request, body, skipSpaces(body, 0), found ?? body.length)) return invalid(json.fault);

@@ -68,6 +68,11 @@ export abstract class Exchange {
     readonly bodyBytesMax: number,
   ) {}
 
+  /** The length of the body as the client has announced it; 0 if it has not. */
+  get announcedBytes(): number {
+    return 0;
+  }
+
   /** True once the response is complete or the client has left. Writing then does nothing. */
   abstract readonly ended: boolean;
   /** False while too many bytes wait for the client. `Receiver.drained` reports when it is true again. */
@@ -162,7 +167,7 @@ export abstract class WholeBody implements Receiver {
     const { exchange } = this;
     if (exchange.ended) return;
     this.#length += end - start;
-    if (this.#length <= this.bytesMax) {
+    if (Math.max(this.#length, exchange.announcedBytes) <= this.bytesMax) {
       if (this.#keepsBody) this.#pieces.push(bytes.slice(start, end));
       return;
     }

@@ -38,6 +38,10 @@ class Http2Exchange extends Exchange {
     this.isReadable = target !== undefined;
   }
 
+  override get announcedBytes(): number {
+    return Number(this.head.headers['content-length']) || 0;
+  }
+
   get ended(): boolean {
     return this.#plain.ended;
   }

@@ -82,6 +82,10 @@ export class Http1Exchange extends Exchange {
     this.#known.kept = { serve, head: this.head, common: this.common };
   }
 
+  override get announcedBytes(): number {
+    return this.#bodyBytes;
+  }
+
   get writable(): boolean {
     return !this.ended && this.#carrier.hasRoom;
   }

@@ -46,22 +46,22 @@ export class KeyCall extends WholeBody implements Write {
     const asked = this.#asked ?? this.#keys.read(exchange.head, body);
     if (isFault(asked)) return exchange.answer(faultResponse(asked));
     this.#asked = asked;
-    this.#keys.whenAllowed(exchange, asked, (caller) => this.#begin(asked, caller));
+    this.#keys.whenAllowed(exchange, asked, (caller, isAllowed) => this.#begin(asked, caller, isAllowed));
   }
 
   brokenOff(reason: string): void {
     this.exchange.answer(faultResponse(requestFault('invalidForm', reason)));
   }
 
-  #begin(asked: KeyRequest, caller: Caller): void {
+  #begin(asked: KeyRequest, caller: Caller, isAllowed: () => boolean): void {
     const { member, requests, wallMs } = this.#keys.parts;
     const { method } = this.exchange.head;
     this.#beganMs = member.nowMs();
     requests.received(this.#name);
-    if (method === 'HEAD' || (method === 'GET' && !asked.quorum)) return this.#list(asked);
+    if (method === 'HEAD' || (method === 'GET' && !asked.quorum)) return this.#list(asked, isAllowed);
     if (method === 'GET') {
       const failed = (error: Parameters<typeof failure>[0]) => this.#answer(faultResponse(failure(error)));
-      return member.readIndex({ confirmed: () => this.#list(asked), failed });
+      return member.readIndex({ confirmed: () => this.#list(asked, isAllowed), failed });
     }
     this.caller = caller;
     this.request = writeOf(method, asked, wallMs());
@@ -74,7 +74,7 @@ export class KeyCall extends WholeBody implements Write {
     return method === 'GET' && this.#asked?.quorum === true ? 'QGET' : method;
   }
 
-  #list(asked: KeyRequest): void {
+  #list(asked: KeyRequest, isAllowed: () => boolean): void {
     const { v2, wallMs, chores } = this.#keys.parts;
     if (asked.recursive) v2.stats.recursiveReads++;
     const listing = v2.stats.counted('gets', v2.read(asked.path, asked, wallMs()));
@@ -85,7 +85,12 @@ export class KeyCall extends WholeBody implements Write {
     if (exchange.ended) return this.#ended(200);
     exchange.begin(200, this.#keys.headers());
     exchange.write(body.slice());
-    this.#rest = new LargeListing(exchange, listing, { listings: v2.listings, chores, ended: () => this.#ended(200) });
+    this.#rest = new LargeListing(exchange, listing, {
+      listings: v2.listings,
+      chores,
+      isAllowed,
+      ended: () => this.#ended(200),
+    });
   }
 
   drained(): void {

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { type Bytes, concatBytes, text } from '../../base/bytes.js';
 import { Chores } from '../../base/chores.js';
 import { FewMembers } from '../../testing/few-members.js';
+import { FewServers } from '../../testing/few-servers.js';
 import { askV2, serveV2 } from '../../testing/v2-member.js';
 import { keptBytesHigh } from '../../v2/listings.js';
 import { Exchange, type Serve } from '../exchange.js';
@@ -141,4 +142,17 @@ test('a client that has stopped reading is cut off when much is kept, and one th
     equal(listings.keptBytes, keptBytesHigh);
     ok(!chores.busy);
   }
+});
+
+test('a listing is cut off when its client loses the permission', () => {
+  const servers = new FewServers(1, { servesV2: true });
+  const chores = new Chores();
+  const serve = serveV2(servers.untilLed(), chores);
+  const written = askV2(serve, 'PUT', `/keys/a?value=${'x'.repeat(300_000)}`);
+  servers.until(() => written.status === 201, 'the key');
+  const client = new SlowClient(serve, '/v2/keys/a');
+  servers.enableAuth();
+  client.read();
+  chores.run(0);
+  deepEqual([client.pieces.length, client.isCutOff], [1, true]);
 });

@@ -12,6 +12,8 @@ const stalledMs = 1000;
 interface LargeListingParts {
   readonly listings: Listings;
   readonly chores: Chores;
+  /** Whether the client still has the permission. */
+  isAllowed(): boolean;
   /** Called once, when the response is complete or cut off. */
   ended(): void;
 }
@@ -45,6 +47,7 @@ export class LargeListing implements Chore, OpenListing {
   step(nowMs: number): number {
     const exchange = this.#exchange;
     if (exchange.ended) this.#end();
+    else if (!this.#parts.isAllowed()) this.cutOff();
     else if (exchange.writable) this.#write();
     else {
       this.#waitingSinceMs ??= nowMs;

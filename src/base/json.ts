@@ -46,14 +46,32 @@ function jsonString(text: string): string {
 }
 
 const digitsUnsafe = 16;
-const stringOrLongInteger = new RegExp(`"(?:[^"\\\\]|\\\\.)*"|-?\\d{${digitsUnsafe},}`, 'g');
+const quoteOrNumber = /"|-?\d[\d.eE+-]*/g;
+const longInteger = new RegExp(`^-?\\d{${digitsUnsafe}}\\d*$`);
 
 /** Parses JSON. Integers of 16 digits or more become decimal text. Returns undefined if the text is not JSON. */
 export function parseJson(text: string): unknown {
-  const quoted = text.replace(stringOrLongInteger, (token) => (token.startsWith('"') ? token : `"${token}"`));
   try {
-    return JSON.parse(quoted);
+    return JSON.parse(withQuotedIntegers(text));
   } catch {
     return undefined;
   }
+}
+
+/** Strings are skipped by a loop, because a regular expression runs out of stack on long ones. */
+function withQuotedIntegers(text: string): string {
+  let quoted = '';
+  let copied = 0;
+  quoteOrNumber.lastIndex = 0;
+  for (let found = quoteOrNumber.exec(text); found !== null; found = quoteOrNumber.exec(text)) {
+    let at = quoteOrNumber.lastIndex;
+    if (found[0] === '"') {
+      while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
+      quoteOrNumber.lastIndex = at + 1;
+    } else if (longInteger.test(found[0])) {
+      quoted += `${text.slice(copied, found.index)}"${found[0]}"`;
+      copied = at;
+    }
+  }
+  return quoted + text.slice(copied);
 }

@@ -94,3 +94,16 @@ test('a pattern that always needs new states holds up nobody, and is refused for
   deepEqual(pages, [undefined]);
   equal(steps > 100, true, `${steps} slices`);
 });
+
+test('long keys make short pages, and the next one begins at a short key', () => {
+  const { few, store } = memberWith(0);
+  for (const name of 'abcde') few.member(1).put(name + 'x'.repeat(100_000), '');
+  few.settle();
+  let page: TreePage | undefined;
+  const folder = { prefix: noBytes, from: noBytes, limit: 1000, revision: 0 };
+  const search = new KeySearch({ store, readable: [allKeys], nowMs: () => 0 }, folder, patternFor('x'), (found) => {
+    page = found;
+  });
+  while (search.step(0) === 0);
+  deepEqual([page?.entries.length, page?.next], [3, utf8('d')]);
+});

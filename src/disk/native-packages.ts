@@ -8,7 +8,6 @@ const purposes = {
   lmdb: 'stores the data',
   '@node-rs/bcrypt': 'hashes passwords',
   '@node-rs/crc32': 'computes checksums',
-  'fs-native-extensions': 'locks the data directory',
 } as const;
 
 export type NativePackage = keyof typeof purposes;

@@ -54,3 +54,8 @@ test('a fault is described without a copy of the text', () => {
   equal(faultOf('{"a":1}'), undefined);
   equal(faultOf('{"a":x}'), "Unexpected token 'x'");
 });
+
+test('a value that is nested too deeply gets no layout', () => {
+  const nested = (depth: number) => `${'{"a":'.repeat(depth)}"[{"${'}'.repeat(depth)}`;
+  deepEqual([100, 101, 20_000].map(nested).map(isJson), [true, false, false]);
+});

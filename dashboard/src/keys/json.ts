@@ -24,8 +24,21 @@ export function faultOf(text: string): string | undefined {
   }
 }
 
-/** Only objects and arrays are worth a layout. */
-export const isJson = (text: string): boolean => /^\s*[{[]/.test(text) && faultOf(text) === undefined;
+/** The layout of a value grows with the square of its depth, and merging recurses on it. */
+const depthMax = 100;
+
+/** Only objects and arrays are worth a layout, and only if they are not too deep. */
+export const isJson = (text: string): boolean =>
+  /^\s*[{[]/.test(text) && faultOf(text) === undefined && !isTooDeep(text);
+
+function isTooDeep(json: string): boolean {
+  let depth = 0;
+  for (const token of tokensOf(json)) {
+    if (token === '}' || token === ']') depth--;
+    else if ((token === '{' || token === '[') && ++depth > depthMax) return true;
+  }
+  return false;
+}
 
 const tokenPattern = /"(?:[^"\\]|\\.)*"|[^\s"{}[\],:]+|[{}[\],:]/g;
 

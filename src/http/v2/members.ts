@@ -7,6 +7,7 @@ import type { ErrorName } from '../../wire/errors.js';
 import { bodiless, type Serve, whole } from '../exchange.js';
 import { errorResponse, type HttpRequest, type HttpResponse, textType } from '../message.js';
 import type { Access } from './access.js';
+import { parseBody } from './body-json.js';
 import type { V2Parts } from './parts.js';
 import { jsonAnswer, messageResponse, wrongMethod } from './responses.js';
 
@@ -102,7 +103,7 @@ function peerUrlsOf({ headers, body }: HttpRequest): readonly string[] | HttpRes
 /** As in Go, the name may be written in any case. */
 function peerUrlsIn(json: string): readonly string[] | undefined {
   try {
-    const body: unknown = JSON.parse(json);
+    const body: unknown = parseBody(json);
     if (typeof body !== 'object' || body === null) return undefined;
     const [, urls = []] = Object.entries(body).find(([name]) => name.toLowerCase() === 'peerurls') ?? [];
     return Array.isArray(urls) && urls.every((url) => typeof url === 'string') ? urls : undefined;

@@ -1,5 +1,6 @@
 /** Reads the JSON in which clients describe users and roles. Undefined if it has another form. */
 import type { Permissions, RoleChange, UserChange } from '../../v2/users.js';
+import { parseBody } from './body-json.js';
 
 type Members = Readonly<Record<string, unknown>>;
 type List = readonly string[] | null;
@@ -28,7 +29,7 @@ class WrongForm {}
 
 function reading<Result>(json: string, read: (members: Members) => Result): Result | undefined {
   try {
-    return read(membersOf(JSON.parse(json)));
+    return read(membersOf(parseBody(json)));
   } catch (cause) {
     if (cause instanceof WrongForm || cause instanceof SyntaxError) return undefined;
     throw cause;

@@ -10,14 +10,21 @@ import { Reader } from './reader.js';
 import { Writer } from './writer.js';
 
 const reader = new Reader();
+/** The generated codecs refuse deeper messages, too. Without a limit, this would run out of stack first. */
+const depthMax = 100;
 
 /** Returns `bytes[start, end)` without such fields, at any depth. Undefined if the bytes are malformed. */
 export function wellTyped(schema: DescMessage, bytes: Bytes, start: number, end: number): Bytes | undefined {
+  return cleaned(schema, bytes.subarray(start, end), 1);
+}
+
+function cleaned(schema: DescMessage, bytes: Bytes, depth: number): Bytes | undefined {
+  if (depth > depthMax) return undefined;
   const known = new Map(schema.fields.map((field) => [field.number, field]));
-  const kept = new Writer(end - start + 16);
+  const kept = new Writer(bytes.length + 16);
   const inner: { readonly field: DescField; readonly tag: number; readonly start: number; readonly end: number }[] = [];
-  reader.open(bytes, start, end);
-  let from = start;
+  reader.open(bytes, 0, bytes.length);
+  let from = 0;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     const field = known.get(tag >>> 3);
     const fits = field === undefined || wireTypesOf(field).includes(tag & 7);
@@ -32,8 +39,9 @@ export function wellTyped(schema: DescMessage, bytes: Bytes, start: number, end:
     from = reader.at;
   }
   if (reader.failure !== decodeFailure.none) return undefined;
-  for (const { field, tag, start: begin, end: stop } of inner) {
-    const content = field.message === undefined ? undefined : wellTyped(field.message, bytes, begin, stop);
+  for (const { field, tag, start, end } of inner) {
+    const content =
+      field.message === undefined ? undefined : cleaned(field.message, bytes.subarray(start, end), depth + 1);
     if (content === undefined) return undefined;
     kept.varint(tag);
     kept.varint(content.length);

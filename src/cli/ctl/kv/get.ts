@@ -123,7 +123,7 @@ async function streamedRange(session: Session, request: Init<RangeRequest>): Pro
   for await (const { rangeResponse } of session.responses(kvService.rangeStream, request)) {
     if (rangeResponse === undefined) continue;
     const { header = whole.header, more, count } = rangeResponse;
-    kvs.push(...rangeResponse.kvs);
+    for (const pair of rangeResponse.kvs) kvs.push(pair);
     whole = { header, kvs, more: more || whole.more, count: count || whole.count };
   }
   return whole;

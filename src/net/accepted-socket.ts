@@ -23,6 +23,8 @@ const descriptors = new WeakMap<Duplex, number>();
 
 /** Takes over a connection that Node has just accepted, with `noDelay`. */
 export function takeOver(accepted: Socket): Socket {
+  // Bun's handles belong to the socket that accepted them.
+  if ('bun' in process.versions) return accepted;
   // Node has no public API for this.
   const handle: unknown = Reflect.get(accepted, '_handle');
   if (typeof handle !== 'object' || handle === null) return accepted;

@@ -1,18 +1,21 @@
 /**
  * `npm run pack`: builds the project and makes the packages to publish, `dist/quorate.tgz` and
- * `dist/quorate-client.tgz`. `npm publish ./dist/quorate.tgz` publishes one.
+ * `dist/quorate-client.tgz`. `npm publish ./dist/quorate.tgz` publishes one. `node tools/pack.js FOLDER` writes them
+ * there instead of `dist/`.
  *
  * `quorate` has the same files as the result of `npm pack`. Its manifest and its documents lose what only works in a
  * clone: scripts, development dependencies and links to sources.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { fileOf } from './pack/code.js';
 import { writeContents } from './pack/contents.js';
 import { writeDocuments } from './pack/documents.js';
 import { client, entriesOf, project, quorate } from './pack/packages.js';
 import { build, install, root } from './run.js';
+
+const output = resolve(process.argv[2] ?? join(root, 'dist'));
 
 install();
 build();
@@ -20,7 +23,7 @@ for (const [wanted, fill] of [
   [quorate, fillQuorate],
   [client, fillClient],
 ]) {
-  const folder = join(root, 'dist', 'packages', wanted.name);
+  const folder = join(output, 'packages', wanted.name);
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
   await fill(folder);
@@ -30,23 +33,41 @@ for (const [wanted, fill] of [
 function fillQuorate(folder) {
   const paths = npmPack(root, '--dry-run').files.map(({ path }) => path);
   for (const path of paths) cpSync(join(root, path), join(folder, path));
-  writeDocuments({ ...quorate, pages: paths.filter((path) => /^docs\/.*\.md$/.test(path)) }, folder);
-  const { description, bin, exports } = project;
-  writeManifest({ ...quorate, description, bin, exports }, folder);
+  writeDocuments({ ...quorate, pages: paths.filter((path) => /^(docs|examples)\/.*\.md$/.test(path)) }, folder);
+  const { description, bin, main, types, typesVersions, exports } = project;
+  writeManifest({ ...quorate, description, bin, main, types, typesVersions, exports }, folder);
 }
 
 async function fillClient(folder) {
   await writeContents(client, folder);
   copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
   writeDocuments(client, folder);
-  const entries = entriesOf(client).map(([entry, module]) => [
-    entry,
-    { types: `./types/${module}.d.ts`, default: `./${fileOf(entry)}.js` },
-  ]);
-  writeManifest({ ...client, exports: { ...Object.fromEntries(entries), './package.json': './package.json' } }, folder);
+  const entries = entriesOf(client).map(([entry, module]) => [entry, conditionsOf(fileOf(entry), module)]);
+  const exports = Object.fromEntries(entries);
+  writeManifest(
+    {
+      ...client,
+      main: exports['.'].require.default,
+      types: exports['.'].require.types,
+      typesVersions: { '*': { recipes: [exports['./recipes'].require.types] } },
+      exports: { ...exports, './package.json': './package.json' },
+    },
+    folder,
+  );
 }
 
-function writeManifest({ name, description, bin, exports, dependencies }, folder) {
+/** The same conditions as in `package.json`: whatever can require a module gets the module. */
+function conditionsOf(file, module) {
+  const esm = `./${file}.js`;
+  const commonJs = esm.replace('/lib/', '/cjs/');
+  return {
+    require: { types: `./types/${module}.d.ts`, 'module-sync': esm, module: esm, bun: esm, default: commonJs },
+    types: `./${file}.d.ts`,
+    default: esm,
+  };
+}
+
+function writeManifest({ name, description, bin, main, types, typesVersions, exports, dependencies }, folder) {
   const { version, license, type, engines } = project;
   const manifest = {
     name,
@@ -58,6 +79,9 @@ function writeManifest({ name, description, bin, exports, dependencies }, folder
     engines,
     sideEffects: false,
     bin,
+    main,
+    types,
+    typesVersions,
     exports,
     dependencies,
     // The declarations name types of Node, such as EventEmitter. Programs in JavaScript do not need them.
@@ -78,8 +102,8 @@ function npmPack(folder, ...flags) {
 
 function archive(name, folder) {
   const { filename, files, size, unpackedSize } = npmPack(folder);
-  const file = join('dist', `${name}.tgz`);
-  renameSync(join(folder, filename), join(root, file));
+  const file = join(output, `${name}.tgz`);
+  renameSync(join(folder, filename), file);
   const megabytes = (bytes) => (bytes / 1_000_000).toFixed(1);
-  return `${file}: ${files.length} files, ${megabytes(size)} MB, ${megabytes(unpackedSize)} MB unpacked`;
+  return `${relative('', file)}: ${files.length} files, ${megabytes(size)} MB, ${megabytes(unpackedSize)} MB unpacked`;
 }

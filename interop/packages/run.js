@@ -11,9 +11,9 @@ import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect } from '../../dist/client/index.js';
 import { authority, server } from '../../dist/net/tls-places.js';
+import { runtimes } from '../../tests/packages/tools.js';
 import { node, root } from '../../tools/run.js';
 import { examplesOf, methodsOf, page } from './etcd3.js';
-import { runtimes } from './runtimes.js';
 
 const project = mkdtempSync(join(tmpdir(), 'quorate-packages-'));
 const installed = (name, ...path) => join(project, 'node_modules', name, ...path);
@@ -59,7 +59,8 @@ function run(command, args) {
   equal(status, 0, `${command} ${args.join(' ')}: ${stdout}${stderr}`);
 }
 
-for (const { name, path, args, isNode } of runtimes()) {
+for (const [name, command] of Object.entries(runtimes)) {
+  const [path, ...args] = command();
   const expected = [
     'hello',
     'put big/one 1000000',
@@ -73,7 +74,7 @@ for (const { name, path, args, isNode } of runtimes()) {
     deepEqual((await output(path, [...args, 'client.mjs', secure.clientUrl, ca])).split('\n'), expected);
     equal(await output(path, [...args, 'client.cjs', plain.clientUrl]), 'CommonJS true\n');
   });
-  if (!isNode) continue;
+  if (!name.startsWith('Node')) continue;
   test(`the programs work with ${name}`, async () => {
     const program = (file, ...words) => output(path, [...args, installed('quorate', 'bin', file), ...words]);
     match(await program('quorate.js', '--version'), /^etcd Version: 3\.7/);
@@ -112,7 +113,7 @@ test('those who come from etcd3 find all that it has, in examples that work', as
 /** Links in documents, and files that code loads by their path. */
 const references = [
   [/\.md$/, /\]\(([^)\s#]+)[^)]*\)/g],
-  [/\.c?js$/, /new URL\("(\.[^"]+)", (?:import\.meta\.url|moduleUrl)\)/g],
+  [/\.c?js$/, /new URL\("(\.[^"]+)", (?:packageLocation\.url|moduleUrl)\)/g],
 ];
 
 function brokenIn(file) {

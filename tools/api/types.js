@@ -233,13 +233,12 @@ function isTypeOnly({ declarations }) {
  * @returns {Map<string, string>}
  */
 function entriesOf(checkout, dist) {
-  /** @type {{ exports: Record<string, { types?: string }> }} */
+  /** @type {{ exports: Record<string, { types?: string, require?: { types: string } }> }} */
   const { exports } = JSON.parse(readFileSync(join(checkout, 'package.json'), 'utf8'));
-  return new Map(
-    Object.entries(exports).flatMap(([entry, { types }]) =>
-      types === undefined
-        ? []
-        : [[`quorate${entry.slice(1)}`, join(dist, types.replace(/^\.\/dist\/(package\/types\/)?/, ''))]],
-    ),
-  );
+  const files = new Map();
+  for (const [entry, target] of Object.entries(exports)) {
+    const types = target.require?.types ?? target.types;
+    if (types) files.set(`quorate${entry.slice(1)}`, join(dist, types.replace(/^\.\/dist\/(package\/types\/)?/, '')));
+  }
+  return files;
 }

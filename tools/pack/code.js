@@ -3,12 +3,15 @@
  *
  * All files lie one folder deep, because some modules find others by a path such as `../bundle/`.
  */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { join, sep } from 'node:path';
 import { root } from '../run.js';
 import { entriesOf } from './packages.js';
 
 const realTime = join(root, 'tools', 'pack', 'real-time.js');
+const anyRealm = join(root, 'tools', 'pack', 'any-realm.js');
+const location = join(root, 'tools', 'pack', 'location.js');
 
 /** `.` -> `lib/index`, `./client` -> `lib/client` */
 export const fileOf = (entry) => `lib/${entry === '.' ? 'index' : entry.slice(2)}`;
@@ -33,9 +36,10 @@ export async function writeCode(wanted, folder) {
     format: 'esm',
     target: 'es2023',
     external: Object.keys(wanted.dependencies),
-    inject: [realTime],
+    inject: [realTime, anyRealm, location],
+    define: { 'import.meta.url': 'packageLocation.url', ownModuleUrl: 'import.meta.url' },
     alias: { 'node:perf_hooks': realTime },
-    plugins: [programsFromBundles],
+    plugins: [programsFromBundles, nativesAtRunTime, instancesOfAnyRealm],
     logLevel: 'warning',
   });
   const modules = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs));
@@ -60,5 +64,38 @@ const programsFromBundles = {
     onLoad({ filter: /./, namespace: 'no-bundle' }, () => ({
       contents: `throw new Error('the folder "bundle" of the package is incomplete: install quorate again');`,
     }));
+  },
+};
+
+/** A bundler fails on the binaries of these packages, so it must not see an import of them. */
+const nativesAtRunTime = {
+  name: 'natives-at-run-time',
+  setup({ onResolve, onLoad }) {
+    onResolve({ filter: /^(lmdb|@node-rs\/\w+|fs-native-extensions)$/ }, ({ path }) => ({ path, namespace: 'native' }));
+    onLoad({ filter: /./, namespace: 'native' }, ({ path }) => {
+      const names = Object.keys(createRequire(import.meta.url)(path)).filter((name) => name !== 'default');
+      const contents = `
+        import { createRequire } from 'node:module';
+        const native = createRequire(import.meta.url)('${path}');
+        export default native;
+        export const { ${names.join(', ')} } = native;`;
+      return { contents };
+    });
+  },
+};
+
+/** See `any-realm.js`. */
+const instancesOfAnyRealm = {
+  name: 'instances-of-any-realm',
+  setup({ onLoad }) {
+    onLoad({ filter: /\.js$/, namespace: 'file' }, ({ path }) => {
+      if (!path.startsWith(join(root, 'dist') + sep)) return undefined;
+      return {
+        contents: readFileSync(path, 'utf8').replace(
+          /\binstanceof ((?:Aggregate|Range|Type)?Error|Uint8Array)\b/g,
+          'instanceof Any$1',
+        ),
+      };
+    });
   },
 };

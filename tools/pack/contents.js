@@ -1,9 +1,10 @@
 // @ts-check
 /** Writes the built part of a package: its code, types, bundles and dashboard, and the licences of the code in it. */
-import { cpSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../run.js';
-import { writeCode } from './code.js';
+import { fileOf, writeCode } from './code.js';
+import { markAsCommonJs, writeCommonJs } from './commonjs.js';
 import { writeNotices } from './notices.js';
 import { entriesOf, renamedIn } from './packages.js';
 import { writeTypes } from './types.js';
@@ -18,11 +19,19 @@ const inPage = ['@preact/signals', '@preact/signals-core', 'preact', 'uplot'];
  */
 export async function writeContents(wanted, folder) {
   const included = await writeCode(wanted, folder);
+  await writeCommonJs(
+    entriesOf(wanted).map(([entry]) => `${fileOf(entry)}.js`),
+    folder,
+  );
   writeTypes(
     entriesOf(wanted).map(([, module]) => module),
     join(folder, 'types'),
     (/** @type {string} */ text) => renamedIn(wanted, text),
   );
+  // A module can re-export CommonJS types, but not the other way round. With one copy, both see the same classes.
+  markAsCommonJs(join(folder, 'types'));
+  for (const [entry, module] of entriesOf(wanted))
+    writeFileSync(join(folder, `${fileOf(entry)}.d.ts`), `export * from '../types/${module}.js';\n`);
   for (const [from, to] of Object.entries(wanted.folders))
     cpSync(join(root, from), join(folder, to), { recursive: true });
   writeNotices([...included, ...('dist/ui' in wanted.folders ? inPage : [])], join(folder, 'NOTICE'));

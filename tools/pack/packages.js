@@ -55,7 +55,10 @@ export const client = {
 export const entriesOf = ({ exports }) =>
   Object.entries(exports)
     .filter(([, entry]) => entry in project.exports)
-    .map(([name, entry]) => [name, project.exports[entry].types.replace(/^\.\/dist\/package\/types\/|\.d\.ts$/g, '')]);
+    .map(([name, entry]) => [
+      name,
+      project.exports[entry].require.types.replace(/^\.\/dist\/package\/types\/|\.d\.ts$/g, ''),
+    ]);
 
 /** Replaces the names of imports in a text with those that the package has. */
 export const renamedIn = ({ renamed }, text) =>

@@ -1,5 +1,8 @@
 /** `quoratectl elect` */
+
 import { utf8 } from '../../../base/bytes.js';
+import { Election } from '../../../client/lock/election.js';
+import { etcdctlRules } from '../../../client/lock/wait-queue.js';
 import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
@@ -34,7 +37,7 @@ async function showKey(session: Session, key: string): Promise<void> {
 
 /** Prints each leader, and what it says. */
 async function observe(session: Session, name: string): Promise<void> {
-  const leaders = (await session.etcd()).election(name).observe();
+  const leaders = new Election(await session.etcd(), name, etcdctlRules).observe();
   const signal = interruption();
   signal.addEventListener('abort', () => void leaders.return?.());
   for await (const { key } of leaders) await showKey(session, key);
@@ -44,7 +47,10 @@ async function observe(session: Session, name: string): Promise<void> {
 /** Leads until it is interrupted. */
 async function campaign(session: Session, name: string, proposal: string): Promise<void> {
   const signal = interruption();
-  const leadership = await (await session.etcd()).election(name).campaign(proposal, { ttlSeconds, signal });
+  const leadership = await new Election(await session.etcd(), name, etcdctlRules).campaign(proposal, {
+    ttlSeconds,
+    signal,
+  });
   await showKey(session, leadership.key);
   await anyOf(signal, leadership.signal);
   if (!signal.aborted) throw new Failure('elect: session expired', exitCode.error);

@@ -1,5 +1,8 @@
 /** `quoratectl lock` */
+
 import { utf8 } from '../../../base/bytes.js';
+import { Lock } from '../../../client/lock/lock.js';
+import { etcdctlRules, WaitQueue } from '../../../client/lock/wait-queue.js';
 import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { int } from '../../flags.js';
@@ -20,7 +23,8 @@ export const lockCommand: Command = {
     if (name === undefined) throw badArguments('lock takes a lock name argument and an optional command to execute');
     const etcd = await session.etcd();
     const signal = interruption();
-    const lock = await etcd.lock(name, { ttlSeconds: session.number('ttl'), signal });
+    const options = { ttlSeconds: session.number('ttl'), signal };
+    const lock = new Lock(await new WaitQueue(etcd, name, etcdctlRules).wait('', options));
     if (program.length > 0) {
       const variables = { ETCD_LOCK_KEY: lock.key, ETCD_LOCK_REV: String(lock.fencingToken) };
       const failure = await runChild(program, variables);

@@ -179,7 +179,10 @@ test('a log line is formatted', () => {
   const line =
     '{"level":"warn","ts":"2026-11-21T15:23:31.497123Z","logger":"raft","caller":"a.js:1","msg":"a\\u001b[2Jb","id":12345678901234567890,"urls":["x","y"]}';
   const plain = { color: false, columns: Number.POSITIVE_INFINITY };
-  equal(memberLine('m2', 1, line, plain), 'm2 │ 15:23:31.497 warn  raft: a\\x1b[2Jb  id=12345678901234567890  urls=x,y');
+  equal(
+    memberLine('m2', 1, line, plain),
+    'm2 │ 15:23:31.497 warn  raft: a\\x1b[2Jb  id=12345678901234567890  urls=x,y',
+  );
   equal(memberLine('m2', 1, line, { color: false, columns: 24 }), 'm2 │ 15:23:31.497 warn …');
   equal(memberLine('m2', 1, 'no json', plain), 'm2 │ no json');
   ok(memberLine('m2', 1, line, { ...plain, color: true }).startsWith('\x1b[35mm2 │ \x1b[0m'));

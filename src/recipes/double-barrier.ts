@@ -32,13 +32,11 @@ export class BarrierFullError extends Error {
 /** Somebody who has begun together with the others. Whoever dies, or releases its place, has left. */
 export class BarrierEntry extends LockHandle {
   readonly #group: Group;
-  readonly #place: WaitQueueEntry;
   readonly #restore: RestoreListener;
 
-  constructor(won: Acquired, group: Group) {
-    super(won);
+  constructor(acquired: Acquired, group: Group) {
+    super(acquired);
     this.#group = group;
-    this.#place = won.place;
     this.#restore = new RestoreListener(group.etcd);
   }
 
@@ -61,7 +59,7 @@ export class BarrierEntry extends LockHandle {
       const { keys, revision } = await this.#group.members(signal);
       const [first] = keys;
       const last = keys.at(-1);
-      const isFirst = first?.createRevision === this.#place.revision;
+      const isFirst = first?.createRevision === this.entry.revision;
       if (last === undefined || (isFirst && keys.length === 1)) {
         await this.#group.end(signal);
         return this.release({ signal });
@@ -94,13 +92,13 @@ class Group {
   }
 
   /** Resolves when the group is complete. */
-  async gather(place: WaitQueueEntry, signal: AbortSignal): Promise<void> {
-    const { keys } = await this.members(signal, place.revision);
+  async gather(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
+    const { keys } = await this.members(signal, entry.revision);
     if (keys.length > this.#size) throw new BarrierFullError(`${this.what} is full: ${this.#size} others have entered`);
     if (keys.length === this.#size) {
       const { revision } = await retry(() => this.etcd.put(this.#ready, '', { signal }), signal);
       this.#opened = revision;
-    } else this.#opened = await this.#opening(place.revision, signal);
+    } else this.#opened = await this.#opening(entry.revision, signal);
   }
 
   async #opening(after: number, signal: AbortSignal): Promise<number> {
@@ -151,7 +149,7 @@ export function doubleBarrier(etcd: Namespace, name: string, size: number): Doub
     async enter(options = {}) {
       const group = new Group(etcd, name, size);
       const line = new WaitQueue(etcd, name, { key: `${name}/waiters/${randomUUID()}` });
-      const gathered = line.wait('', options, (place, signal) => group.gather(place, signal));
+      const gathered = line.wait('', options, (entry, signal) => group.gather(entry, signal));
       return new BarrierEntry(await explained(group.what, gathered), group);
     },
   };

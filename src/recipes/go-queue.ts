@@ -72,7 +72,7 @@ export async function takeFirst(etcd: Namespace, name: string, options: LockOpti
       return await takeInTurn(etcd, name, { ...options, signal });
     } catch (cause) {
       // Nothing is held yet, so the wait can begin again with another lease.
-      if (options.lease !== undefined || !(cause instanceof LeaseEndedError && cause.how === 'lost')) throw cause;
+      if (options.lease !== undefined || !(cause instanceof LeaseEndedError && cause.reason === 'lost')) throw cause;
     }
   }
 }
@@ -82,8 +82,8 @@ async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): 
   // Go takes each key that begins with the name, so this one must not.
   const idle = `__${name}/idle`;
   const waiters = new WaitQueue(etcd, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
-  const { place, leave } = await waiters.wait('', options);
-  const signal = anyOf(place.lease.signal, options.signal);
+  const { entry, leave } = await waiters.wait('', options);
+  const signal = anyOf(entry.lease.signal, options.signal);
   try {
     for (;;) {
       const found = await takeNow(etcd, name, signal);

@@ -37,7 +37,7 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
   return {
     async acquire(options = {}) {
       const line = new WaitQueue(etcd, name, { key: `${name}/${randomUUID()}` });
-      const comeIn = (place: WaitQueueEntry, signal: AbortSignal) => untilIn(etcd, { name, size, place }, signal);
+      const comeIn = (entry: WaitQueueEntry, signal: AbortSignal) => untilIn(etcd, { name, size, entry }, signal);
       return new LockHandle(await explained(`semaphore '${name}'`, line.wait('waits', options, comeIn)));
     },
   };
@@ -46,7 +46,7 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
 interface Waiting {
   readonly name: string;
   readonly size: number;
-  readonly place: WaitQueueEntry;
+  readonly entry: WaitQueueEntry;
 }
 
 /** Where a waiter stands. */
@@ -59,28 +59,28 @@ interface Position {
 }
 
 async function untilIn(etcd: Namespace, waiting: Waiting, signal: AbortSignal): Promise<void> {
-  const { name, size, place } = waiting;
+  const { name, size, entry } = waiting;
   const all = { prefix: `${name}/` };
   for (;;) {
     const { ahead, predecessor, isLast, revision } = await positionOf(etcd, waiting, signal);
-    if (ahead < size) return isLast ? undefined : tellNext(etcd, place, signal);
+    if (ahead < size) return isLast ? undefined : tellNext(etcd, entry, signal);
     const next = { revision: revision + 1, signal };
     if (ahead === size) await untilChanged(etcd, all, { ...next, only: 'delete' });
     else await untilChanged(etcd, predecessor?.keyBytes ?? all, next);
   }
 }
 
-async function positionOf(etcd: Namespace, { name, size, place }: Waiting, signal: AbortSignal): Promise<Position> {
+async function positionOf(etcd: Namespace, { name, size, entry }: Waiting, signal: AbortSignal): Promise<Position> {
   const all = etcd.at({ prefix: `${name}/` });
   const isOwn = childOf(`${name}/`);
   const order = { sortBy: 'createRevision', keysOnly: true } as const;
-  const older = { ...order, maxCreateRevision: place.revision - 1 };
+  const older = { ...order, maxCreateRevision: entry.revision - 1 };
   const look = async (limits: { readonly first: number; readonly last: number }) => {
     const first = all.list({ ...order, limit: limits.first });
     const last = all.list({ ...older, order: 'descending', limit: limits.last });
-    const txn = etcd.txn().if(place.isKept).then(first, last);
+    const txn = etcd.txn().if(entry.exists).then(first, last);
     const done = await retry(() => txn.commit({ signal }), signal);
-    if (!done.succeeded) throw new LockEndedError('lost', `'${place.key}' was deleted`);
+    if (!done.succeeded) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
     return done;
   };
   let found = await look({ first: size + 1, last: 1 });
@@ -88,12 +88,12 @@ async function positionOf(etcd: Namespace, { name, size, place }: Waiting, signa
   if (!found.results.every(({ pairs }) => pairs.every(({ key }) => isOwn(key))))
     found = await look({ first: 0, last: 0 });
   const [first, last] = found.results;
-  const ahead = first.pairs.filter(({ key, createRevision }) => isOwn(key) && createRevision < place.revision).length;
+  const ahead = first.pairs.filter(({ key, createRevision }) => isOwn(key) && createRevision < entry.revision).length;
   const predecessor = last.pairs.find(({ key }) => isOwn(key));
   return { ahead, predecessor, isLast: first.count === ahead + 1, revision: found.revision };
 }
 
-async function tellNext(etcd: Namespace, place: WaitQueueEntry, signal: AbortSignal): Promise<void> {
-  const put = etcd.at(place.key).put('holds', { lease: place.lease });
-  await retry(() => etcd.txn().if(place.isKept).then(put).commit({ signal }), signal);
+async function tellNext(etcd: Namespace, entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
+  const put = etcd.at(entry.key).put('holds', { lease: entry.lease });
+  await retry(() => etcd.txn().if(entry.exists).then(put).commit({ signal }), signal);
 }

@@ -20,7 +20,7 @@ const exempt = {
   ],
   'it waits a second at most': ['Etcd.close'],
   'all other calls are made through it': ['Caller.call', 'Presence.begin'],
-  'it is a building block that takes the result of `signalOf`': ['abortable', 'WaitQueueEntry.removed'],
+  'it is a building block that takes the result of `signalOf`': ['abortable'],
 };
 
 interface Declarations {

@@ -199,5 +199,5 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
 
 /** Nobody can return with a closed client. */
 function isClosing(cause: unknown): boolean {
-  return isClientClosed(cause) || (cause instanceof LeaseEndedError && cause.how === 'closed');
+  return isClientClosed(cause) || (cause instanceof LeaseEndedError && cause.reason === 'closed');
 }

@@ -17,7 +17,7 @@ import { dueAfter } from './delay.js';
 
 /** An item that was taken. */
 export interface Taken {
-  readonly place: WaitQueueEntry;
+  readonly entry: WaitQueueEntry;
   readonly pair: Pair;
   readonly attempt: number;
 }
@@ -34,20 +34,20 @@ export interface ReleaseOptions extends CallOptions {
 class Settlement {
   ending: Ending = {};
   readonly #keys: Namespace;
-  readonly #place: WaitQueueEntry;
+  readonly #entry: WaitQueueEntry;
   readonly #settle: (ending: Ending) => Promise<void>;
   #settled: Promise<void> | undefined;
 
-  constructor(keys: Namespace, place: WaitQueueEntry, settle: (ending: Ending) => Promise<void>) {
+  constructor(keys: Namespace, entry: WaitQueueEntry, settle: (ending: Ending) => Promise<void>) {
     this.#keys = keys;
-    this.#place = place;
+    this.#entry = entry;
     this.#settle = settle;
   }
 
   wait(limits: Limits = {}): Promise<void> {
     this.#settled ??= this.#settle(this.ending).catch((cause: unknown) => {
       // A release that the cluster has refused can be repeated.
-      if (!('also' in this.ending) && this.#place.lease.isAlive) this.#settled = undefined;
+      if (!('also' in this.ending) && this.#entry.lease.isAlive) this.#settled = undefined;
       throw cause;
     });
     return abortable(this.#settled, limitOf(this.#keys, limits));
@@ -65,12 +65,12 @@ export class Item<Value = Uint8Array> extends LockHandle {
   #isDoneUnconfirmed = false;
 
   constructor(
-    { place, pair, attempt }: Taken,
+    { entry, pair, attempt }: Taken,
     { keys, codec }: { readonly keys: Namespace; readonly codec: Codec<never, Value> },
     settle: (ending: Ending) => Promise<void>,
   ) {
-    const settlement = new Settlement(keys, place, settle);
-    super({ place, leave: (limits) => settlement.wait(limits) });
+    const settlement = new Settlement(keys, entry, settle);
+    super({ entry, leave: (limits) => settlement.wait(limits) });
     this.valueBytes = pair.valueBytes;
     this.attempt = attempt;
     this.#codec = codec;

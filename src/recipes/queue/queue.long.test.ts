@@ -1,7 +1,7 @@
 // Proves: items come out in their order, each once while all workers live, and again when a worker dies.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Etcd, LockEndedError } from '../../client/index.js';
+import { Collection, Etcd, LockEndedError } from '../../client/index.js';
 import { OvertakenChannel } from '../../client/testing/overtaken-channel.js';
 import { startTestedClient } from '../../host/tested-member.js';
 import { queue } from '../index.js';
@@ -266,4 +266,11 @@ test('a queue starts when it is told, when it has its size, or when a certain it
   await sized.add('c');
   await complete.add('end');
   deepEqual(await Promise.all(working), [['a'], ['a', 'b', 'c'], ['a', 'end']]);
+});
+
+test('an item that is taken costs no watch', async (t) => {
+  await queue(etcd, 'unwatched').addAll(['a', 'b']);
+  const watch = t.mock.method(Collection.prototype, 'watch');
+  deepEqual(await work(queue(etcd, 'unwatched'), 2), ['a', 'b']);
+  equal(watch.mock.callCount(), 0);
 });

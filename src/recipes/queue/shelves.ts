@@ -14,7 +14,15 @@
  */
 import { randomUUID } from 'node:crypto';
 import { check } from '../../base/check.js';
-import { EtcdError, type Lease, type Namespace, type Pair, retry, WaitQueueEntry } from '../../client/index.js';
+import {
+  abortable,
+  EtcdError,
+  type Lease,
+  type Namespace,
+  type Pair,
+  retry,
+  WaitQueueEntry,
+} from '../../client/index.js';
 import { numbered } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
 import { type Ending, itemLost, type Taken } from './item.js';
@@ -43,12 +51,9 @@ const keyShape = new RegExp(String.raw`^(?:ready|taken|worker|later/\d{15})/${it
 const digits = (value: number, length: number) => String(value).padStart(length, '0');
 
 /** The key of a worker. It ends with the lease, which knows that by itself, so nobody has to watch each item. */
-class ItemPlace extends WaitQueueEntry {
-  override removed(signal: AbortSignal): Promise<void> {
-    return new Promise((_, reject) => {
-      if (signal.aborted) reject(signal.reason);
-      signal.addEventListener('abort', () => reject(signal.reason), { once: true });
-    });
+class ItemEntry extends WaitQueueEntry {
+  override untilDeleted(signal: AbortSignal): Promise<void> {
+    return abortable(new Promise(() => {}), signal);
   }
 }
 
@@ -132,8 +137,8 @@ export class Shelves {
     // Another attempt may have succeeded whose answer was lost.
     const found = done.succeeded ? undefined : done.results[1];
     if (!done.succeeded && found?.text() !== id) return undefined;
-    const place = new ItemPlace(this.#keys, this.worker(item), lease, found?.createRevision ?? done.revision);
-    return { place, pair, attempt: 1 + (done.results[0]?.version ?? 0) };
+    const entry = new ItemEntry(this.#keys, this.worker(item), lease, found?.createRevision ?? done.revision);
+    return { entry, pair, attempt: 1 + (done.results[0]?.version ?? 0) };
   }
 
   async settle(taken: Taken, ending: Ending): Promise<void> {
@@ -147,8 +152,8 @@ export class Shelves {
     }
   }
 
-  async #settle({ place, pair }: Taken, ending: Ending): Promise<void> {
-    const { lease, isKept, key } = place;
+  async #settle({ entry, pair }: Taken, ending: Ending): Promise<void> {
+    const { lease, exists, key } = entry;
     const item = this.itemOf(key);
     const attempts = this.#attempts(item);
     const next =
@@ -157,7 +162,7 @@ export class Shelves {
         : [attempts.put(''), this.#keys.at(this.#open(item, ending.dueMs)).put(pair.valueBytes)];
     const txn = this.#keys
       .txn()
-      .if(isKept)
+      .if(exists)
       // In this order, so that `untilNews` can tell that the item has moved with its worker.
       .then(this.#keys.at(this.taken(item)).delete(), this.#keys.at(key).delete(), ...next);
     let commits = 0;

@@ -3,6 +3,7 @@ import { faultText } from '../../base/fault.js';
 import { dialErrorText } from '../../net/tls-errors.js';
 import { CallHead, type ClientConnection } from '../../wire/grpc/client.js';
 import type { Header } from '../../wire/http2/hpack-encoder.js';
+import { EtcdError } from '../errors.js';
 import { backoffMs } from './backoff.js';
 import type { Endpoint } from './endpoint.js';
 
@@ -96,7 +97,7 @@ export class Link {
       },
       (cause: unknown) => {
         this.#isDialling = false;
-        this.#failed(cause instanceof Error ? dialErrorText(cause) : faultText(cause));
+        this.#failed(cause instanceof Error && !(cause instanceof EtcdError) ? dialErrorText(cause) : faultText(cause));
       },
     );
   }

@@ -38,6 +38,10 @@ export class LeaseKeeper {
   constructor(caller: Caller, monitor: Monitor) {
     this.#monitor = monitor;
     this.#caller = caller;
+    // Before the first renewal there is no stream, and nothing else may connect again and notice a restore.
+    monitor.on('disconnect', () => {
+      if (monitor.state !== 'connected' && this.#stream === undefined && this.#renewals.size > 0) this.#lost();
+    });
   }
 
   keep(lease: Lease, askedMs: number): void {

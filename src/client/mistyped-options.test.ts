@@ -30,6 +30,8 @@ test('options that must not be ignored are refused with the right name', async (
   await rejects(etcd.delete({ prefix: 'a' }, untyped({ limit: 1 })), /deletes the whole range/);
   await rejects(etcd.lock('a', untyped({ ttl: 1 })), /did you mean 'ttlSeconds'/);
   await rejects(etcd.cluster.add([], untyped({ learner: true })), /did you mean 'isLearner'/);
+  await rejects(etcd.auth.grantPermission('role', untyped('readWrite'), 'a'), /access must be/);
+  await rejects(etcd.maintenance.downgrade(untyped('enabled')), /action must be/);
   throws(() => etcd.watch('a', untyped({ startRevision: 1 })), /did you mean 'revision'/);
   throws(() => connect('127.0.0.1:1', untyped({ namespce: 'a/' })), /did you mean 'namespace'/);
   throws(() => etcd.at('a').put('', untyped({ ttlSeconds: 5 })), /in a transaction/);

@@ -21,6 +21,12 @@ const types = {
 
 const accesses: readonly Access[] = ['read', 'write', 'readwrite'];
 
+/** A mistyped name must not pass for `read`, which is the default of the protocol. */
+function typeOf(access: Access): PermissionType {
+  if (accesses.includes(access)) return types[access];
+  throw new TypeError(`access must be 'read', 'write' or 'readwrite', not '${access}'`);
+}
+
 export class Auth {
   readonly #caller: Caller;
 
@@ -97,7 +103,7 @@ export class Auth {
    *     await etcd.auth.grantPermission('deployer', 'readwrite', { prefix: 'deploy/' });
    */
   async grantPermission(role: string, access: Access, keys: Keys, options?: CallOptions): Promise<void> {
-    const perm = { permType: types[access], ...spanOf(keys, noBytes) };
+    const perm = { permType: typeOf(access), ...spanOf(keys, noBytes) };
     await this.#caller.call(authService.roleGrantPermission, { name: role, perm }, options);
   }
 

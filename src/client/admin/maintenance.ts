@@ -116,6 +116,8 @@ export class Maintenance {
   async downgrade(action: 'validate' | 'enable' | 'cancel', version = '', options?: CallOptions): Promise<void> {
     const { VALIDATE, ENABLE, CANCEL } = DowngradeRequestDowngradeAction;
     const actions = { validate: VALIDATE, enable: ENABLE, cancel: CANCEL };
+    if (!Object.hasOwn(actions, action))
+      throw new TypeError(`action must be 'validate', 'enable' or 'cancel', not '${action}'`);
     await this.#caller.call(maintenanceService.downgrade, { action: actions[action], version }, options);
   }
 }

@@ -73,7 +73,11 @@ export function followedContext(
 }
 
 /** Level 1 allows RSA keys from 1024 bits on, as Go does. Node 24 has level 2. OpenSSL takes it with TLS 1.2's suites. */
-const atGoLevel = (ciphers: string): string => (/(^|:)(?!TLS_)/.test(ciphers) ? `${ciphers}:@SECLEVEL=1` : ciphers);
+function atGoLevel(ciphers: string): string {
+  // Bun has BoringSSL, which has no levels and refuses the setting.
+  if ('bun' in process.versions) return ciphers;
+  return /(^|:)(?!TLS_)/.test(ciphers) ? `${ciphers}:@SECLEVEL=1` : ciphers;
+}
 
 /** Leaves out authorities that have signed each other, because `getPeerCertificate` would follow them forever. */
 function withoutLoops(authorities: readonly Certificate[]): readonly Certificate[] {

@@ -16,6 +16,8 @@ export interface SecureOptions extends ConnectionOptions {
 /** Takes the place of `connect` of `node:tls`. It resumes no session, because that would skip the certificate. */
 export function connectSecurely({ judge, ...options }: SecureOptions): TLSSocket {
   if (judge === undefined) return connect(options);
+  // Bun has decided before it emits `secure`. There, a certificate must pass Bun's rules and `checkServerIdentity`.
+  if ('bun' in process.versions) return connect({ ...options, session: undefined, rejectUnauthorized: true });
   let error: Error | undefined = new Error('tls: the certificate was not verified');
   const socket = connect({
     ...options,

@@ -29,6 +29,8 @@ for (const ciphers of [
     ] as const) {
       const socket = connect({ ...options, host, port, ciphers, maxVersion: isModern ? 'TLSv1.3' : 'TLSv1.2' });
       socket.once('secureConnect', () => socket.write('GET / HTTP/1.1\r\nHost: h\r\n\r\n'));
+      socket.once('end', () => socket.destroy(new Error('closed without an alert')));
+      socket.on('error', () => socket.destroy());
       const error = await once(socket, 'data').then(String, dialErrorText);
       socket.destroy();
       equal(error, `remote error: tls: ${alert}`);

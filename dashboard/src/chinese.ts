@@ -138,6 +138,9 @@ export const chinese = {
   'Give back the free space of {name}?': '归还 {name} 的空闲空间？',
   'Nothing is lost. It takes a while and keeps the disk busy. The other members have this button on their own pages.':
     '不会丢失任何数据。需要一些时间，并会占用磁盘。其他成员在各自的页面上有此按钮。',
+  'Finalize the move from etcd': '完成从 etcd 的迁移',
+  'The cluster keeps version {version}, so its members can still go back to that etcd. Finalizing ends that.':
+    '集群仍保持 {version} 版本，因此成员还可以退回该版本的 etcd。完成迁移后将无法退回。',
   'Defragment {name}': '整理 {name}',
   'Disarm alarms': '解除警报',
   'There is no alarm.': '没有警报。',

@@ -38,7 +38,7 @@ export function Maintenance() {
         ))}
       </ul>
       <ul class="deeds">
-        {deeds().map(({ label, about, command, asked: deed, onlyReads }) => (
+        {[...unfinishedMove(), ...deeds()].map(({ label, about, command, asked: deed, onlyReads }) => (
           <li key={label}>
             <div>
               <h2>{label}</h2>
@@ -55,6 +55,16 @@ export function Maintenance() {
       </ul>
     </div>
   );
+}
+
+function unfinishedMove(): Deed[] {
+  const version = cluster.value?.members.find(({ view }) => view?.keptVersion !== undefined)?.view?.keptVersion;
+  if (version === undefined) return [];
+  const about = t(
+    'The cluster keeps version {version}, so its members can still go back to that etcd. Finalizing ends that.',
+    { version },
+  );
+  return [{ label: t('Finalize the move from etcd'), about, command: 'quoratectl migrate finalize' }];
 }
 
 function File({ sizeBytes, inUseBytes, quotaBytes }: View) {

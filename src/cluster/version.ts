@@ -3,9 +3,10 @@
  *
  *     nothing decided, some silent  -> 3.0.0
  *     all respond                   -> the lowest major.minor among them, but never lower than before
+ *     an older version is decided   -> it stays until an operator finalizes the move, so that members can go back
  *     a downgrade is enabled        -> its target, exactly one minor version lower
  */
-import { minClusterVersion } from '../base/version.js';
+import { apiVersion, minClusterVersion } from '../base/version.js';
 import type { Downgrade } from './book.js';
 
 export interface Version {
@@ -41,7 +42,12 @@ export interface Known {
   /** The version that each server reports, or undefined for a server that did not respond. */
   readonly servers: readonly (string | undefined)[];
   readonly downgrade: Downgrade;
+  /** An operator has asked to leave the older version. etcd would do so unasked. */
+  readonly isFinal?: boolean;
 }
+
+/** Our own action of the RPC `Downgrade`, which finalizes the move. etcd refuses it as an unknown method. */
+export const finalizeAction: number = 100;
 
 export type Decision =
   | { readonly kind: 'keep' }
@@ -53,7 +59,7 @@ export type Decision =
       readonly version: string;
     };
 
-export function decideClusterVersion({ cluster, servers, downgrade }: Known): Decision {
+export function decideClusterVersion({ cluster, servers, downgrade, isFinal = false }: Known): Decision {
   const lowest = lowestOf(servers);
   const current = parseVersion(cluster ?? '');
   if (current === undefined) {
@@ -62,7 +68,9 @@ export function decideClusterVersion({ cluster, servers, downgrade }: Known): De
   if (lowest === undefined) return { kind: 'keep' };
   if (downgrade.enabled) return goDown(current, lowest, downgrade.targetVersion);
   const rises = current.major === lowest.major && current.minor < lowest.minor;
-  return rises ? { kind: 'set', version: versionText(minorOf(lowest)) } : { kind: 'keep' };
+  return rises && (isFinal || cluster === minClusterVersion)
+    ? { kind: 'set', version: versionText(minorOf(lowest)) }
+    : { kind: 'keep' };
 }
 
 function goDown(current: Version, lowest: Version, targetText: string): Decision {
@@ -73,6 +81,16 @@ function goDown(current: Version, lowest: Version, targetText: string): Decision
     return { kind: 'impossible', from: 'cluster-version', version: versionText(current) };
   if (is(downgradeTarget(lowest))) return { kind: 'set', version: targetText };
   return { kind: 'impossible', from: 'minimal-server-version', version: versionText(lowest) };
+}
+
+/** The version of an older etcd that the cluster keeps until the move is finalized, such as `3.5`. */
+export function keptVersion(
+  cluster: string | undefined,
+  downgrade: Pick<Downgrade, 'enabled'> | undefined,
+): string | undefined {
+  if (cluster === undefined || cluster === minClusterVersion || downgrade?.enabled === true) return undefined;
+  const [kept, own] = [parseVersion(cluster), parseVersion(apiVersion)];
+  return kept && own && compareVersions(kept, minorOf(own)) < 0 ? shortVersion(cluster) : undefined;
 }
 
 /** Returns undefined if any of the versions is unknown. */

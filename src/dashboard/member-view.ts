@@ -2,6 +2,7 @@
 
 import { idToHex, noMember } from '../base/ids.js';
 import { productVersion } from '../base/version.js';
+import { keptVersion } from '../cluster/version.js';
 import type { Assembled } from '../member/assembly.js';
 import { keeperLease, storeLease } from '../v2/keeping.js';
 import { minutesKept, type Recorder, secondsKept } from './recorder.js';
@@ -30,6 +31,7 @@ export function memberView(assembled: Assembled, recorder: Recorder, wanted: Wan
   const { member, store, hub, leases, members, options } = assembled;
   const { quotaBytes } = options;
   const internal = [storeLease, ...members.list().map(({ id }) => keeperLease(id))];
+  const kept = keptVersion(members.version, members.downgrade);
   const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === wanted.period);
   return {
     program: `quorate ${productVersion}`,
@@ -44,6 +46,7 @@ export function memberView(assembled: Assembled, recorder: Recorder, wanted: Wan
     sizeBytes: store.values.sizeBytes(),
     inUseBytes: store.values.sizeInUseBytes(),
     quotaBytes: Number.isFinite(quotaBytes) ? quotaBytes : null,
+    ...(kept !== undefined && { keptVersion: kept }),
     followers: followersOf(assembled, recorder),
     seconds: seriesJson(recorder.seconds.newest(wanted.seconds)),
     minutes: seriesJson(recorder.minutes.newest(wanted.minutes)),

@@ -55,6 +55,8 @@ export type View = {
   readonly sizeBytes: number;
   readonly inUseBytes: number;
   readonly quotaBytes: number | null;
+  /** The version of an older etcd, such as `3.5`, while members can still go back to it. */
+  readonly keptVersion?: string;
   /** Only a leader knows how far the others are. */
   readonly followers: readonly Follower[];
   readonly seconds: Series<Figure>;

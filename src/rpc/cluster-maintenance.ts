@@ -1,7 +1,7 @@
 /** The methods of `etcdserverpb.Maintenance` that concern the whole cluster: `MoveLeader` and `Downgrade`. */
 import type { MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import { shortVersion } from '../cluster/version.js';
+import { finalizeAction, shortVersion } from '../cluster/version.js';
 import {
   DowngradeRequest_DowngradeAction as DowngradeAction,
   DowngradeRequestSchema,
@@ -24,6 +24,7 @@ export interface ClusterMaintenanceParts {
     validate(version: string, ended: Ended): void;
     enable(version: string, ended: Ended): void;
     cancel(ended: Ended): void;
+    finalize(ended: Ended): void;
   };
   clusterVersion(): string | undefined;
 }
@@ -53,6 +54,8 @@ function downgrade({ answers, log, downgrades, clusterVersion }: ClusterMaintena
     const before = clusterVersion();
     const answer = (cluster = clusterVersion()) =>
       reply.answer({ header: generatedHeader(answers), version: shortVersion(cluster ?? '') });
+    if (action === finalizeAction)
+      return downgrades.finalize((error) => (error === undefined ? answer() : reply.refuse(error)));
     switch (action) {
       case DowngradeAction.VALIDATE:
         return downgrades.validate(version, (error) => (error === undefined ? answer(before) : reply.refuse(error)));

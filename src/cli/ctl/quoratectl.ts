@@ -15,6 +15,7 @@ import { topCommand } from './care/top.js';
 import { checkCommand } from './check/check.js';
 import { alarmCommand } from './cluster/alarm.js';
 import { defragCommand } from './cluster/defrag.js';
+import { migrateCommand } from './cluster/migrate.js';
 import { downgradeCommand } from './cluster/downgrade.js';
 import { endpointCommand } from './cluster/endpoint.js';
 import { memberCommand } from './cluster/member.js';
@@ -74,6 +75,7 @@ export const quoratectl: Command = {
     historyCommand,
     diffCommand,
     doctorCommand,
+    migrateCommand,
     topCommand,
     optionsCommand,
     helpCommand('quoratectl', groups.utility),

@@ -35,12 +35,24 @@ test('the highest version that all servers support', () => {
   deepEqual(storedBy(few), ['3.7.0', '3.7.0', '3.7.0']);
 });
 
-test('the lowest version of all servers, and a higher one after they are replaced', () => {
+test('the lowest version of all servers, which rises after they are replaced, but only on request', () => {
   const few = led({ 2: '3.6.4' });
   deepEqual(versionsOf(few), ['3.6.0', '3.6.0', '3.6.0']);
+  const finalize = () => {
+    few.member(1).parts.downgrades.finalize(() => {});
+    few.pass(5000);
+    return versionsOf(few);
+  };
+  deepEqual(finalize(), ['3.6.0', '3.6.0', '3.6.0']);
   runs(few, {});
   few.pass(5000);
-  deepEqual(versionsOf(few), ['3.7.0', '3.7.0', '3.7.0']);
+  deepEqual(versionsOf(few), ['3.6.0', '3.6.0', '3.6.0']);
+  deepEqual(finalize(), ['3.7.0', '3.7.0', '3.7.0']);
+});
+
+test('beside etcd 3.5, no version of the data is stored', () => {
+  const few = led({ 2: '3.5.16' });
+  deepEqual([versionsOf(few)[0], storedBy(few)[0]], ['3.5.0', undefined]);
 });
 
 test('the lowest possible version while a server does not answer', () => {

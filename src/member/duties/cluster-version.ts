@@ -5,38 +5,18 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
-import { text } from '../../base/bytes.js';
-import { idToHex } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
-import type { Logger } from '../../base/logger.js';
-import { apiVersion } from '../../base/version.js';
-import type { MembershipBook } from '../../cluster/book.js';
 import {
-  compareVersions,
   decideClusterVersion,
   downgradeDone,
-  parseVersion,
   shortVersion,
 } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import { errors } from '../../wire/errors.js';
-import { getRequest, type PeerAnswer } from '../peers.js';
-import type { Replica } from '../replica.js';
-import type { World } from '../world.js';
+import { askVersions, type Servers, type VersionParts } from './server-versions.js';
 import { proposeOwn } from './own-requests.js';
 
 /** Source: etcd `monitorVersionInterval`. */
 const monitorEveryMs = 4000;
-
-export interface VersionParts {
-  readonly member: Replica;
-  readonly world: World;
-  readonly log: Logger;
-  readonly members: MembershipBook;
-}
-
-/** The version that each server reports; undefined if it did not answer. */
-type Servers = readonly (string | undefined)[];
 
 export class ClusterVersionMonitor {
   readonly #parts: VersionParts;
@@ -71,30 +51,12 @@ export class ClusterVersionMonitor {
     }
   }
 
-  /** Asks all members at once. Calls `heard` when each of them has answered or timed out. */
   #ask(heard: (servers: Servers) => void): void {
-    const { member, members, world, log } = this.#parts;
-    const others = members.list().filter(({ id }) => id !== member.memberId);
-    const servers: (string | undefined)[] = [apiVersion];
-    this.#asking = others.length > 0;
-    if (others.length === 0) return heard(servers);
-    for (const { id } of others) {
-      world.peers.ask(id, getRequest('/version', member.requestTimeoutMs), (answer) => {
-        const server = serverVersion(answer);
-        if (server === undefined) log.warn('failed to get version', { 'remote-member-id': idToHex(id) });
-        else if (isHigher(server)) {
-          log.warn('leader found higher-versioned member', {
-            'local-member-version': apiVersion,
-            'remote-member-id': idToHex(id),
-            'remote-member-version': server,
-          });
-        }
-        servers.push(server);
-        if (servers.length <= others.length) return;
-        this.#asking = false;
-        if (member.isLeader) heard(servers);
-      });
-    }
+    this.#asking = true;
+    askVersions(this.#parts, (servers) => {
+      this.#asking = false;
+      if (this.#parts.member.isLeader) heard(servers);
+    });
   }
 
   #decide(servers: Servers): void {
@@ -136,16 +98,4 @@ export class ClusterVersionMonitor {
       if (error !== undefined) log.warn('failed to cancel downgrade', { error: errors[error].text });
     });
   }
-}
-
-function isHigher(server: string): boolean {
-  const [own, other] = [parseVersion(apiVersion), parseVersion(server)];
-  return own !== undefined && other !== undefined && compareVersions(own, other) < 0;
-}
-
-function serverVersion(answer: PeerAnswer | undefined): string | undefined {
-  if (answer === undefined || answer.status !== 200) return undefined;
-  const value = parseJson(text(answer.body));
-  const version = typeof value === 'object' && value !== null && 'etcdserver' in value ? value.etcdserver : undefined;
-  return typeof version === 'string' ? version : undefined;
 }

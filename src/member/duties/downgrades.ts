@@ -1,19 +1,21 @@
 /**
  * Downgrades of the cluster by one minor version. A client requests a downgrade, the leader prepares it, and starting
- * older servers completes it.
+ * older servers completes it. The way up is here too, because the version rises only on request.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
 import type { MembershipBook } from '../../cluster/book.js';
+import { askVersions, type VersionParts } from './server-versions.js';
 import {
   compareVersions,
+  decideClusterVersion,
   downgradeTarget,
   minorOf,
   parseVersion,
   type Version,
   versionText,
 } from '../../cluster/version.js';
-import { DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
+import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { MemberFront } from '../front.js';
 import { type Ended, proposeOwn } from './own-requests.js';
@@ -21,10 +23,12 @@ import { type Ended, proposeOwn } from './own-requests.js';
 export class Downgrades {
   readonly #front: MemberFront;
   readonly #members: MembershipBook;
+  readonly #parts: VersionParts;
 
-  constructor(front: MemberFront, members: MembershipBook) {
-    this.#front = front;
-    this.#members = members;
+  constructor(parts: VersionParts) {
+    this.#parts = parts;
+    this.#front = parts.member;
+    this.#members = parts.members;
   }
 
   /** Checks whether the cluster can be downgraded to `version`, which is `x.y` or `x.y.z`. */
@@ -46,9 +50,26 @@ export class Downgrades {
 
   cancel(ended: Ended): void {
     this.#confirmed(ended, () => {
-      if (this.#members.downgrade.enabled) this.#set({ enabled: false }, ended);
-      else ended('noDowngrade');
+      if (!this.#members.downgrade.enabled) return ended('noDowngrade');
+      this.#set({ enabled: false }, (error) => {
+        ended(error);
+        if (error === undefined) this.finalize(() => {});
+      });
     });
+  }
+
+  /** Raises the cluster's version to that of its oldest server. It stays if a server is silent. */
+  finalize(ended: Ended): void {
+    const members = this.#members;
+    this.#confirmed(ended, () =>
+      askVersions(this.#parts, (servers) => {
+        const { version: cluster, downgrade } = members;
+        const decision = decideClusterVersion({ cluster, servers, downgrade, isFinal: true });
+        if (decision.kind !== 'set') return ended(undefined);
+        const request = create(ClusterVersionSetRequestSchema, { ver: decision.version });
+        proposeOwn(this.#front, requestField.clusterVersionSet, toBinary(ClusterVersionSetRequestSchema, request), ended);
+      }),
+    );
   }
 
   #judged(target: Version, ended: Ended): void {

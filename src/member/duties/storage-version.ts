@@ -40,6 +40,11 @@ export class StorageVersion {
     const { version, downgrade } = this.#members;
     if (version === undefined || version === minClusterVersion) return;
     const { current } = this;
+    // etcd 3.5 has no such record, and would leave it stale.
+    if (/^3\.[0-5]\./.test(version)) {
+      if (current !== undefined) this.#values.deleteRecord(buckets.meta, storageVersionKey);
+      return;
+    }
     if (current !== undefined && shortVersion(current) === shortVersion(version)) return;
     this.#values.setRecord(buckets.meta, storageVersionKey, utf8(version));
     this.#log.info('updated storage version', {

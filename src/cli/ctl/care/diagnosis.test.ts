@@ -11,6 +11,13 @@ const texts = (...members: MemberFacts[]) => findingsIn(...members).map(({ level
 
 test('three good members are healthy', () => deepEqual(texts(member(1), member(2), member(3)), []));
 
+test('a move from etcd is open while the data have an older version than all servers', () => {
+  const all = (change: object) => texts(member(1, change), member(2, change), member(3, change)).join();
+  match(all({ storageVersion: '' }), /move from etcd 3.5 is not final/);
+  match(all({ storageVersion: '3.6.0' }), /move from etcd 3.6 is not final/);
+  equal(all({ storageVersion: '3.6.0', version: '3.6.9' }), '');
+});
+
 test('a member that is gone', () => {
   deepEqual(texts(member(1), member(2), gone(3)), [
     'risky: 2 of 3 voting members answer: if one more fails, nothing can be written.',

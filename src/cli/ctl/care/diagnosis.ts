@@ -8,7 +8,9 @@ import { printBytes } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
 import { withoutCredentials } from '../../../base/open-arguments.js';
 import { shellWord } from '../../../base/shell-word.js';
+import { joinedVersionMin } from '../../../base/version.js';
 import { visibleText } from '../../../base/visible-text.js';
+import { keptVersion } from '../../../cluster/version.js';
 import { AlarmType } from '../../../gen/api.js';
 import { errors } from '../../../wire/errors.js';
 import type { Comparison } from './data-comparison.js';
@@ -246,5 +248,19 @@ function versionFindings(members: readonly MemberFacts[]): Finding[] {
     const remedy = [`Replace the members by version ${target}, or: quoratectl downgrade cancel`];
     findings.push({ level: 'risky', text: `A downgrade to ${target} has begun.`, remedy });
   }
-  return findings;
+  return [...findings, ...(versions.size === 1 ? moveFindings(members) : [])];
+}
+
+/** The version of the stored data follows that of the cluster, and 3.5 has none. */
+function moveFindings(members: readonly MemberFacts[]): Finding[] {
+  const statuses = members.flatMap(({ status }) => status ?? []);
+  const [kept, ...others] = statuses.map(({ version, storageVersion, downgradeInfo }) =>
+    keptVersion(version, undefined) === undefined
+      ? keptVersion(storageVersion || joinedVersionMin, downgradeInfo)
+      : undefined,
+  );
+  // A new cluster has no version until all members have answered.
+  if (kept === undefined || statuses.length < members.length || others.includes(undefined)) return [];
+  const text = `The move from etcd ${kept} is not final: the cluster keeps that version, so its members can still go back.`;
+  return [{ level: 'risky', text, remedy: ['When you are sure to stay: quoratectl migrate finalize'] }];
 }

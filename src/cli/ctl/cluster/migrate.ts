@@ -1,0 +1,54 @@
+/** `quoratectl migrate`: the move of a cluster from an older etcd to Quorate. */
+import { apiVersion } from '../../../base/version.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { finalizeAction, shortVersion } from '../../../cluster/version.js';
+import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
+import type { Command } from '../../command-tree.js';
+import { factsOf, findMembers } from '../care/member-facts.js';
+import { badArguments, exitCode, Failure } from '../failure.js';
+import { groups } from '../groups.js';
+import { inSession, type Session } from '../session.js';
+
+const timeoutMs = 2000;
+const newest = shortVersion(apiVersion);
+
+/** Says which members keep the cluster at its version, in one line each. */
+async function obstacles(session: Session): Promise<string[]> {
+  const members = await factsOf(session, await findMembers(session, timeoutMs), timeoutMs);
+  return members.flatMap(({ name, status }) => {
+    if (status === undefined) return [`${name} does not answer`];
+    if (status.downgradeInfo?.enabled) return [`${name} is being downgraded: run quoratectl downgrade cancel`];
+    return shortVersion(status.version) === newest ? [] : [`${name} still runs etcd ${status.version}`];
+  });
+}
+
+const finalizeCommand: Command = {
+  use: 'finalize',
+  short: `Raises the version of the cluster to ${newest}, which closes the way back to an older etcd`,
+  long: `Raises the version of the cluster to ${newest}.
+
+Until then, a cluster that came from an older etcd keeps that etcd's version, so that its members can go back.
+All members must run, and none may be an older etcd.`,
+  isOwn: true,
+  flags: [],
+  run: inSession(async (session) => {
+    if (session.args.length > 0) throw badArguments('migrate finalize takes no arguments');
+    const refuse = (reasons: readonly string[]) =>
+      new Failure(`the move cannot be finalized: ${visibleText(reasons.join('; '))}`, exitCode.error);
+    const reasons = await obstacles(session);
+    if (reasons.length > 0) throw refuse(reasons);
+    const action = finalizeAction as DowngradeRequestDowngradeAction;
+    const { version } = await session.call(maintenanceService.downgrade, { action, version: '' });
+    if (version !== newest) throw refuse([`the cluster stays at ${version}, because its members do not all reach each other`]);
+    session.print(`The move is final: the cluster has version ${version}\n`);
+  }),
+};
+
+export const migrateCommand: Command = {
+  use: 'migrate <subcommand>',
+  short: 'Commands for the move from etcd',
+  group: groups.maintenance,
+  isOwn: true,
+  flags: [],
+  commands: [finalizeCommand],
+};

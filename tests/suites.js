@@ -66,6 +66,12 @@ export const suites = [
     proves: 'mount points, links, shared volumes and full disks lose nothing',
   },
   {
+    name: 'in-place',
+    args: nodeTest('tests/e2e/in-place.test.js'),
+    needs: ['go'],
+    proves: 'a first start converts the directory of etcd 3.4 to 3.7, with the members that etcd would find',
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],

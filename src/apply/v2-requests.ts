@@ -1,10 +1,12 @@
 /** Applies requests of the v2 API. Which operation is meant depends on the method and on the conditions, as in etcd. */
 import { Unservable } from '../base/unservable.js';
 import type { Work } from '../base/work.js';
+import { applyOldRequest, changesClientData } from '../cluster/old-store.js';
 import { writeRefusal } from '../v2/keeping.js';
 import { isValidPath, permanent } from '../v2/node.js';
 import type { Answer, V2Store } from '../v2/store.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
+import { recordMembership } from './cluster-requests.js';
 import type { MachineParts } from './machine-parts.js';
 import type { Outcome } from './outcome.js';
 import { keyOverheadBytes } from './quota.js';
@@ -19,7 +21,7 @@ export function v2Cost({ method, path, value }: V2Request): number {
 
 export function applyV2(request: V2Request, parts: MachineParts): Outcome | Work<Outcome> {
   const { v2, store } = parts;
-  if (request.isForeign) return passOver(request, store.revision);
+  if (request.isForeign) return applyForeign(request, parts);
   const refusal = v2.state === 'lost' ? lostStore : (writeRefusal(parts) ?? faultOf(request));
   if (refusal !== undefined) return outcomeOf(store.revision, { error: 'raftInternal', cause: refusal, index: 0 });
   return applyValid(request, parts);
@@ -35,14 +37,15 @@ function applyValid(request: V2Request, { v2, kv, store }: MachineParts): Outcom
 
 const outcomeOf = (revision: number, answer?: Answer): Outcome => ({ kind: 'v2', revision, answer });
 
-/** An old etcd has its members in the same store, below `/0`, and the keys of its clients below `/1`. */
-function passOver({ method, path }: V2Request, revision: number): Outcome {
-  if (method !== 'QGET' && path.startsWith('/1/'))
+/** An etcd 3.5 publishes its members and sets the cluster's version by such requests. */
+function applyForeign(request: V2Request, { members, store }: MachineParts): Outcome {
+  if (changesClientData(request))
     throw new Unservable(
       'the log has keys of the v2 API, which an old etcd has written',
       'copy them while the old etcd runs: see docs/v2.md',
     );
-  return outcomeOf(revision);
+  recordMembership(store.values, applyOldRequest(request, members));
+  return outcomeOf(store.revision);
 }
 
 /** No member proposes such a request. If one is in the log all the same, it must not end the members. */

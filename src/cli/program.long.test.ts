@@ -135,7 +135,7 @@ describe('the program', { concurrency: true }, () => {
     deepEqual(readFileSync(file), bytes);
   });
 
-  test('the data directory of a Go etcd is recognized, and the error says how to convert it', async () => {
+  test('the data directory of a Go etcd with a damaged database is refused by name', async () => {
     const data = join(dir, 'go');
     const first = new Program(data, ['--snapshot-count=10']);
     {
@@ -154,8 +154,7 @@ describe('the program', { concurrency: true }, () => {
       deepEqual(await program.ended, [1, null], time);
       const last = program.lines.at(-1);
       equal(last?.level, 'fatal', time);
-      match(String(last.error), /that of a Go etcd/);
-      match(`${last['what-to-do']}`, /^quorateutl adopt .*go --data-dir NEW keeps all of it/);
+      match(String(last.error), /member\/snap\/db: .*restore a backup/);
     }
   });
 

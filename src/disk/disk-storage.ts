@@ -8,6 +8,7 @@ import { faultText } from '../base/fault.js';
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
+import { repairConfState } from '../member/trusted-members.js';
 import type { WalBatch } from '../member/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
@@ -17,18 +18,18 @@ import { metadataBytes } from '../wire/wal/records.js';
 import { SnapDirectory } from '../wire/wal/snap-directory.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { checksum } from './checksum.js';
+import { leaveEtcd, originalOf } from './conversion.js';
 import { DamagedFile } from './damage.js';
 import { dataFormat, recordFormat } from './data-format.js';
 import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
-import { isGoDataDir, ofGo } from './go-data-dir.js';
+import { hasGoDatabase } from './go-data-dir.js';
 import { makeDurableFolders } from './make-folders.js';
-import { logFolderOf, snapFolderOf, valuesFolderOf } from './member-folders.js';
+import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
-import { newestSnapshot, openStoppedLog } from './stopped-log.js';
 import type { DatabaseIntake, Identity, Storage } from './storage.js';
 import { catalogIn } from './values/catalog.js';
 import { folderInUse } from './values/replacement.js';
@@ -59,7 +60,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const dir = join(options.dir, '.');
   const directory = resolve(logFolderOf({ dataDir: dir, walDir: options.walDir }));
   const isNew = !logExists(directory);
-  if (isGoDataDir(dir)) refuseGoData(dir, directory);
+  if (hasGoDatabase(dir)) await leaveEtcd({ dataDir: dir, walDir: directory, log });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir)));
   if (isNew && applied > 0) throw withoutLog(directory);
   const made = isNew ? metadataBytes(await identity()) : undefined;
@@ -88,6 +89,12 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     await new Promise<void>((resolve) => snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => resolve()));
     log.info('opened backend db', { path: values.path, took: millisecondsText(performance.now() - beganMs) });
     const { store, path } = values;
+    const error = repairConfState(store);
+    if (error !== undefined) log.warn('repaired the recorded membership', { error });
+    if (existsSync(originalOf(dir)))
+      log.info('the files that etcd left are still kept; delete this folder to free their space', {
+        path: originalOf(dir),
+      });
     await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);
     return new DiskStorage(options, { snapFolder: folders.snap, snaps, memberLog, values });
   } catch (cause) {
@@ -96,12 +103,6 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     await values?.close().catch(() => {});
     throw cause;
   }
-}
-
-/** A log that begins at its first entry is all that a member needs. Otherwise, it would need etcd's database. */
-function refuseGoData(dir: string, directory: string): void {
-  const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(dir)));
-  if (!logExists(directory) || (typeof log !== 'string' && log.snapshot.index > 0)) throw ofGo(dir);
 }
 
 /** A new log would found another cluster on the old data, or let the member vote twice in a term. */

@@ -7,25 +7,29 @@
  *
  * The original is not changed. No member starts on the result before it is complete and durable.
  */
-import { closeSync, constants, copyFileSync, mkdirSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { text, utf8 } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
 import { Replay } from '../member/replay.js';
-import { appliedKey, readRecordedNumber, termKey } from '../mvcc/buckets.js';
+import { appliedKey, buckets, clusterVersionKey, readRecordedNumber } from '../mvcc/buckets.js';
+import type { ValueStore } from '../mvcc/value-store.js';
 import { makeDataDirectory } from '../wire/wal/data-directory.js';
 import { parseSegmentName } from '../wire/wal/format.js';
 import type { OpenWal } from '../wire/wal/open.js';
 import type { WalMetadata } from '../wire/wal/records.js';
 import { recordFormat } from './data-format.js';
 import { NodeDisk } from './disk.js';
-import { isGoDataDir } from './go-data-dir.js';
+import { isGoDataDir, keepGoOut } from './go-data-dir.js';
+import { refuseV2Data } from './go-state.js';
 import { logFolderOf, snapFolderOf } from './member-folders.js';
 import { identityOf, recoveredOf } from './member-log.js';
 import { isVacant, makeDirectory } from './new-directory.js';
-import { syncFileNow, syncFolderNow } from './platform.js';
+import { syncFolderNow } from './platform.js';
 import { copyValues } from './scratch-values.js';
 import { writeDump } from './snapshot-file.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
+import { copyDurably } from './unfinished-file.js';
 import type { Progress } from './verify/findings.js';
 
 export interface MoveOptions {
@@ -42,20 +46,21 @@ export interface Moved {
   /** The last entry whose changes are in the values. The program that starts applies the rest of the log. */
   readonly applied: number;
   readonly last: number;
+  /** Such as `3.5.0`. Older servers cannot start on the result. */
+  readonly clusterVersion: string | undefined;
 }
 
 /** Rejects with a reason in one line, and then leaves nothing behind. */
 export async function adopt(options: MoveOptions): Promise<Moved> {
   if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not the data directory of a Go etcd`);
   return move(options, async (log, folders, dataDir) => {
+    refuseV2Data(options.from, recoveredOf(log));
     recordFormat(dataDir);
+    keepGoOut(dataDir);
     const place = { dataDir: options.from, scratch: folders.values };
-    const values = await copyValues(place, log.snapshot.index, options.progress);
+    const values = await copyValues(place, recoveredOf(log), options.progress);
     try {
-      // Without it, the membership is missing too.
-      if (readRecordedNumber(values, termKey) === 0)
-        throw new Error(`${options.from} has the data of an etcd before 3.5: run etcd 3.5 or later on it first`);
-      return readRecordedNumber(values, appliedKey);
+      return stateOf(values);
     } finally {
       await values.close();
     }
@@ -66,14 +71,14 @@ export async function adopt(options: MoveOptions): Promise<Moved> {
 export async function exportDirectory(options: MoveOptions): Promise<Moved> {
   if (isGoDataDir(options.from)) throw new Error(`${options.from} is the data directory of a Go etcd already`);
   return move(options, async (log, folders) => {
-    const values = await copyValues({ dataDir: options.from, scratch: folders.values }, log.snapshot.index);
+    const values = await copyValues({ dataDir: options.from, scratch: folders.values }, recoveredOf(log));
     try {
       // The entries beyond the values are in the log, which the Go etcd applies itself.
       const state = new Replay({ identity: identityOf(log), values, recovered: recoveredOf(log), log: silentLogger });
       const dump = state.dump();
       await writeDump(dump, join(folders.snap, 'db'), { progress: options.progress });
       dump.close();
-      return dump.index;
+      return stateOf(values);
     } finally {
       await values.close();
       rmSync(folders.values, { recursive: true });
@@ -81,17 +86,25 @@ export async function exportDirectory(options: MoveOptions): Promise<Moved> {
   });
 }
 
-type Convert = (log: OpenWal, folders: ReturnType<typeof makeDataDirectory>, dataDir: string) => Promise<number>;
+type State = Pick<Moved, 'applied' | 'clusterVersion'>;
 
-/** `convert` writes the state, and returns the last entry that is in it. */
+function stateOf(values: ValueStore): State {
+  const version = values.getRecord(buckets.cluster, utf8(clusterVersionKey));
+  return { applied: readRecordedNumber(values, appliedKey), clusterVersion: version && text(version) };
+}
+
+type Convert = (log: OpenWal, folders: ReturnType<typeof makeDataDirectory>, dataDir: string) => Promise<State>;
+
+/** `convert` writes the state, and describes it. */
 async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<Moved> {
   if (!isVacant(to)) throw new Error(`${to} is not empty`);
   const directory = logFolderOf({ dataDir: from, walDir });
   const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(from)));
   if (typeof log === 'string') throw new Error(log);
-  const fill = async (unfinished: string): Promise<number> => {
+  const fill = async (unfinished: string): Promise<State> => {
     const folders = makeDataDirectory(new NodeDisk(), unfinished);
-    const done = await convert(log, folders, unfinished);
+    const state = await convert(log, folders, unfinished);
+    const done = state.applied;
     const last = lastOf(log);
     if (done < log.snapshot.index || done > last)
       throw new Error(
@@ -100,11 +113,11 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
     copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
     copyFiles(snapFolderOf(from), folders.snap, (name) => name.endsWith('.snap'));
     syncFolderNow(dirname(folders.wal));
-    return done;
+    return state;
   };
   // The member wrote its files as the owner of this folder. Others may own the one around it.
-  const applied = await makeDirectory(to, fill, join(from, 'member'));
-  return { identity: identityOf(log), applied, last: lastOf(log) };
+  const state = await makeDirectory(to, fill, join(from, 'member'));
+  return { identity: identityOf(log), ...state, last: lastOf(log) };
 }
 
 const lastOf = ({ entries, snapshot }: OpenWal): number => Math.max(entries.at(-1)?.index ?? 0, snapshot.index);
@@ -112,10 +125,7 @@ const lastOf = ({ entries, snapshot }: OpenWal): number => Math.max(entries.at(-
 function copyFiles(from: string, to: string, isWanted: (name: string) => boolean): void {
   mkdirSync(to, { recursive: true, mode: 0o700 });
   for (const name of readdirSync(from).filter(isWanted)) {
-    copyFileSync(join(from, name), join(to, name), constants.COPYFILE_FICLONE);
-    const file = openSync(join(to, name), 'r+');
-    syncFileNow(file);
-    closeSync(file);
+    copyDurably(join(from, name), join(to, name));
   }
   syncFolderNow(to);
 }

@@ -140,7 +140,7 @@ class Rescue {
   async #openSource(log: RecoveredLog): Promise<Source> {
     let values: StoredValues | undefined;
     try {
-      values = await copyValues({ dataDir: this.#options.dataDir, scratch: this.#scratch }, log.snapshot.index);
+      values = await copyValues({ dataDir: this.#options.dataDir, scratch: this.#scratch }, log);
       // Damage is otherwise found when it is too late to read around it.
       if (this.#options.despiteDamage) values.scan(0, 0, Number.POSITIVE_INFINITY, () => true);
       return { values, recovered: this.#beyond(values, log) };

@@ -1,12 +1,16 @@
 /** Replaces all values of a member by those of a bbolt database. */
+
+import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { uint64Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
+import { trustMembers } from '../member/trusted-members.js';
 import { appliedKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { DatabaseFile } from './database-file.js';
+import { snapshotAt } from './stopped-log.js';
 import { replaceValues } from './values/replacement.js';
 import { committed, type StoredValues, type StoredValuesOptions } from './values/stored-values.js';
 import type { Progress } from './verify/findings.js';
@@ -58,7 +62,8 @@ export async function restoreValues({ values, folder, options, path, index }: Re
     await importDatabase(path, next);
     const recorded = readRecordedNumber(next, appliedKey);
     check(recorded <= index, 'the database of a snapshot holds nothing that comes after it');
-    if (recorded === index) return;
+    // A leader of etcd sends its database with whatever is stale in it.
+    trustMembers(next, { image: snapshotAt(dirname(path), index)?.data, entries: [] });
     // The snapshot may include later entries that change no values. The next start must not wait for them.
     next.setRecord(buckets.meta, appliedKey, uint64Bytes(index));
     await committed(next);

@@ -75,11 +75,11 @@ function walk(file: BoltFile, change: MetaChange | undefined, sink: Sink): void 
   }
 }
 
-/** Reads a record of `meta`. */
-export function metaRecord(path: string, key: Bytes): Bytes | undefined {
+/** Reads a record, by default one of `meta`. */
+export function metaRecord(path: string, key: Bytes, bucket: string = buckets.meta): Bytes | undefined {
   const source = new DatabaseFile(path);
   try {
-    const cursor = new BoltFile(source).bucket(utf8(buckets.meta));
+    const cursor = new BoltFile(source).bucket(utf8(bucket));
     while (cursor?.next()) if (compareBytes(cursor.key(), key) === 0) return cursor.value().slice();
     return undefined;
   } finally {

@@ -6,12 +6,14 @@
  */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import type { RecoveredLog } from '../member/recovered-log.js';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { recordFormat } from './data-format.js';
-import { databaseIn, isGoDataDir } from './go-data-dir.js';
+import { isGoDataDir } from './go-data-dir.js';
+import { importGoState } from './go-state.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
-import { importDatabase, restoreValues } from './restore-values.js';
+import { restoreValues } from './restore-values.js';
 import { onFatal } from './tool-failure.js';
 import { catalogIn } from './values/catalog.js';
 import { listedBlocks } from './values/listed-blocks.js';
@@ -30,10 +32,11 @@ export interface ValuesPlace {
 /**
  * Rejects if the catalog or the database is damaged. Damaged values are found when they are read.
  *
- * If the member stopped before it had taken in the snapshot at `index`, with which its log begins, the copy has done so.
+ * If the member stopped before it had taken in the snapshot with which its log begins, the copy has done so.
  */
-export async function copyValues(place: ValuesPlace, index: number, progress?: Progress): Promise<StoredValues> {
-  const values = await copyAsTheyAre(place, progress);
+export async function copyValues(place: ValuesPlace, log: RecoveredLog, progress?: Progress): Promise<StoredValues> {
+  const values = await copyAsTheyAre(place, log, progress);
+  const { index } = log.snapshot;
   if (readRecordedNumber(values, appliedKey) >= index) return values;
   const path = join(snapFolderOf(place.dataDir), snapDbName(index));
   if (existsSync(path)) await restoreValues({ values, folder: place.scratch, options: { onFatal }, path, index });
@@ -44,11 +47,15 @@ export async function copyValues(place: ValuesPlace, index: number, progress?: P
   return values;
 }
 
-async function copyAsTheyAre({ dataDir, scratch }: ValuesPlace, progress?: Progress): Promise<StoredValues> {
+async function copyAsTheyAre(
+  { dataDir, scratch }: ValuesPlace,
+  log: RecoveredLog,
+  progress?: Progress,
+): Promise<StoredValues> {
   mkdirSync(scratch, { recursive: true, mode: 0o700 });
   if (isGoDataDir(dataDir)) {
     const values = openStoredValues(scratch, { onFatal });
-    await importDatabase(databaseIn(dataDir), values, progress);
+    await importGoState({ dataDir, log }, values, progress);
     return values;
   }
   const folder = folderInUse(valuesFolderOf(dataDir));

@@ -5,13 +5,12 @@
  *     3.5    no record
  *     3.6    `3.6.0`
  *
- * Unlike etcdutl, this does not look for log entries that the target cannot read: no entry of a released version needs
- * more than 3.5.
+ * A server refuses a cluster of a newer version than its own, whatever this record says. So that is refused here too.
  */
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
 import { compareVersions, parseVersion, type Version, versionText } from '../cluster/version.js';
-import { buckets, storageVersionKey, termKey } from '../mvcc/buckets.js';
+import { buckets, clusterVersionKey, storageVersionKey, termKey } from '../mvcc/buckets.js';
 import { databaseIn, isGoDataDir } from './go-data-dir.js';
 import { metaRecord, rewriteDatabase } from './rewritten-database.js';
 import { openStopped } from './scratch-values.js';
@@ -41,7 +40,7 @@ export async function migrateStorage(migration: Migration): Promise<string | und
     log.info('storage version up-to-date', { 'storage-version': `${target.major}.${target.minor}` });
     return undefined;
   }
-  const refusal = refusalOf(found, target, log);
+  const refusal = refusalOf(found, target, log) ?? clusterRefusal(await clusterVersionIn(dataDir), target);
   if (refusal !== undefined && !force) return refusal;
   if (refusal !== undefined) log.info('normal migrate failed, trying with force', { error: refusal });
   await record(dataDir, target);
@@ -62,6 +61,25 @@ function refusalOf(found: Version, target: Version, log: Logger): string | undef
   // The first version on the way that is not known.
   const unknown = found.minor > newest.minor ? found : { ...newest, minor: newest.minor + 1 };
   return `cannot create migration plan: version "${versionText(unknown)}" is not supported`;
+}
+
+function clusterRefusal(cluster: Version | undefined, target: Version): string | undefined {
+  if (cluster === undefined || compareVersions(cluster, target) <= 0) return undefined;
+  const [from, to] = [`${cluster.major}.${cluster.minor}`, `${target.major}.${target.minor}`];
+  const first = `${cluster.major}.${cluster.minor - 1}`;
+  return `the cluster has version ${from}, so etcd ${to} would crash on this data: run "quoratectl downgrade enable ${first}" while it runs`;
+}
+
+async function clusterVersionIn(dataDir: string): Promise<Version | undefined> {
+  const key = utf8(clusterVersionKey);
+  const read = (record: Bytes | undefined) => record && parseVersion(text(record));
+  if (isGoDataDir(dataDir)) return read(metaRecord(databaseIn(dataDir), key, buckets.cluster));
+  const values = openStopped(dataDir);
+  try {
+    return read(values.getRecord(buckets.cluster, key));
+  } finally {
+    await values.close();
+  }
 }
 
 function stepsTo(found: Version, target: Version): Version[] {

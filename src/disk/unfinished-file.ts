@@ -1,5 +1,5 @@
 /** A file that gets its name once it is complete and durable. Until then, its name has another end. */
-import { closeSync, openSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, constants, copyFileSync, openSync, rmSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Bytes } from '../base/bytes.js';
 import { renameNow, syncFileNow, syncFolderNow } from './platform.js';
@@ -38,5 +38,16 @@ export class UnfinishedFile {
   #close(): void {
     if (this.#isOpen) closeSync(this.#file);
     this.#isOpen = false;
+  }
+}
+
+/** Copies a file into a folder that is not in use yet. The caller syncs that folder. */
+export function copyDurably(from: string, to: string): void {
+  copyFileSync(from, to, constants.COPYFILE_FICLONE);
+  const file = openSync(to, 'r+');
+  try {
+    syncFileNow(file);
+  } finally {
+    closeSync(file);
   }
 }

@@ -178,7 +178,11 @@ export class Applier implements CommittedState {
     // A put's outcome costs nothing. Others may take as long to build as the request takes to apply, so they are built
     // only for a waiter.
     const wanted = request.field === requestField.put || awaited(this.idHi, this.idLo);
-    return this.#machine.apply(request, wanted, entry.index);
+    const version = this.#members.version;
+    const outcome = this.#machine.apply(request, wanted, entry.index);
+    // An etcd 3.5 sets the version by a request of the v2 API.
+    if (this.#members.version !== version) this.#events.versionSet(version);
+    return outcome;
   }
 
   #leaveOut(entry: Entry): Outcome {

@@ -230,5 +230,12 @@ function dutiesOf(
     v2: new V2Duties({ guard, member, world, log, leases, members, v2 }, options.servesV2),
     autoCompactor: autoCompactor(options.autoCompaction),
   });
-  return { deadlines, leaseDuties, reconfiguration, transfer, duties, downgrades: new Downgrades({ member, members, world, log }) };
+  return {
+    deadlines,
+    leaseDuties,
+    reconfiguration,
+    transfer,
+    duties,
+    downgrades: new Downgrades({ member, members, world, log }),
+  };
 }

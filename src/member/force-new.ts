@@ -10,11 +10,11 @@ import { idToHex, type MemberId } from '../base/ids.js';
 import { Unservable } from '../base/unservable.js';
 import type { MembershipBook } from '../cluster/book.js';
 import { encodeContext } from '../cluster/member.js';
-import { isV2 } from '../raft/conf-change.js';
-import { decodeConfChange, encodeConfChange } from '../raft/conf-change-codec.js';
-import { type ConfChange, confChangeType, type Entry, entryType, type HardState } from '../wire/raftpb/types.js';
+import { encodeConfChange } from '../raft/conf-change-codec.js';
+import { type ConfChange, confChangeType, type Entry, type HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import type { RecoveredLog } from './recovered-log.js';
+import { applyChange } from './trusted-members.js';
 
 export interface Forced {
   readonly recovered: RecoveredLog;
@@ -61,12 +61,6 @@ export function forcedAlone(log: RecoveredLog, { index, members }: AppliedMember
 function isOnlyVoter(members: MembershipBook, self: MemberId): boolean {
   const voters = members.list().filter(({ isLearner }) => !isLearner);
   return voters.length === 1 && voters[0]?.id === self;
-}
-
-/** A change that the book refuses has no effect, here as when the entry is applied. */
-function applyChange(members: MembershipBook, entry: Entry): void {
-  const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
-  if (change !== undefined && !isV2(change) && members.refusal(change) === undefined) members.apply(change);
 }
 
 const removal = (nodeId: MemberId): ConfChange => ({

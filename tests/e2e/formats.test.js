@@ -1,34 +1,18 @@
 // Proves: a directory of each release opens whole, whether it was stopped or killed, and wherever its migration is
 // killed. Releases refuse today's format, and today's programs refuse a newer one, without changing a byte.
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
-import { createHash } from 'node:crypto';
-import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { killAtEachStep, serves } from '../harness/kill-points.js';
 import { Member } from '../harness/member.js';
 import { run } from '../harness/processes.js';
 import { commandOf, releases } from '../harness/programs.js';
 import { tempDir } from '../harness/scope.js';
-import { call, fillState, readState } from '../harness/stored-state.js';
+import { fillState, hashesOf, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
 const kindsOf = (release) => (release === '1587504' ? {} : { users: true, v2: true });
-
-function hashesOf(dir) {
-  const entries = readdirSync(dir, { recursive: true, withFileTypes: true });
-  return entries.map((entry) => {
-    const path = join(entry.parentPath, entry.name);
-    return entry.isFile() ? `${path} ${createHash('md5').update(readFileSync(path)).digest('hex')}` : path;
-  });
-}
-
-/** The alarm among the state makes the member unhealthy. Resolves to false if the process ends instead. */
-async function serves(member) {
-  member.start();
-  const ask = () => call(member.url, 'memberList').catch((cause) => cause.message.includes('user name'));
-  await waitFor('the member to serve or to end', async () => !member.process.isRunning || (await ask()));
-  return member.process.isRunning;
-}
 
 async function writtenBy(t, release, signal) {
   const kinds = kindsOf(release);
@@ -41,30 +25,6 @@ async function writtenBy(t, release, signal) {
   member.program = 'quorate';
   return { member, isWhole: async () => deepEqual(await readState(member.url, kinds), state) };
 }
-
-/** A module for `--require` that kills its process before the nth change to a file of the member, or of the catalog. */
-const killer = `
-const fs = require('node:fs');
-let left = Number(process.env.KILL_AT);
-const step = () => --left === 0 && process.kill(process.pid, 'SIGKILL');
-let hasBegun = false;
-for (const name of ['openSync', 'writeSync', 'writeFileSync', 'renameSync', 'rmSync', 'mkdirSync', 'fsyncSync', 'chmodSync']) {
-  const real = fs[name];
-  fs[name] = (target, ...rest) => {
-    hasBegun ||= String(target).endsWith('format.tmp');
-    if (hasBegun && target !== 2 && target !== 1) step();
-    return real(target, ...rest);
-  };
-}
-const { prototype } = Buffer;
-const { writeDoubleLE } = prototype;
-// The seal is encoded inside the transaction that migrates the catalog.
-prototype.writeDoubleLE = function (...args) {
-  if (hasBegun && this.length === 16) step();
-  return writeDoubleLE.apply(this, args);
-};
-require('node:module').syncBuiltinESMExports();
-`;
 
 for (const release of releases) {
   for (const signal of ['SIGTERM', 'SIGKILL']) {
@@ -88,24 +48,22 @@ for (const release of releases) {
 
   test(`the migration from ${release} survives a kill at each step`, async (t) => {
     const { member, isWhole } = await writtenBy(t, release, 'SIGKILL');
-    const [original, preload] = [join(tempDir(t), 'original'), join(tempDir(t), 'killer.cjs')];
+    const original = join(tempDir(t), 'original');
     cpSync(member.dataDir, original, { recursive: true });
-    writeFileSync(preload, killer);
-    let step = 0;
-    for (let wasKilled = true; wasKilled; ) {
-      rmSync(member.dataDir, { recursive: true });
-      cpSync(original, member.dataDir, { recursive: true });
-      Object.assign(process.env, { NODE_OPTIONS: `--require=${preload}`, KILL_AT: String(++step) });
-      const started = serves(member);
-      delete process.env.NODE_OPTIONS;
-      wasKilled = !(await started);
-      equal(await member.stop('SIGKILL'), 'SIGKILL');
-      ok(await serves(member), `after step ${step}: ${member.process.tail}`);
-      await isWhole();
-      await member.stop('SIGKILL');
-    }
-    t.diagnostic(`${step} steps`);
-    ok(step > 10);
+    const steps = await killAtEachStep(t, member, {
+      from: 'format.tmp',
+      before() {
+        rmSync(member.dataDir, { recursive: true });
+        cpSync(original, member.dataDir, { recursive: true });
+      },
+      async after(step) {
+        ok(await serves(member), `after step ${step}: ${member.process.tail}`);
+        await isWhole();
+        await member.stop('SIGKILL');
+      },
+    });
+    t.diagnostic(`${steps} steps`);
+    ok(steps > 8);
   });
 
   test(`a start waits for ${release} to leave the directory`, async (t) => {

@@ -25,6 +25,10 @@ const upstream = {
   etcdutl: { source: 'go.etcd.io/etcd/etcdutl/v3' },
   'etcd-3.6': { source: 'go.etcd.io/etcd/server/v3', modfile: 'old/etcd-3.6.mod' },
   'etcd-3.5': { source: 'go.etcd.io/etcd/server/v3', modfile: 'old/etcd-3.5.mod' },
+  // One of those that leave promoted members marked as learners in its database.
+  'etcd-3.5.16': { source: 'go.etcd.io/etcd/server/v3', modfile: 'old/etcd-3.5.16.mod' },
+  'etcdutl-3.6': { source: 'go.etcd.io/etcd/etcdutl/v3', modfile: 'old/etcd-3.6.mod' },
+  'etcdutl-3.5': { source: 'go.etcd.io/etcd/etcdutl/v3', modfile: 'old/etcd-3.5.mod' },
   'etcd-3.4': { source: 'go.etcd.io/etcd', modfile: 'old/etcd-3.4.mod' },
   'etcdctl-3.4': { source: 'go.etcd.io/etcd/etcdctl', modfile: 'old/etcd-3.4.mod' },
   h2spec: { source: 'github.com/summerwind/h2spec/cmd/h2spec' },
@@ -78,7 +82,7 @@ export function releaseFolder(commit) {
  */
 export function goProgram(name) {
   // Programs print their file's name in help texts, so a version goes into the folder's name: `3.4/etcdctl`.
-  const path = join(goOutput, name.replaceAll('/', '-').replace(/^(.*)-(\d\.\d)$/, '$2/$1'));
+  const path = join(goOutput, name.replaceAll('/', '-').replace(/^(.*)-(\d[\d.]*)$/, '$2/$1'));
   if (built.has(name)) return path;
   if (upstream[name] === undefined && !existsSync(join(root, 'tests', 'go', name))) {
     const known = [...ours, ...Object.keys(upstream)].join(', ');

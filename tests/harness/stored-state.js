@@ -1,7 +1,10 @@
 // @ts-check
 /** Fills a lone member with every kind of state that it stores, and reads all of it back. */
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
 import { connect } from 'node:http2';
+import { join } from 'node:path';
 import { fromBinary, fromJson, toBinary, toJson } from '@bufbuild/protobuf';
 import { Auth, Cluster, KV, Lease, Maintenance } from '../../dist/gen/etcdserverpb/rpc_pb.js';
 
@@ -109,8 +112,9 @@ export async function readState(url, { users = false, v2 = false }) {
   /** @type {Record<string, unknown>} */
   const state = {
     keys: await ask('range', everything),
-    history: await ask('hashKV'),
-    alarms: await ask('alarm'),
+    // etcd 3.5 does not say which revision it has hashed.
+    history: { ...(await ask('hashKV')), hashRevision: '' },
+    alarms: (await ask('alarm')).alarms,
   };
   for (let id = 1; id <= 5; id++) {
     const { grantedTTL, keys = [] } = await ask('leaseTimeToLive', { ID: id, keys: true });
@@ -122,4 +126,16 @@ export async function readState(url, { users = false, v2 = false }) {
   state.users = [await ask('authStatus'), await ask('userList'), await ask('userGet', { name: 'alice' })];
   state.roles = [await ask('roleList'), await ask('roleGet', { role: 'reader' })];
   return state;
+}
+
+/**
+ * Lists everything in a folder, with a hash of each file.
+ *
+ * @param {string} dir
+ */
+export function hashesOf(dir) {
+  return readdirSync(dir, { recursive: true, withFileTypes: true }).map((entry) => {
+    const path = join(entry.parentPath, entry.name);
+    return entry.isFile() ? `${path} ${createHash('md5').update(readFileSync(path)).digest('hex')}` : path;
+  });
 }

@@ -1,6 +1,9 @@
 /** `quorateutl adopt` and `quorateutl export`: a member changes from a Go etcd to Quorate, or back, with all its data. */
 import { faultText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
+import { Unservable } from '../../base/unservable.js';
+import { visibleText } from '../../base/visible-text.js';
+import { shortVersion } from '../../cluster/version.js';
 import { adopt, exportDirectory, type Moved, type MoveOptions } from '../../disk/moved-directory.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
@@ -50,7 +53,7 @@ function moveCommand({ name, short, program, move }: Move): Command {
       if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
       const line = new ProgressLine(`writing ${to}`);
       try {
-        const { identity, applied, last } = await move({
+        const { identity, applied, last, clusterVersion } = await move({
           from,
           walDir: flags.get('wal-dir') ?? '',
           to,
@@ -60,11 +63,16 @@ function moveCommand({ name, short, program, move }: Move): Command {
         const rest = last > applied ? `, and applies log entries ${applied + 1} to ${last} when it starts` : '';
         output.out(`${to} has member ${idToHex(identity.memberId)} with all its data${rest}\n`);
         output.out(`Start it with the flags that it had: ${program} --data-dir ${to} ...\n`);
+        if (program === 'etcd' && clusterVersion !== undefined)
+          output.out(
+            `That must be etcd ${visibleText(shortVersion(clusterVersion))} or later, which is the version of its cluster.\n`,
+          );
         output.out(`Never start ${from} again after that: the cluster would see one member twice.\n`);
         return 0;
       } catch (cause) {
         line.end();
-        return failed(output, exitCode.failed, faultText(cause));
+        const advice = cause instanceof Unservable ? `; ${cause.whatToDo}` : '';
+        return failed(output, exitCode.failed, faultText(cause) + advice);
       }
     },
   };

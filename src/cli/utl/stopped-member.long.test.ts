@@ -120,12 +120,14 @@ test('both kinds of files are defragmented and migrated', async () => {
   for (const dir of [ours, go]) {
     const hash = await done('hashkv', dir);
     await done('defrag', '--data-dir', dir);
+    const refused = await runUtility('migrate', '--data-dir', dir, '--target-version', '3.6');
+    match(refused.err, /the cluster has version 3.7, so etcd 3.6 would crash.*downgrade enable 3.6/);
     for (const [version, recorded] of [
       ['3.6', '3.6.0'],
       ['3.5', ''],
       ['3.7', '3.7.0'],
     ] as const) {
-      await done('migrate', '--data-dir', dir, '--target-version', version);
+      await done('migrate', '--data-dir', dir, '--target-version', version, '--force');
       equal(await versionIn(dir), recorded);
     }
     equal(await done('hashkv', dir), hash);
@@ -134,15 +136,12 @@ test('both kinds of files are defragmented and migrated', async () => {
   ok(statSync(join(go, 'member', 'snap', 'db')).size > 0);
 });
 
-test('data of old versions are not adopted', async () => {
-  const old = join(home, 'old.etcd');
+test('a database without a term, as etcd 3.4 writes it, gets that of its log', async () => {
+  const [old, adopted] = [join(home, 'old.etcd'), join(home, 'new.etcd')];
   cpSync(go, old, { recursive: true });
   rewriteDatabase(join(old, 'member', 'snap', 'db'), () => {}, { key: termKey, value: undefined });
-  match(
-    (await runUtility('adopt', old, '--data-dir', join(home, 'new.etcd'))).err,
-    /before 3.5: run etcd 3.5 or later/,
-  );
-  ok(!existsSync(join(home, 'new.etcd')));
+  await done('adopt', old, '--data-dir', adopted);
+  equal(await done('hashkv', adopted), await done('hashkv', go));
 });
 
 test('the log is shown in words', async () => {

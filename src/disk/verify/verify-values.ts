@@ -56,6 +56,8 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
     else if (equalBytes(key, savedIndexKey)) savedSum = value;
   });
   if (judge.fault !== undefined) findings.damage('values', path, judge.fault);
+  const stale = judge.membershipFault;
+  if (stale !== undefined) findings.harmless('values', path, `${stale}; the next start repairs that`);
   let revisions = 0;
   let revision = 1;
   for (const file of files) {

@@ -5,15 +5,11 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
-import {
-  decideClusterVersion,
-  downgradeDone,
-  shortVersion,
-} from '../../cluster/version.js';
+import { decideClusterVersion, downgradeDone, shortVersion } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import { errors } from '../../wire/errors.js';
-import { askVersions, type Servers, type VersionParts } from './server-versions.js';
 import { proposeOwn } from './own-requests.js';
+import { askVersions, type Servers, type VersionParts } from './server-versions.js';
 
 /** Source: etcd `monitorVersionInterval`. */
 const monitorEveryMs = 4000;

@@ -5,7 +5,6 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
 import type { MembershipBook } from '../../cluster/book.js';
-import { askVersions, type VersionParts } from './server-versions.js';
 import {
   compareVersions,
   decideClusterVersion,
@@ -19,6 +18,7 @@ import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '.
 import type { ErrorName } from '../../wire/errors.js';
 import type { MemberFront } from '../front.js';
 import { type Ended, proposeOwn } from './own-requests.js';
+import { askVersions, type VersionParts } from './server-versions.js';
 
 export class Downgrades {
   readonly #front: MemberFront;
@@ -67,7 +67,12 @@ export class Downgrades {
         const decision = decideClusterVersion({ cluster, servers, downgrade, isFinal: true });
         if (decision.kind !== 'set') return ended(undefined);
         const request = create(ClusterVersionSetRequestSchema, { ver: decision.version });
-        proposeOwn(this.#front, requestField.clusterVersionSet, toBinary(ClusterVersionSetRequestSchema, request), ended);
+        proposeOwn(
+          this.#front,
+          requestField.clusterVersionSet,
+          toBinary(ClusterVersionSetRequestSchema, request),
+          ended,
+        );
       }),
     );
   }

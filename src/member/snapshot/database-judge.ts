@@ -17,7 +17,9 @@ import {
 import { decodeRevision } from '../../mvcc/revision-bytes.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
+import type { ConfState } from '../../wire/raftpb/types.js';
 import { decodeConfState } from '../conf-state-record.js';
+import { confStateFault } from '../trusted-members.js';
 import type { DatabaseSink } from './database-import.js';
 
 export class DatabaseJudge implements DatabaseSink {
@@ -26,10 +28,17 @@ export class DatabaseJudge implements DatabaseSink {
   readonly #index: number;
   readonly #kv = new KeyValue();
   readonly #members = new MembershipBook(0);
+  #confState: ConfState | undefined;
 
   /** `index` is the index of the snapshot that the database belongs to. */
   constructor(index: number) {
     this.#index = index;
+  }
+
+  /** How raft's voters and learners differ from the members, once all records were read. */
+  get membershipFault(): string | undefined {
+    const members = this.#members.list();
+    return this.#confState && members.length > 0 ? confStateFault(members, this.#confState) : undefined;
   }
 
   append(main: number, _sub: number, tombstone: boolean, value: Bytes): void {
@@ -63,7 +72,7 @@ export class DatabaseJudge implements DatabaseSink {
     else if (bucket === buckets.members || bucket === buckets.membersRemoved || bucket === buckets.cluster)
       this.#members.load(bucket, text(key), value);
     else if (bucket === buckets.meta) {
-      if (equalBytes(key, confStateKey)) decodeConfState(value);
+      if (equalBytes(key, confStateKey)) this.#confState = decodeConfState(value);
       else if (equalBytes(key, scheduledCompactionKey) || equalBytes(key, finishedCompactionKey)) decodeRevision(value);
     }
   }

@@ -6,7 +6,7 @@
 import type { Logger } from '../../base/logger.js';
 import type { Snapshot } from '../raftpb/types.js';
 import { type Disk, DiskFailure, type DiskFile, type Done } from './disk.js';
-import type { Checksum } from './format.js';
+import { type Checksum, hex16 } from './format.js';
 import { decodeSnapFile, encodeSnapFile, parseSnapDbName, snapName } from './snap-file.js';
 
 /** A snapshot's position in the log. */
@@ -73,6 +73,11 @@ export class SnapDirectory {
         return snapshot;
     }
     return undefined;
+  }
+
+  at(index: number): Snapshot | undefined {
+    const name = this.#names().findLast((each) => each.endsWith(`-${hex16(index)}.snap`));
+    return name === undefined ? undefined : this.#read(name);
   }
 
   /** Removes databases received with snapshots below `index`. They have been applied or superseded. */

@@ -39,7 +39,8 @@ All members must run, and none may be an older etcd.`,
     if (reasons.length > 0) throw refuse(reasons);
     const action = finalizeAction as DowngradeRequestDowngradeAction;
     const { version } = await session.call(maintenanceService.downgrade, { action, version: '' });
-    if (version !== newest) throw refuse([`the cluster stays at ${version}, because its members do not all reach each other`]);
+    if (version !== newest)
+      throw refuse([`the cluster stays at ${version}, because its members do not all reach each other`]);
     session.print(`The move is final: the cluster has version ${version}\n`);
   }),
 };

@@ -1,0 +1,69 @@
+/**
+ * Up to 3.5, etcd keeps its members and its version in the v2 store, below `/0`, and changes some of it by v2 requests.
+ * This reads both into the membership book. Clients' keys are below `/1`, and their users below `/2`.
+ */
+import { type Bytes, text, utf8 } from '../base/bytes.js';
+import type { MemberId } from '../base/ids.js';
+import { parseJson } from '../base/json.js';
+import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
+import type { V2Request } from '../wire/messages/v2-request.js';
+import { MembershipBook, type MembershipRecord } from './book.js';
+import { decodeMember, encodeMember } from './member.js';
+
+interface Node {
+  readonly Value?: string;
+  readonly Children?: Readonly<Record<string, Node>> | null;
+}
+
+export interface OldStore {
+  readonly members: MembershipBook;
+  /** Whether it has keys or users of the v2 API. */
+  readonly hasClientData: boolean;
+}
+
+/** Reads the data of a `.snap` file. Returns undefined if it holds no store. */
+export function readOldStore(data: Bytes): OldStore | undefined {
+  const root = (parseJson(text(data)) as { readonly Root?: Node } | null | undefined)?.Root;
+  if (root === undefined) return undefined;
+  const cluster = childrenOf(childrenOf(root)['0']);
+  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  for (const [hex, node] of Object.entries(childrenOf(cluster.members))) {
+    const { raftAttributes, attributes } = childrenOf(node);
+    const fields = { ...tableIn(raftAttributes?.Value), ...tableIn(attributes?.Value), id: String(BigInt(`0x${hex}`)) };
+    members.load(buckets.members, hex, encodeMember(decodeMember(utf8(JSON.stringify(fields)))));
+  }
+  for (const hex of Object.keys(childrenOf(cluster.removed_members)))
+    members.load(buckets.membersRemoved, hex, utf8(''));
+  if (cluster.version?.Value) members.load(buckets.cluster, clusterVersionKey, utf8(cluster.version.Value));
+  const { 1: keys, 2: users } = childrenOf(root);
+  return { members, hasClientData: Object.keys(childrenOf(keys)).length > 0 || hasFile(users) };
+}
+
+const childrenOf = (node: Node | undefined): Readonly<Record<string, Node>> => node?.Children ?? {};
+
+const hasFile = (node: Node | undefined): boolean =>
+  Object.values(childrenOf(node)).some((child) => !child.Children || hasFile(child));
+
+function tableIn(json = ''): Readonly<Record<string, unknown>> {
+  const value = parseJson(json);
+  return typeof value === 'object' && value !== null ? { ...value } : {};
+}
+
+/** Whether an old etcd's request changes the keys or the users of clients. Directories for users are made unasked. */
+export const changesClientData = ({ method, path, isDirectory }: V2Request): boolean =>
+  method !== 'QGET' && (path.startsWith('/1/') || (path.startsWith('/2/') && !isDirectory));
+
+/** Applies an old etcd's request if it publishes a member or sets the cluster's version. */
+export function applyOldRequest(
+  { method, path, value }: V2Request,
+  members: MembershipBook,
+): readonly MembershipRecord[] {
+  if (method !== 'PUT') return [];
+  if (path === '/0/version') return members.setVersion(text(value));
+  const hex = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/.exec(path)?.[1];
+  const id = hex === undefined ? undefined : (BigInt(`0x${hex}`) as MemberId);
+  if (id === undefined || members.member(id) === undefined) return [];
+  const { name, clientURLs } = tableIn(text(value));
+  const urls = Array.isArray(clientURLs) ? clientURLs.map(String) : [];
+  return members.setAttributes(id, typeof name === 'string' ? name : '', urls);
+}

@@ -17,10 +17,10 @@ const sources = ['client', 'recipes', 'testkit', 'raft'].flatMap((name) => files
 const deprecatedDeclaration =
   /@deprecated(?:(?!\*\/).)*\*\/\s*(?:(?:export|const|type|function|readonly|get|async) )*(\w+)/gs;
 
-/** `quorate/raft` has a deprecated `Logger`, but `quorate` has a current one. */
-const stillCurrent = ['Logger'];
+/** These also name other things: `quorate` has a current `Logger`, and examples have properties of their own. */
+const stillCurrent = ['Logger', 'Deprecated', 'how', 'place'];
 /** A value cannot carry the tag. */
-const values: string[] = [];
+const values = ["'told'"];
 
 const names = ['src/index.ts', ...sources]
   .flatMap((path) => [...read(path).matchAll(deprecatedDeclaration)].map(([, name = '']) => name))
@@ -30,19 +30,21 @@ const names = ['src/index.ts', ...sources]
 function deprecatedIn(path: string, text: string): string[] {
   const code = path.endsWith('.md') ? (text.match(/^```.*?^```$|`[^`\n]+`/gms) ?? []) : [text];
   const pieces = code.filter((piece) => !/^```(?![jt]s\n)/.test(piece));
-  const words = new Set(
-    pieces.flatMap((piece) => piece.replace(/\/\*.*?\*\/|\/\/[^\n]*|'[^'\n]*'|"[^"\n]*"/gs, '').match(/\w+/g) ?? []),
-  );
+  const bare = pieces.map((piece) => piece.replace(/\/\*.*?\*\/|\/\/[^\n]*|'[^'\n]*'|"[^"\n]*"/gs, '')).join('\n');
+  const words = new Set(bare.match(/\w+/g));
   // An example may have a class of its own with such a name.
   for (const [, own = ''] of text.matchAll(/^class (\w+)/gm)) words.delete(own);
-  const found = [...names.filter((name) => words.has(name)), ...values.filter((value) => text.includes(value))];
+  // A member such as `as` or `keep` counts only where it is used as one.
+  const isUsed = (name: string) =>
+    words.has(name) && (/[A-Z]|.{10}/.test(name) || new RegExp(`\\.${name}\\b|[{,] ${name}:`).test(bare));
+  const found = [...names.filter(isUsed), ...values.filter((value) => text.includes(value))];
   return [...new Set(found)].map((name) => `${path}: ${name}`);
 }
 
 test('deprecated names are found in code, but not in prose', () => {
   ok(names.length > 20);
-  const page = 'Line by line, `Holding` is old.\n\n```js\n// Place\nawait persistently(work);\n```\n';
-  deepEqual(deprecatedIn('a.md', page).sort(), ['a.md: Holding', 'a.md: persistently']);
+  const page = 'Line by line, `Holding` is old.\n\n```js\n// Place\nawait persistently(keep, { as: 1 });\n```\n';
+  deepEqual(deprecatedIn('a.md', page).sort(), ['a.md: Holding', 'a.md: as', 'a.md: persistently']);
 });
 
 test('documents and examples use no deprecated name', () => {
@@ -52,8 +54,10 @@ test('documents and examples use no deprecated name', () => {
     ...filesIn('docs', /^[\w-]+\.md$/),
     ...filesIn('examples', /\.(md|js)$/),
   ];
+  // These describe the server's code, which has names of its own.
+  const internal = /(architecture|invariants|replication|storage|words)\.md$/;
   deepEqual(
-    paths.flatMap((path) => deprecatedIn(path, read(path))),
+    paths.filter((path) => !internal.test(path)).flatMap((path) => deprecatedIn(path, read(path))),
     [],
   );
 });

@@ -19,8 +19,8 @@ const server = createServer({ allowHalfOpen: true }, (client) => {
   // Without a listener, a client that hangs up early would end this program.
   client.on('error', () => {});
   // An instance that has just died is in the registry for a few more seconds.
-  const triesNext = (cause) => cause.syscall === 'connect';
-  instances.use((instance) => pass(client, instance), { triesNext }).catch(() => client.destroy());
+  const retryIf = (cause) => cause.syscall === 'connect';
+  instances.use((instance) => pass(client, instance), { retryIf }).catch(() => client.destroy());
 });
 
 await instances.waitFor();

@@ -142,6 +142,7 @@ export class Declarations {
    */
   #read(type) {
     if (type.isStringLiteralType()) return new Map([[`'${encodeURI(type.value)}'`, []]]);
+    if (type.flags & TypeFlags.TypeParameter) return this.#membersOf(this.#defaultOf(type));
     const parts = type.isIntersectionType() ? type.getTypes() : [type];
     const primitive = primitives.find(([flags]) => parts.some((part) => part.flags & flags));
     if (primitive !== undefined) return new Map([[primitive[1], []]]);
@@ -186,6 +187,19 @@ export class Declarations {
       for (const at of signature.getParameters().keys()) add(`(new${at})`, undefined);
     }
     return members;
+  }
+
+  /**
+   * A type that has become generic stays the same for programs that leave its argument out.
+   *
+   * @param {Type} parameter
+   * @returns {Type[]}
+   */
+  #defaultOf(parameter) {
+    const declaration = parameter.getSymbol()?.declarations[0]?.resolve();
+    const node = declaration && Reflect.get(declaration, 'defaultType');
+    const type = node && this.#checker.getTypeFromTypeNode(node);
+    return type ? [type] : [];
   }
 
   /** @param {TsSymbol} symbol */

@@ -78,7 +78,7 @@ const scenarios = {
   },
   async tasks(signal) {
     const squares = recipes.tasks(etcd, 'squares');
-    const worker = await squares.work(({ input }) => input * input, { slots: crowd });
+    const worker = await squares.work(({ input }) => input * input, { concurrency: crowd });
     await times(async (at) => equal(await (await squares.submit(at, { signal })).result({ signal }), at * at));
     await worker.leave();
   },

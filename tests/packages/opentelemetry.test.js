@@ -29,7 +29,9 @@ const needed = /^npm install @opentelemetry\/\{(.*)\}$/m.exec(page)[1].split(','
 
 const file = { after };
 const cwd = newProject(file, await pack(file));
-before(() => outputOf([...npmInstall, ...needed.map((name) => `@opentelemetry/${name}@${versions[name]}`)], { cwd, env }));
+before(() =>
+  outputOf([...npmInstall, ...needed.map((name) => `@opentelemetry/${name}@${versions[name]}`)], { cwd, env }),
+);
 
 for (const program of ['quorate', 'etcd']) {
   test(`the spans of ${program} are children of the client's`, async (t) => {

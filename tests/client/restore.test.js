@@ -95,7 +95,8 @@ for (const program of ['etcd', 'quorate']) {
       deepEqual(changes, ['config/colour=green', 'config/lost=undefined']);
       ok((await waiting).isHeld);
       equal(resets.length, 1);
-      match(resets[0], detail);
+      // quorateutl gives every restored cluster a new id.
+      match(resets[0], program === 'quorate' ? /id has changed/ : detail);
     });
   }
 

@@ -1,10 +1,14 @@
 /** Changes the messages of a method on their way through the proxy. */
 import { type DescMessage, type DescMethod, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
-import type { ApiError } from '../../wire/errors.js';
+import { type ApiError, errors } from '../../wire/errors.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
+import { TxnRequest } from '../../wire/messages/txn-request.js';
 import { unaryRefusal } from '../../wire/proto/failure.js';
 import type { Namespace } from './namespace.js';
+
+/** Mapping makes several objects for each operation. A member's default limit is 128 in a list. */
+const operationsMax = 50_000;
 
 export interface Mapping {
   /** Returns an error if the request cannot be read. */
@@ -22,6 +26,8 @@ export class NamespaceMapping implements Mapping {
   }
 
   request(bytes: Bytes): Bytes | ApiError {
+    if (this.#method.name === 'Txn' && bytes.length > operationsMax && operationsIn(bytes) > operationsMax)
+      return errors.tooManyOps;
     return mapped(this.#method.input, bytes, (message) => this.#namespace.request(message));
   }
 
@@ -29,6 +35,19 @@ export class NamespaceMapping implements Mapping {
     const response = mapped(this.#method.output, bytes, (message) => this.#namespace.response(message));
     return response instanceof Uint8Array ? response : bytes;
   }
+}
+
+/** The compares and operations of a transaction, at any depth. */
+function operationsIn(bytes: Bytes): number {
+  const txn = new TxnRequest();
+  txn.decode(bytes, 0, bytes.length);
+  let count = 0;
+  const open = [txn];
+  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+    count += next.compare.length + next.success.length + next.failure.length;
+    for (const op of next.success.concat(next.failure)) if (op.kind === 'txn') open.push(op);
+  }
+  return count;
 }
 
 function mapped<Schema extends DescMessage>(

@@ -25,7 +25,7 @@ export function touchedSpans(path: KvPath, bytes: Bytes): readonly Span[] {
   for (let op = ops.pop(); op !== undefined; op = ops.pop()) {
     if (op.kind === 'txn') {
       for (const { key, rangeEnd } of op.compare) spans.push(new Span(key, rangeEnd));
-      ops.push(...op.success, ...op.failure);
+      for (const branch of [op.success, op.failure]) for (const inner of branch) ops.push(inner);
     } else if (op.kind === 'put') spans.push(new Span(op.key, noBytes));
     else if (op.kind !== 'empty') spans.push(new Span(op.key, op.rangeEnd));
   }

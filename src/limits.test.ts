@@ -79,6 +79,7 @@ const limits: Readonly<Record<string, number>> = {
   'a request of `quoratectl`': constant('src/cli/ctl/session', 'requestBytesMax'),
   'events that the gRPC proxy': constant('src/proxy/grpc/watch/watch-method', 'windowBytesMax'),
   'messages inside': constant('src/wire/proto/well-typed', 'depthMax'),
+  'all compares': constant('src/proxy/grpc/mapping', 'operationsMax'),
   'the members of': constant('src/cli/dev/options', 'membersMax'),
 };
 

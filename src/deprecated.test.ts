@@ -28,7 +28,9 @@ const names = ['src/index.ts', ...sources]
 
 /** Many of the names are also English words, so only code counts, without its comments and strings. */
 function deprecatedIn(path: string, text: string): string[] {
-  const code = path.endsWith('.md') ? (text.match(/^```.*?^```$|`[^`\n]+`/gms) ?? []) : [text];
+  // Errors keep their old `name`, and a page must be able to say so.
+  const page = text.replace(/`name` is [^.]*/g, '');
+  const code = path.endsWith('.md') ? (page.match(/^```.*?^```$|`[^`\n]+`/gms) ?? []) : [text];
   const pieces = code.filter((piece) => !/^```(?![jt]s\n)/.test(piece));
   const bare = pieces.map((piece) => piece.replace(/\/\*.*?\*\/|\/\/[^\n]*|'[^'\n]*'|"[^"\n]*"/gs, '')).join('\n');
   const words = new Set(bare.match(/\w+/g));

@@ -53,6 +53,7 @@ for (const [name, manager] of Object.entries(managers)) {
     await outputOf([...tool, ...manager.install], options);
     const command = (...words) => [...tool, ...manager.run, ...words];
     equal(await outputOf(command('node', 'all.mjs'), options), 'ok\n');
+    equal(await outputOf(command('node', 'dependencies.cjs'), options), 'ok\n');
 
     const url = await startServer(t, command('quorate'), options);
     equal(await outputOf(command('node', 'client.mjs', url), options), 'ok\n');

@@ -30,7 +30,7 @@ export function applyV2(request: V2Request, parts: MachineParts): Outcome | Work
 function applyValid(request: V2Request, { v2, kv, store }: MachineParts): Outcome | Work<Outcome> {
   if (request.method === 'SYNC')
     return after(v2.expire(millisecondsOf(request.time), kv.budget), outcomeOf(store.revision));
-  const outcome = outcomeOf(store.revision, write(v2, request));
+  const outcome = outcomeOf(store.revision, writeV2(v2, request));
   const rest = v2.sweep(kv.budget);
   return rest === undefined ? outcome : after(rest, outcome);
 }
@@ -63,7 +63,7 @@ function* after(work: Work<void>, outcome: Outcome): Work<Outcome> {
 
 const millisecondsOf = (time: bigint): number => Number(time / nsPerMs);
 
-function write(store: V2Store, request: V2Request): Answer {
+export function writeV2(store: V2Store, request: V2Request): Answer {
   const { method, path, prevValue, prevIndex, prevExist, expiration } = request;
   const nowMs = millisecondsOf(request.time);
   const comparison = { prevValue, prevIndex };

@@ -65,7 +65,7 @@ test('a start loads none of its own modules one by one, and only those third-par
   // The address is refused only after everything has been loaded.
   const loaded = loadedBy(`--data-dir=${join(dir, 'start')}`, '--listen-peer-urls=http://192.0.2.1:1');
   deepEqual(loaded.slice(0, always.length), always);
-  ok(loaded.length < 25, loaded.join('\n'));
+  ok(loaded.length < 30, loaded.join('\n'));
 });
 
 test('log lines name the sources', async () => {

@@ -10,20 +10,31 @@ import type { V2Request } from '../wire/messages/v2-request.js';
 import { MembershipBook, type MembershipRecord } from './book.js';
 import { decodeMember, encodeMember } from './member.js';
 
-interface Node {
-  readonly Value?: string;
-  readonly Children?: Readonly<Record<string, Node>> | null;
+export interface OldNode {
+  readonly Path: string;
+  readonly CreatedIndex: number | string;
+  readonly ModifiedIndex: number | string;
+  /** RFC 3339. The year 1 means never. */
+  readonly ExpireTime: string;
+  readonly Value: string;
+  /** Null for a file. */
+  readonly Children: Readonly<Record<string, OldNode>> | null;
 }
 
 export interface OldStore {
   readonly members: MembershipBook;
   /** Whether it has keys or users of the v2 API. */
   readonly hasClientData: boolean;
+  /** The directories of those keys and users. */
+  readonly clientNodes: readonly OldNode[];
+  /** Counts all changes, also those of members. */
+  readonly index: number;
 }
 
 /** Reads the data of a `.snap` file. Returns undefined if it holds no store. */
 export function readOldStore(data: Bytes): OldStore | undefined {
-  const root = (parseJson(text(data)) as { readonly Root?: Node } | null | undefined)?.Root;
+  const store = parseJson(text(data)) as { readonly Root?: OldNode; readonly CurrentIndex?: number } | null | undefined;
+  const root = store?.Root;
   if (root === undefined) return undefined;
   const cluster = childrenOf(childrenOf(root)['0']);
   const members = new MembershipBook(Number.POSITIVE_INFINITY);
@@ -36,12 +47,14 @@ export function readOldStore(data: Bytes): OldStore | undefined {
     members.load(buckets.membersRemoved, hex, utf8(''));
   if (cluster.version?.Value) members.load(buckets.cluster, clusterVersionKey, utf8(cluster.version.Value));
   const { 1: keys, 2: users } = childrenOf(root);
-  return { members, hasClientData: Object.keys(childrenOf(keys)).length > 0 || hasFile(users) };
+  const hasClientData = Object.keys(childrenOf(keys)).length > 0 || hasFile(users);
+  const clientNodes = [keys, users].filter((node) => node !== undefined);
+  return { members, hasClientData, clientNodes, index: Number(store?.CurrentIndex ?? 0) };
 }
 
-const childrenOf = (node: Node | undefined): Readonly<Record<string, Node>> => node?.Children ?? {};
+const childrenOf = (node: OldNode | undefined): Readonly<Record<string, OldNode>> => node?.Children ?? {};
 
-const hasFile = (node: Node | undefined): boolean =>
+const hasFile = (node: OldNode | undefined): boolean =>
   Object.values(childrenOf(node)).some((child) => !child.Children || hasFile(child));
 
 function tableIn(json = ''): Readonly<Record<string, unknown>> {
@@ -51,7 +64,7 @@ function tableIn(json = ''): Readonly<Record<string, unknown>> {
 
 /** Whether an old etcd's request changes the keys or the users of clients. Directories for users are made unasked. */
 export const changesClientData = ({ method, path, isDirectory }: V2Request): boolean =>
-  method !== 'QGET' && (path.startsWith('/1/') || (path.startsWith('/2/') && !isDirectory));
+  method !== 'QGET' && (/^\/1(\/|$)/.test(path) || (path.startsWith('/2/') && !isDirectory));
 
 /** Applies an old etcd's request if it publishes a member or sets the cluster's version. */
 export function applyOldRequest(

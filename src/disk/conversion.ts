@@ -19,6 +19,7 @@ import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
 import { MembershipBook } from '../cluster/book.js';
 import { loadMembers } from '../member/recorded-members.js';
+import { replayMembers } from '../member/trusted-members.js';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { BoltFault } from '../wire/bolt/format.js';
@@ -28,10 +29,10 @@ import { DamagedFile } from './damage.js';
 import { DatabaseFile } from './database-file.js';
 import { NodeDisk } from './disk.js';
 import { databaseIn, keepGoOut } from './go-data-dir.js';
-import { importGoState, refuseV2Data } from './go-state.js';
+import { checkV2Data, importGoState, importV2Data, type V2Wishes } from './go-state.js';
 import { makeDurableFolders } from './make-folders.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
-import { recoveredOf } from './member-log.js';
+import { identityOf, recoveredOf } from './member-log.js';
 import { renameNow, syncFolderNow } from './platform.js';
 import { metaRecord } from './rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
@@ -43,7 +44,7 @@ import { checkCatalog } from './values/stopped-catalog.js';
 import { openStoredValues, type StoredValues } from './values/stored-values.js';
 import { logExists } from './wal.js';
 
-interface Conversion {
+interface Conversion extends V2Wishes {
   readonly dataDir: string;
   /** The folder of the log. */
   readonly walDir: string;
@@ -86,11 +87,11 @@ async function convertInPlace(conversion: Conversion): Promise<void> {
   const [values, original] = [valuesFolderOf(dataDir), originalOf(dataDir)];
   const [newValues, newOriginal] = [`${values}.new`, `${original}.new`];
   try {
-    refuseV2Data(dataDir, recoveredOf(wal));
+    const hasV2 = checkV2Data(dataDir, recoveredOf(wal), conversion);
     for (const left of [newValues, newOriginal]) rmSync(left, { recursive: true, force: true });
     checkRoom(conversion, wal);
     log.info('converting the data directory of etcd', { 'data-dir': dataDir });
-    await untilFailure(() => fill(newValues, conversion, wal));
+    await untilFailure(() => fill(newValues, conversion, { wal, hasV2 }));
     copyOriginal(newOriginal, conversion, wal);
     settleReplacement(values);
     replaceFolder(newOriginal, original);
@@ -150,7 +151,12 @@ function contentBytesOf(path: string): number {
   }
 }
 
-async function fill(folder: string, { dataDir, walDir, log }: Conversion, wal: OpenWal): Promise<void> {
+async function fill(
+  folder: string,
+  conversion: Conversion,
+  { wal, hasV2 }: { readonly wal: OpenWal; readonly hasV2: boolean },
+): Promise<void> {
+  const { dataDir, walDir, log } = conversion;
   let reportAtMs = performance.now() + progressEveryMs;
   const progress = (done: number, total: number) => {
     if (performance.now() < reportAtMs) return;
@@ -170,7 +176,9 @@ async function fill(folder: string, { dataDir, walDir, log }: Conversion, wal: O
         databaseIn(dataDir),
         `it stops at entry ${applied}, but the log begins after entry ${index}`,
       );
-    refuseTooOld(values, dataDir);
+    if (conversion.forceNewCluster !== true) refuseTooOld(values, dataDir, wal);
+    if (hasV2)
+      await importV2Data({ dataDir, log: recoveredOf(wal), self: identityOf(wal).memberId }, values, conversion);
   } finally {
     await values.close();
   }
@@ -178,9 +186,14 @@ async function fill(folder: string, { dataDir, walDir, log }: Conversion, wal: O
 }
 
 /** Members of etcd 3.4 stop for good at the first entry that a later version proposes. */
-function refuseTooOld(values: StoredValues, dataDir: string): void {
+function refuseTooOld(values: StoredValues, dataDir: string, { entries }: OpenWal): void {
   const members = new MembershipBook(Number.POSITIVE_INFINITY);
   loadMembers(values, members);
+  const applied = readRecordedNumber(values, appliedKey);
+  replayMembers(
+    members,
+    entries.filter(({ index }) => index > applied),
+  );
   if (members.list().length <= 1 || !/^3\.[1-4]\./.test(members.version ?? '')) return;
   throw new Unservable(
     `${dataDir} belongs to a cluster of version ${members.version}, whose other members would crash beside this one; nothing was changed`,

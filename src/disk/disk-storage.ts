@@ -24,6 +24,7 @@ import { dataFormat, recordFormat } from './data-format.js';
 import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
 import { hasGoDatabase } from './go-data-dir.js';
+import type { V2Wishes } from './go-state.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
@@ -37,7 +38,7 @@ import { checkCatalog } from './values/stopped-catalog.js';
 import { committed, type StoredValues } from './values/stored-values.js';
 import { diskFailedExitCode, logExists } from './wal.js';
 
-export interface DiskStorageOptions {
+export interface DiskStorageOptions extends V2Wishes {
   readonly dir: string;
   /** Empty: inside the data directory. */
   readonly walDir: string;
@@ -60,7 +61,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const dir = join(options.dir, '.');
   const directory = resolve(logFolderOf({ dataDir: dir, walDir: options.walDir }));
   const isNew = !logExists(directory);
-  if (hasGoDatabase(dir)) await leaveEtcd({ dataDir: dir, walDir: directory, log });
+  if (hasGoDatabase(dir)) await leaveEtcd({ ...options, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir)));
   if (isNew && applied > 0) throw withoutLog(directory);
   const made = isNew ? metadataBytes(await identity()) : undefined;

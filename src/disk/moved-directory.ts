@@ -12,7 +12,7 @@ import { dirname, join } from 'node:path';
 import { text, utf8 } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
 import { Replay } from '../member/replay.js';
-import { appliedKey, buckets, clusterVersionKey, readRecordedNumber } from '../mvcc/buckets.js';
+import { appliedKey, buckets, clusterVersionKey, readRecordedNumber, v2OpenKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { makeDataDirectory } from '../wire/wal/data-directory.js';
 import { parseSegmentName } from '../wire/wal/format.js';
@@ -21,7 +21,7 @@ import type { WalMetadata } from '../wire/wal/records.js';
 import { recordFormat } from './data-format.js';
 import { NodeDisk } from './disk.js';
 import { isGoDataDir, keepGoOut } from './go-data-dir.js';
-import { refuseV2Data } from './go-state.js';
+import { checkV2Data, importV2Data } from './go-state.js';
 import { logFolderOf, snapFolderOf } from './member-folders.js';
 import { identityOf, recoveredOf } from './member-log.js';
 import { isVacant, makeDirectory } from './new-directory.js';
@@ -39,6 +39,8 @@ export interface MoveOptions {
   /** Must not exist, or be empty. */
   readonly to: string;
   readonly progress: Progress;
+  /** `adopt` keeps the keys and users of the v2 API. Without it, it refuses a directory that has some. */
+  readonly servesV2?: boolean;
 }
 
 export interface Moved {
@@ -48,18 +50,21 @@ export interface Moved {
   readonly last: number;
   /** Such as `3.5.0`. Older servers cannot start on the result. */
   readonly clusterVersion: string | undefined;
+  readonly hasV2Store: boolean;
 }
 
 /** Rejects with a reason in one line, and then leaves nothing behind. */
 export async function adopt(options: MoveOptions): Promise<Moved> {
   if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not the data directory of a Go etcd`);
   return move(options, async (log, folders, dataDir) => {
-    refuseV2Data(options.from, recoveredOf(log));
+    const hasV2 = checkV2Data(options.from, recoveredOf(log), options);
     recordFormat(dataDir);
     keepGoOut(dataDir);
     const place = { dataDir: options.from, scratch: folders.values };
     const values = await copyValues(place, recoveredOf(log), options.progress);
     try {
+      const source = { dataDir: options.from, log: recoveredOf(log), self: identityOf(log).memberId };
+      if (hasV2) await importV2Data(source, values, {});
       return stateOf(values);
     } finally {
       await values.close();
@@ -86,11 +91,15 @@ export async function exportDirectory(options: MoveOptions): Promise<Moved> {
   });
 }
 
-type State = Pick<Moved, 'applied' | 'clusterVersion'>;
+type State = Pick<Moved, 'applied' | 'clusterVersion' | 'hasV2Store'>;
 
 function stateOf(values: ValueStore): State {
   const version = values.getRecord(buckets.cluster, utf8(clusterVersionKey));
-  return { applied: readRecordedNumber(values, appliedKey), clusterVersion: version && text(version) };
+  return {
+    applied: readRecordedNumber(values, appliedKey),
+    clusterVersion: version && text(version),
+    hasV2Store: values.getRecord(buckets.v2, v2OpenKey) !== undefined,
+  };
 }
 
 type Convert = (log: OpenWal, folders: ReturnType<typeof makeDataDirectory>, dataDir: string) => Promise<State>;

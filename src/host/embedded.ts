@@ -52,7 +52,16 @@ export async function startEmbedded(
     if (dir === 'memory') return memoryStorage(await identity());
     lock = await takeDataDir(dir, log);
     return diskStorage(
-      { dir, walDir: '', unsafeNoFsync: false, walsMax: 5, snapshotsMax: 5, log, counters: counters.disk },
+      {
+        dir,
+        servesV2: options.member?.servesV2,
+        walDir: '',
+        unsafeNoFsync: false,
+        walsMax: 5,
+        snapshotsMax: 5,
+        log,
+        counters: counters.disk,
+      },
       identity,
     );
   };

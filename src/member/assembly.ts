@@ -34,6 +34,7 @@ import { LeaseDuties } from './duties/lease-duties.js';
 import { Reconfiguration } from './duties/reconfiguration.js';
 import { StorageVersion } from './duties/storage-version.js';
 import { V2Duties } from './duties/v2-duties.js';
+import { withoutCarriedV2 } from './old-v2-store.js';
 import type { MemberOptions } from './options.js';
 import type { Peers } from './peers.js';
 import { found, raftNode } from './raft-node.js';
@@ -129,7 +130,7 @@ function coreOf(
   const { world, log } = parts;
   const { values } = world;
   const nowMs = () => world.nowMs();
-  const recovered = withoutTornStart(parts.recovered);
+  const recovered = withoutCarriedV2(withoutTornStart(parts.recovered), values);
   const { tokenLifetimeMs: lifetimeMs } = options;
   const tokens = parts.tokens ?? new SimpleTokens({ lifetimeMs, nowMs, random: (below) => world.random(below) });
   const state = new ReplicatedState(options, { ...parts, values, counters, tokens });

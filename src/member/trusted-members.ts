@@ -31,7 +31,7 @@ import { emptyConfState } from '../raft/memory-storage.js';
 import { InternalRaftRequest, v2Field } from '../wire/messages/raft-request.js';
 import { decodeV2Request, type V2Request } from '../wire/messages/v2-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import { type ConfState, type Entry, entryType } from '../wire/raftpb/types.js';
+import { type ConfChange, type ConfState, type Entry, entryType } from '../wire/raftpb/types.js';
 import { decodeConfState, encodeConfState } from './conf-state-record.js';
 import { loadMembers } from './recorded-members.js';
 
@@ -126,17 +126,23 @@ function replayedMembers({ image, entries }: History): MembershipBook | undefine
   if (image === undefined) return undefined;
   const book = image === 'fresh' ? new MembershipBook(Number.POSITIVE_INFINITY) : readOldStore(image)?.members;
   if (book === undefined || (image !== 'fresh' && book.list().length === 0)) return undefined;
+  replayMembers(book, entries);
+  return book;
+}
+
+export function replayMembers(book: MembershipBook, entries: readonly Entry[]): void {
   for (const entry of entries) {
     if (entry.type === entryType.normal) replayRequest(book, requestIn(entry));
     else applyChange(book, entry);
   }
-  return book;
 }
 
-/** A change that the book refuses has no effect, here as when the entry is applied. */
-export function applyChange(members: MembershipBook, entry: Entry): void {
+/** Returns the change, unless the book refuses it. It then has no effect, here as when the entry is applied. */
+export function applyChange(members: MembershipBook, entry: Entry): ConfChange | undefined {
   const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
-  if (change !== undefined && !isV2(change) && members.refusal(change) === undefined) members.apply(change);
+  if (change === undefined || isV2(change) || members.refusal(change) !== undefined) return undefined;
+  members.apply(change);
+  return change;
 }
 
 function replayRequest(book: MembershipBook, request: InternalRaftRequest | undefined): void {
@@ -153,13 +159,13 @@ function replayRequest(book: MembershipBook, request: InternalRaftRequest | unde
 
 const bodyOf = ({ bytes, start, end }: InternalRaftRequest): Bytes => bytes.subarray(start, end);
 
-function requestIn({ type, data }: Entry): InternalRaftRequest | undefined {
+export function requestIn({ type, data }: Entry): InternalRaftRequest | undefined {
   if (type !== entryType.normal || data.length === 0) return undefined;
   const request = new InternalRaftRequest();
   return request.decode(data, 0, data.length) === decodeFailure.none ? request : undefined;
 }
 
-function oldRequestIn(request: InternalRaftRequest | undefined): V2Request | undefined {
+export function oldRequestIn(request: InternalRaftRequest | undefined): V2Request | undefined {
   const decoded = request?.field === v2Field ? decodeV2Request(request.bytes, request.start, request.end) : undefined;
   return decoded?.isForeign === true ? decoded : undefined;
 }

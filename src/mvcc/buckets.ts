@@ -26,6 +26,7 @@
  *     ─────────────────  ───────────────────────  ───────────────────────────  ─────────────────────────────────
  *     v2                 (see v2/records.ts)      events and nodes             v2/records.ts
  *     local              "skippedEntries"         text: marks of log entries   member/skipped-entries.ts
+ *                        "carriedV2"              number: an index of the log  member/old-v2-store.ts
  *                        "indexCheckpoint"        checksum                     disk/saved-index.ts
  *
  * The bucket `key` exists only in databases in etcd's format, which are snapshots and backups. The value store keeps
@@ -91,6 +92,7 @@ export const v2TakenKey = utf8('taken');
 
 // Keys in `local`.
 export const skippedEntriesKey = utf8('skippedEntries');
+export const carriedV2Key = utf8('carriedV2');
 export const savedIndexKey = utf8('indexCheckpoint');
 
 /** Reads a record that is a number. Returns 0 if there is none. */

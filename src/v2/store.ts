@@ -147,6 +147,15 @@ export class V2Store {
     return [...(node.children?.values() ?? [])].filter(({ isHidden }) => !isHidden).map(({ name }) => name);
   }
 
+  get root(): Node {
+    return this.#tree.root;
+  }
+
+  /** Adds a node of another store, with its indexes. Its directory must have been added before. */
+  place(node: Node): void {
+    this.#tree.add(node, this.#tree.nearest(node.path));
+  }
+
   /** Creates a file or a directory that must not exist. */
   create(write: Write): Answer {
     return this.stats.counted('create', this.#put('create', write, escaped(write.value)));

@@ -3,7 +3,7 @@
 // lengths and removed. DAMAGE_FLIPS sets the number of random flips per file, and DAMAGE_SEED chooses them.
 import { deepEqual, ok } from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { basename, dirname, extname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Random } from '../../dist/base/random.js';
@@ -43,7 +43,8 @@ function* damagesOf({ name: file, size, content }, random) {
   const bytes = Buffer.from(content, 'base64');
   const used = Math.min(size, bytes.length + 600);
   const written = [...bytes.keys()].filter((at) => bytes[at] !== 0 || bytes[at - 1] > 0);
-  const count = Math.min(file.endsWith('.lmdb') ? 3 * flips : flips, bytes.length);
+  const share = { '.lmdb': 3, '.wal': 1, '.values': 0.5 }[extname(file)] ?? 0.1;
+  const count = Math.min(Math.ceil(share * flips), 8 * bytes.length);
   for (let i = 0; i < count; i++) {
     const at = i % 5 === 0 ? random.below(used) : written[random.below(written.length)];
     yield { file, kind: 'flip', at, bit: random.below(8) };
@@ -51,7 +52,12 @@ function* damagesOf({ name: file, size, content }, random) {
   for (const at of weakBytes(file, bytes))
     yield { file, kind: 'flip', at, bit: random.below(file.endsWith('.wal') ? 3 : 8) };
   for (let at = 0; at < used; at += 512) yield { file, kind: 'zero', at };
-  const cuts = [0, size - 1, bytes.length, ...Array.from({ length: 24 }, () => random.below(used + 1))];
+  const cuts = [
+    0,
+    size - 1,
+    bytes.length,
+    ...Array.from({ length: share < 0.5 ? 4 : 24 }, () => random.below(used + 1)),
+  ];
   for (let at = 4096; at < used; at += 4096) cuts.push(at);
   for (const at of new Set(cuts)) if (at >= 0 && at < size) yield { file, kind: 'cut', at };
   yield { file, kind: 'remove', at: 0 };

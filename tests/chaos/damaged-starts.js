@@ -35,7 +35,9 @@ function writeDamaged(dir, { file, kind, at, bit = 0 }) {
     writeSync(descriptor, bytes);
     if (name === file && kind === 'flip') writeSync(descriptor, Buffer.of((bytes[at] ?? 0) ^ (1 << bit)), 0, 1, at);
     if (name === file && kind === 'zero') writeSync(descriptor, Buffer.alloc(512), 0, 512, at);
-    ftruncateSync(descriptor, name === file && kind === 'cut' ? at : size);
+    // A sound log needs no more of its 64 MB of zeroes, which take long to read.
+    const whole = name !== file && name.endsWith('.wal') ? bytes.length + 512 : size;
+    ftruncateSync(descriptor, name === file && kind === 'cut' ? at : whole);
     closeSync(descriptor);
   }
 }

@@ -6,6 +6,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { cpSync, existsSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { startCluster } from '../harness/cluster.js';
 import { killAtEachStep, serves } from '../harness/kill-points.js';
 import { Member, startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
@@ -106,8 +107,8 @@ const untilAccepted = (what, ask) =>
   );
 
 /** Adds a member as a learner, and promotes it. */
-async function grow(t, members, program) {
-  const flags = [...quick, '--initial-cluster-state=existing'];
+async function grow(t, members, program, more = []) {
+  const flags = [...quick, ...more, '--initial-cluster-state=existing'];
   const next = await Member.create(t, { program, name: `m${members.length}`, flags });
   const { cluster } = members[0].connect();
   await untilAccepted('the learner to be added', () => cluster.add([next.peerUrl], { isLearner: true }));
@@ -249,19 +250,97 @@ for (const [where, puts] of [
   ['its log', 0],
   ['its snapshot', 50],
 ]) {
-  test(`a v2 key in ${where} is refused by a start and by adopt`, async (t) => {
+  test(`a v2 key in ${where} is refused without --enable-v2, by a start and by adopt`, async (t) => {
     const member = await startMember(t, { program: 'etcd-3.5', flags: [...quick, '--enable-v2'] });
     ok((await fetch(`${member.url}/v2/keys/network?value=precious`, { method: 'PUT' })).ok);
     for (let i = 0; i < puts; i++) await call(member.url, 'put', { key: 'YQ==' });
     await member.stop();
     const before = ofEtcd(member.dataDir);
-    member.program = 'quorate';
+    Object.assign(member, { program: 'quorate', flags: quick });
     equal(await serves(member), false);
     const adopted = await run(commandOf('quorateutl', 'adopt', member.dataDir, '--data-dir', join(tempDir(t), 'new')));
     for (const said of [member.process.tail, adopted.stderr]) match(said, /keys or users of the v2 API.*docs\/v2.md/);
     deepEqual(ofEtcd(member.dataDir), before);
   });
 }
+
+const v2 = (member, method, path, auth) => {
+  const headers = auth === undefined ? {} : { authorization: `Basic ${btoa(auth)}` };
+  return fetch(`${member.url}/v2/${path}`, { method, headers });
+};
+
+/** A TTL counts down, and we have milliseconds where etcd has nanoseconds. */
+async function v2Keys(member, auth) {
+  const answer = await v2(member, 'GET', 'keys/?recursive=true&sorted=true', auth);
+  const revive = (name, value) => (name === 'ttl' ? undefined : name === 'expiration' ? Date.parse(value) : value);
+  return [JSON.parse(await answer.text(), revive), await (await v2(member, 'GET', 'keys/_hidden', auth)).json()];
+}
+
+async function fillV2(member, round) {
+  const put = async (path) => (await v2(member, 'PUT', `keys/${path}`)).json();
+  await put(`brief?value=x&ttl=1`);
+  for (const path of ['_hidden?value=h', `dir${round}/é?value=<%00>`, `timed${round}?dir=true&ttl=9000`])
+    await put(path);
+  await v2(member, 'POST', 'keys/?value=queued');
+  await put('gone/a/b?value=x');
+  await v2(member, 'DELETE', 'keys/gone?recursive=true');
+  await waitFor('a key to expire', async () => !(await v2(member, 'GET', 'keys/brief')).ok);
+  await call(member.url, 'put', { key: 'YQ==' });
+  const { node } = await put('swapped?value=old&ttl=9000');
+  await put(`swapped?value=new${round}&ttl=8000&prevIndex=${node.modifiedIndex}`);
+  await put(`swapped?value=wrong&prevIndex=${node.modifiedIndex}`);
+}
+
+for (const [program, count, rounds] of [
+  ['etcd-3.4', 1000, 1],
+  ['etcd-3.4', 20, 3],
+  ['etcd-3.5', 1000, 1],
+  ['etcd-3.5', 20, 3],
+]) {
+  test(`v2 keys and users of ${program} are carried over, ${count > 20 ? 'from its log' : 'from a snapshot'}`, async (t) => {
+    const flags = [`--snapshot-count=${count}`, '--enable-v2'];
+    const member = await startMember(t, { program, name: 'm0', flags });
+    const { member: learner } = await call(member.url, 'memberAdd', {
+      peerURLs: ['http://127.0.0.1:1'],
+      isLearner: true,
+    });
+    await call(member.url, 'memberRemove', { ID: learner.ID });
+    for (let round = 0; round < rounds; round++) await fillV2(member, round);
+    const json = { method: 'PUT', headers: { 'content-type': 'application/json' } };
+    ok((await fetch(`${member.url}/v2/auth/users/root`, { ...json, body: '{"user":"root","password":"pw"}' })).ok);
+    ok((await v2(member, 'PUT', 'auth/enable')).ok);
+    const keys = await v2Keys(member);
+    await member.stop('SIGKILL');
+    member.program = 'quorate';
+    for (let start = 0; start < 2; start++) {
+      await member.stop('SIGKILL');
+      await member.start().ready();
+      deepEqual(await v2Keys(member), keys);
+    }
+    const users = async (auth) => (await v2(member, 'GET', 'auth/users', auth)).status;
+    deepEqual([await users(), await users('root:wrong'), await users('root:pw')], [401, 401, 200]);
+    const members = [member];
+    await grow(t, members, 'quorate', ['--enable-v2']);
+    deepEqual(await v2Keys(members[1]), keys);
+    await waitFor('a write', async () => (await v2(members[1], 'PUT', 'keys/new?value=1')).ok);
+  });
+}
+
+test('v2 keys of a cluster are kept only by a member that goes on alone', async (t) => {
+  const flags = [...quick, '--enable-v2'];
+  const { members } = await startCluster(t, { programs: ['etcd-3.5', 'etcd-3.5'], flags });
+  const [member] = members;
+  await fillV2(member, 0);
+  await call(member.url, 'put', { key: 'YQ==' });
+  const keys = await v2Keys(member);
+  for (const each of members) await each.stop();
+  member.program = 'quorate';
+  equal(await serves(member), false);
+  match(member.process.tail, /only a member that goes on alone can keep.*--force-new-cluster/);
+  member.flags = [...flags, '--force-new-cluster'];
+  await member.start().ready();
+  deepEqual(await v2Keys(member), keys);
+});
 
 test('a disk without room is refused', { skip: process.getuid() !== 0 }, async (t) => {
   const dir = tempDir(t);

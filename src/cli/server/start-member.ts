@@ -61,6 +61,8 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
           {
             dir: config.dataDir,
             walDir: config.walDir,
+            servesV2: config.enableV2,
+            forceNewCluster: config.forceNewCluster,
             unsafeNoFsync: config.unsafeNoFsync,
             walsMax: config.maxWals,
             snapshotsMax: config.maxSnapshots,

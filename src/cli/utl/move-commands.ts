@@ -5,8 +5,8 @@ import { Unservable } from '../../base/unservable.js';
 import { visibleText } from '../../base/visible-text.js';
 import { shortVersion } from '../../cluster/version.js';
 import { adopt, exportDirectory, type Moved, type MoveOptions } from '../../disk/moved-directory.js';
-import type { Command } from '../command-tree.js';
-import { text } from '../flags.js';
+import type { Command, CommandFlag } from '../command-tree.js';
+import { on, text } from '../flags.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { refusalOf, walDirFlag } from './stopped-directory.js';
@@ -16,6 +16,7 @@ export const adoptCommand = moveCommand({
   short: 'Makes a data directory for Quorate from that of a stopped Go etcd',
   program: 'quorate',
   move: adopt,
+  flags: [on('enable-v2', 'Keep the keys and users of the v2 API')],
 });
 
 export const exportCommand = moveCommand({
@@ -23,6 +24,7 @@ export const exportCommand = moveCommand({
   short: 'Makes a data directory for a Go etcd from that of a stopped Quorate member',
   program: 'etcd',
   move: exportDirectory,
+  flags: [],
 });
 
 interface Move {
@@ -30,14 +32,15 @@ interface Move {
   readonly short: string;
   /** The program that can start on the result. */
   readonly program: string;
+  readonly flags: readonly CommandFlag[];
   readonly move: (options: MoveOptions) => Promise<Moved>;
 }
 
-function moveCommand({ name, short, program, move }: Move): Command {
+function moveCommand({ name, short, program, move, flags }: Move): Command {
   return {
     use: `${name} <data dir> --data-dir {output dir}`,
     short,
-    flags: [text('data-dir', 'Path to the output data directory'), walDirFlag],
+    flags: [text('data-dir', 'Path to the output data directory'), walDirFlag, ...flags],
     async run(args, flags, output) {
       const [from] = args;
       const to = flags.get('data-dir') ?? '';
@@ -53,15 +56,21 @@ function moveCommand({ name, short, program, move }: Move): Command {
       if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
       const line = new ProgressLine(`writing ${to}`);
       try {
-        const { identity, applied, last, clusterVersion } = await move({
+        const { identity, applied, last, clusterVersion, hasV2Store } = await move({
           from,
           walDir: flags.get('wal-dir') ?? '',
           to,
           progress: line.report,
+          servesV2: flags.get('enable-v2') === 'true',
         });
         line.end();
+        const isV2Left = program === 'etcd' && hasV2Store;
         const rest = last > applied ? `, and applies log entries ${applied + 1} to ${last} when it starts` : '';
-        output.out(`${to} has member ${idToHex(identity.memberId)} with all its data${rest}\n`);
+        output.out(
+          `${to} has member ${idToHex(identity.memberId)} with ${isV2Left ? 'its v3' : 'all its'} data${rest}\n`,
+        );
+        if (isV2Left)
+          output.out('etcd cannot read our v2 store: copy its keys while this member runs. See docs/v2.md.\n');
         output.out(`Start it with the flags that it had: ${program} --data-dir ${to} ...\n`);
         if (program === 'etcd' && clusterVersion !== undefined)
           output.out(

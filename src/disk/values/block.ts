@@ -6,9 +6,10 @@
  *
  * Numbers are little-endian. The checksum (CRC-32C) covers everything after it. Revisions ascend within a block.
  */
-import { crc32c } from '@node-rs/crc32';
+
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import { checksum } from '../checksum.js';
 
 export const blockHeaderBytes = 8;
 export const rowHeaderBytes = 16;
@@ -102,7 +103,7 @@ export class Block {
   isWhole(): boolean {
     if (this.end - this.start < blockHeaderBytes) return false;
     if (this.#view.getUint32(this.start + 4, true) !== this.end - this.start - blockHeaderBytes) return false;
-    return crc32c(this.bytes.subarray(this.start + 4, this.end)) === this.#view.getUint32(this.start, true);
+    return checksum(this.bytes, this.start + 4, this.end, 0) === this.#view.getUint32(this.start, true);
   }
 }
 
@@ -178,7 +179,7 @@ export class BlockWriter {
   /** Adds the checksum to the current block and starts the next one directly behind it. */
   finish(): void {
     this.view.setUint32(this.start + 4, this.length - blockHeaderBytes, true);
-    this.view.setUint32(this.start, crc32c(this.slab.subarray(this.start + 4, this.end)), true);
+    this.view.setUint32(this.start, checksum(this.slab, this.start + 4, this.end, 0), true);
     this.start = this.end;
     this.end += blockHeaderBytes;
     this.rows = 0;

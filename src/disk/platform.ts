@@ -109,6 +109,8 @@ interface LockLibrary {
 let lockLibrary: LockLibrary | string | undefined;
 
 function loadLockLibrary(): LockLibrary | string {
+  // The library calls functions of libuv. Deno lacks them, and the first call would end the process.
+  if ('deno' in process.versions) return 'the package fs-native-extensions does not work in Deno';
   try {
     return createRequire(import.meta.url)('fs-native-extensions') as LockLibrary;
   } catch (cause) {

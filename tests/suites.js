@@ -72,6 +72,98 @@ export const suites = [
     proves: 'a first start converts the directory of etcd 3.4 to 3.7, with the members that etcd would find',
   },
   {
+    name: 'certificates',
+    args: nodeTest('tests/differential/certificates.test.js'),
+    needs: ['go'],
+    parallel: true,
+    proves: 'thousands of generated chains get the verdict of Go, and hundreds the same alerts in handshakes',
+  },
+  {
+    name: 'certificates-in-programs',
+    args: nodeTest('tests/e2e/certificates.test.js'),
+    needs: ['go'],
+    proves: "members, proxies and clients judge certificates by Go's rules on each of their TLS sides",
+  },
+  {
+    name: 'guards',
+    args: [...nodeTest('tests/guards/cluster.test.js'), 'tests/guards/programs.test.js'],
+    needs: ['go'],
+    proves:
+      'certificates promote at followers, passwords work without a quorum, and no program shows a secret or opens a debugger',
+  },
+  {
+    name: 'limits',
+    args: [
+      '--test',
+      '--test-concurrency=1',
+      '--test-reporter=spec',
+      ...['refusals', 'slow-readers', 'native-packages', 'checksum-fallback', 'proxy-refusals'].map(
+        (name) => `tests/limits/${name}.test.js`,
+      ),
+    ],
+    needs: [],
+    proves:
+      'with 256 MiB of memory, input beyond a limit is refused and slow readers are served; a missing binary is named',
+  },
+  {
+    name: 'network',
+    args: ['tests/network/run.js'],
+    needs: ['go', 'unshare', 'ip', 'mount'],
+    proves: 'names, wildcard listeners and HTTP proxies work as in etcd, and a silent name delays nothing else',
+  },
+  {
+    name: 'client-restore',
+    args: nodeTest('tests/client/restore.test.js'),
+    needs: ['go'],
+    proves:
+      'a running client notices restores of Go etcd and Quorate, mistakes nothing else for one, and logs in again',
+  },
+  {
+    name: 'recipes-survive',
+    args: nodeTest('tests/chaos/recipes-survive.test.js'),
+    needs: ['go'],
+    proves: 'every recipe goes on after a restore, an expired token and a changed password, on Go etcd and Quorate',
+  },
+  {
+    name: 'ecosystem',
+    args: nodeTest('tests/packages/ecosystem.test.js'),
+    needs: ['npm'],
+    proves:
+      'the packages work with pnpm, Yarn, Vitest, Jest, Vite and esbuild, pass publint and attw, and their examples run',
+  },
+  {
+    name: 'runtimes',
+    args: nodeTest('tests/packages/runtimes.test.js'),
+    needs: ['npm'],
+    proves: 'programs, members, clients and recipes work without a warning on Node 20 to 26, Bun and Deno',
+  },
+  {
+    name: 'opentelemetry',
+    args: nodeTest('tests/packages/opentelemetry.test.js'),
+    needs: ['npm', 'go'],
+    parallel: true,
+    proves: "the example's spans and those of Quorate or Go etcd form one trace",
+  },
+  {
+    name: 'grpc-proxy-faults',
+    args: nodeTest('tests/e2e/grpc-proxy.test.js'),
+    needs: ['go'],
+    proves: 'clients of the gRPC proxy get through a restore and a restart, and find the pages of an endpoint',
+  },
+  {
+    name: 'config-file',
+    args: nodeTest('tests/differential/config-file.test.js'),
+    needs: ['go'],
+    parallel: true,
+    proves: 'a configuration file that Go etcd reads is never read as something else',
+  },
+  {
+    name: 'corners',
+    args: nodeTest('tests/differential/corners.test.js'),
+    needs: ['go'],
+    proves: 'hashes after quick compactions, sorted streams and empty range ends equal those of Go etcd',
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],
@@ -292,7 +384,7 @@ export const suites = [
     args: ['interop/packages/run.js'],
     needs: ['npm'],
     parallel: true,
-    proves: 'the packages install into an empty project, and work with Node 20, 22 and 24, Bun and Deno',
+    proves: 'the packages install into an empty project, and work with Node 20 to 26, Bun and Deno',
   },
   {
     name: 'documents',

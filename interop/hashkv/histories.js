@@ -3,7 +3,7 @@
  * and compactions happen at each of these moments.
  *
  * No transaction changes a key twice. The API allows that in one case, a deletion with an open end before a put. There
- * etcd 3.7.1 loses data: a compaction to that very revision drops the value that was put.
+ * etcd 3.7.5 loses data: a compaction to that very revision drops the value that was put.
  */
 import { Random } from '../../dist/base/random.js';
 

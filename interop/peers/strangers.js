@@ -49,7 +49,7 @@ export function* strangers({ ours, theirs, cluster, removed }) {
   for (const to of ['', 'ff', 'x', `0${hex(ours)}`])
     yield { method: 'GET', path: `/raft/stream/message/${hex(theirs)}`, headers: { ...good, 'X-Raft-To': to } };
   // Messages for another member are covered by the bad-peers suite. etcd once answered them with 403, which stops the
-  // sender. Version 3.7.1 answers 500 and closes the connection.
+  // sender. Version 3.7.5 answers 500 and closes the connection.
   const bodies = [Buffer.from('ff', 'hex'), Buffer.from('0a05', 'hex'), heartbeat];
   for (const body of bodies) yield { method: 'POST', path: '/raft', headers: good, body };
   const sized = (length, bytes = Buffer.alloc(0)) => {

@@ -219,7 +219,7 @@ export class TxnApplier {
 
   /**
    * Whether `key` will exist after the operations checked so far. A valid transaction writes each key only once, with
-   * one exception: a deletion with an open end may come before a put of a key that it deletes. In this case, etcd 3.7.1
+   * one exception: a deletion with an open end may come before a put of a key that it deletes. In this case, etcd 3.7.5
    * crashes if the put needs the previous value or lease.
    */
   #willBeThere(key: Bytes): boolean {

@@ -1,5 +1,5 @@
 /**
- * A member's counters as etcd's metrics. Names, types and help texts are those of etcd 3.7.1, so that existing
+ * A member's counters as etcd's metrics. Names, types and help texts are those of etcd 3.7.5, so that existing
  * dashboards and alerts keep working. Metrics without a counterpart here, such as those of the Go runtime, are left
  * out.
  */

@@ -14,7 +14,7 @@
  * do. Further requests queue up. The two records need not be durable at once, because the value store commits in order.
  *
  * `index/compaction.ts` decides which revisions a key keeps, and shows it by an example. The rule is etcd's, except in
- * one case: when a transaction at the target deletes a key and puts it again, etcd 3.7.1 drops the new value although
+ * one case: when a transaction at the target deletes a key and puts it again, etcd 3.7.5 drops the new value although
  * the key is alive. Here it stays.
  */
 import { check } from '../base/check.js';

@@ -110,7 +110,7 @@ func (c *Cluster) awaitVoter(node *Node) error {
 }
 
 // endedByStatus reports whether a Go member panicked because it was asked for its status after its removal and before
-// its exit. etcd 3.7.1 does that, and on a busy machine the time between the two is long.
+// its exit. etcd 3.7.5 does that, and on a busy machine the time between the two is long.
 func endedByStatus(node *Node) bool {
 	return node.Kind == fleet.Go && strings.Contains(node.Log(), "panic: failed to find local ID in cluster members")
 }

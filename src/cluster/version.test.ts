@@ -16,6 +16,8 @@ const cases: readonly (readonly [string | undefined, readonly (string | undefine
   [undefined, ['3.7.1', 'what'], none, set('3.0.0')],
   ['3.0.0', ['3.7.1', undefined], none, keep],
   ['3.0.0', ['3.7.1', '3.7.1'], none, set('3.7.0')],
+  ['3.4.0', ['3.7.1'], none, set('3.5.0')],
+  ['3.5.0', ['3.7.1', '3.7.1'], none, keep],
   ['3.7.0', ['3.7.1', '3.7.4'], none, keep],
   ['3.7.0', ['3.7.1', '3.6.4'], none, keep],
   ['3.7.0', ['3.7.1', '4.0.0'], none, keep],

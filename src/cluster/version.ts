@@ -6,7 +6,7 @@
  *     an older version is decided   -> it stays until an operator finalizes the move, so that members can go back
  *     a downgrade is enabled        -> its target, exactly one minor version lower
  */
-import { apiVersion, minClusterVersion } from '../base/version.js';
+import { apiVersion, joinedVersionMin, minClusterVersion } from '../base/version.js';
 import type { Downgrade } from './book.js';
 
 export interface Version {
@@ -68,9 +68,10 @@ export function decideClusterVersion({ cluster, servers, downgrade, isFinal = fa
   if (lowest === undefined) return { kind: 'keep' };
   if (downgrade.enabled) return goDown(current, lowest, downgrade.targetVersion);
   const rises = current.major === lowest.major && current.minor < lowest.minor;
-  return rises && (isFinal || cluster === minClusterVersion)
-    ? { kind: 'set', version: versionText(minorOf(lowest)) }
-    : { kind: 'keep' };
+  if (!rises) return { kind: 'keep' };
+  if (isFinal || cluster === minClusterVersion) return { kind: 'set', version: versionText(minorOf(lowest)) };
+  // No member can go back to 3.4, and no new one would join it.
+  return current.minor < 5 ? { kind: 'set', version: joinedVersionMin } : { kind: 'keep' };
 }
 
 function goDown(current: Version, lowest: Version, targetText: string): Decision {

@@ -1,0 +1,56 @@
+// Proves: a copy of value files that finds no room, at its start or on its way, fails with an error and leaves no file. The
+// store goes on, waits before it tries again by itself, and reclaims the space once there is room.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { committed, openStoredValues } from './stored-values.js';
+
+const valueBytes = 100_000;
+
+/** A store with one full file of 8 MB, of which `dropped` values are dropped. */
+async function sparseStore(t: TestContext, dropped: number) {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-collector-'));
+  const world = { free: (): number => 0, nowMs: 0, failures: [] as string[] };
+  const store = openStoredValues(folder, {
+    onFatal: (cause) => {
+      throw cause;
+    },
+    onCollectFailed: (why) => world.failures.push(why),
+    fileBytes: 80 * valueBytes,
+    freeBytes: () => world.free(),
+    nowMs: () => world.nowMs,
+  });
+  t.after(() => store.close().then(() => rmSync(folder, { recursive: true })));
+  for (let main = 1; main <= 80; main++) store.append(main, 0, false, new Uint8Array(valueBytes).fill(main));
+  await committed(store);
+  for (let main = 1; main <= dropped; main++) store.drop(main, 0, false);
+  await committed(store);
+  const defragment = () => new Promise<string | undefined>((done) => store.defragment(done));
+  return { store, world, defragment, files: () => readdirSync(folder) };
+}
+
+test('a defragmentation without room fails, before or during its copy', async (t) => {
+  const { store, world, defragment, files } = await sparseStore(t, 10);
+  const before = files();
+  let asked = 0;
+  for (const free of [() => 1e6, () => (asked++ < 3 ? 1e9 : 0)]) {
+    world.free = free;
+    match((await defragment()) ?? '', /^no space left on device: copying the values in .* needs/);
+    deepEqual(files(), before);
+    equal(store.get(80, 0)?.[0], 80);
+  }
+  world.free = () => 1e9;
+  equal(await defragment(), undefined);
+  ok(store.sizeBytes() < 72 * valueBytes);
+});
+
+test('a collection that nobody has asked for is reported once, and tried again later', async (t) => {
+  const { store, world } = await sparseStore(t, 60);
+  for (let i = 0; i < 3; i++) await committed(store);
+  equal(world.failures.length, 1);
+  world.nowMs += 31_000;
+  for (let i = 0; i < 3; i++) await committed(store);
+  equal(world.failures.length, 2);
+});

@@ -3,6 +3,7 @@
 const flags = (...args) => ({ args });
 /** A deliberate difference. The suite fails if it is gone, so that the list stays true. */
 const differs = (why, given) => ({ ...given, differs: why });
+const older = (given) => differs('options of etcd 3.4 to 3.6 are accepted', given);
 const variables = (env, ...args) => ({ env, args });
 const file = (content, ...args) => ({ args: ['--config-file=f.yml', ...args], files: { 'f.yml': content } });
 
@@ -11,7 +12,8 @@ export const refusals = [
   flags('--bogus'),
   flags('-bogus=1'),
   differs('etcd 3.6 removed the discovery through the v2 API', flags('--discovery=x')),
-  flags('--experimental-initial-corrupt-check'),
+  older(flags('--experimental-initial-corrupt-check', '--heartbeat-interval=0')),
+  flags('--experimental-bogus'),
   differs('etcd 3.6 removed the v2 API', flags('--enable-v2')),
   flags('--election-timeout'),
   flags('--pre-vote', 'false'),
@@ -74,14 +76,13 @@ export const refusals = [
   flags('--discovery-endpoints=y, ', '--discovery-token=a'),
   flags('--discovery-endpoints=', '--discovery-token=a'),
   flags('--discovery-token=y'),
-  flags('--discovery-fallback=proxy'),
-  flags('--discovery-fallback=proxy', '--logger=x'),
+  older(flags('--discovery-fallback=proxy', '--logger=x')),
   flags('--initial-cluster-state=bad'),
-  flags('--v2-deprecation=not-yet'),
+  older(flags('--v2-deprecation=not-yet', '--heartbeat-interval=0')),
   flags('--v2-deprecation=gone,write-only', '--heartbeat-interval=0'),
   flags('--v2-deprecation=gone,odd'),
   flags('--max-snapshots=3', '--heartbeat-interval=0'),
-  flags('--auto-compaction-mode='),
+  flags('--auto-compaction-mode=', '--auto-compaction-retention=1'),
   flags('--auto-compaction-mode=x'),
   flags('--compact-hash-check-time=0s'),
   flags('--compact-hash-check-time=-1m'),
@@ -109,7 +110,7 @@ export const refusals = [
   flags('--tls-min-version=TLS1.3', '--tls-max-version=TLS1.2'),
   flags('--tls-min-version=TLS1.3', '--cipher-suites=a'),
   flags('--logger=x'),
-  flags('--logger=capnslog'),
+  older(flags('--logger=capnslog', '--heartbeat-interval=0')),
   flags('--logger=', '--log-level=bad'),
   flags('--log-level=bad'),
   flags('--log-level=WARN', '--heartbeat-interval=0'),
@@ -202,7 +203,7 @@ export const fileRefusals = [
   file('feature-gates: LeaseCheckpointPersist=true'),
   file('initial-cluster-state: odd'),
   file('initial-cluster-state: ""\nheartbeat-interval: 0'),
-  file('auto-compaction-mode: ""'),
+  file('auto-compaction-mode: ""\nauto-compaction-retention: "1"'),
   file('auto-compaction-retention: 1\nheartbeat-interval: 0'),
   file('heartbeat-interval: -1'),
   file('heartbeat-interval: 1.5'),
@@ -211,7 +212,7 @@ export const fileRefusals = [
   file('heartbeat-interval: 1_000'),
   file('heartbeat-interval: 010\nelection-timeout: 0'),
   file('heartbeat-interval: 99999999999999999999'),
-  differs('the error rounds the number', file('quota-backend-bytes: 9223372036854775808')),
+  file('quota-backend-bytes: 9223372036854775808'),
   file('max-concurrent-streams: 4294967296'),
   file('tls-min-version: TLS1.1'),
   file('log-level: bad'),

@@ -92,8 +92,12 @@ function judge(stderr, toTheEnd) {
       stacktrace: _stack,
       logger: _logger,
       'did-you-mean': _hint,
+      'other-errors': _others,
       ...fields
     } = JSON.parse(line);
+    // Quorate hides the value, which may be a password.
+    if (msg === 'unrecognized environment variable')
+      fields['environment-variable'] = fields['environment-variable'].split('=')[0];
     if (msg === startLine) {
       values = fields;
       if (!toTheEnd) break;

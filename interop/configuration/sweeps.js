@@ -7,7 +7,7 @@ import { proxy } from '../../dist/cli/server/options-proxy.js';
 /** Options that etcd does not have, or no more. */
 const own = new Set([...Object.keys({ ...recovery, ...proxy }), 'discovery', 'discoveryProxy', 'enableV2', 'ui']);
 /** Options that etcd takes from the file only. Here they are flags too. */
-const onlyInFile = /^discovery-(server-name|auth-token)$/;
+const onlyInFile = /^(discovery-(server-name|auth-token)|client-cert-allowed-cn)$/;
 /** Options that etcd takes from flags and variables only. Here the file may have them too. */
 const notInFile = /\.crl-file$|^raft-(read|write)-timeout$/;
 /** The options that etcd has too, except where the log goes, because the log is what is compared. */

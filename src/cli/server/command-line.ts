@@ -10,6 +10,7 @@ import { type Parsed, parseBoolean, parsed, quote, refused } from '../../base/go
 import { openArguments, openValue } from '../../base/open-arguments.js';
 import { GivenOptions } from './given-options.js';
 import { flagMeantBy } from './hints.js';
+import { oldFlags } from './old-options.js';
 import { anyOption, ignoredFlags, type OptionName, optionNames } from './options.js';
 
 /** Flags that are not options of a member: they tell what to do, or where the options are. */
@@ -18,20 +19,18 @@ type Errand = { configFile: string; version: boolean; checkConfig: boolean };
 export type CommandLine =
   | ({
       readonly kind: 'flags';
+      /** What could be read. */
       readonly given: GivenOptions;
+      /** Everything that could not be read, in order. etcd stops at the first. */
+      readonly faults: readonly CommandLineFault[];
       /** The first argument after the flags. The server accepts none. */
       readonly stray: string | undefined;
       /** What was probably meant by it. */
       readonly meant: string | undefined;
+      /** The arguments after it. */
+      readonly rest: readonly string[];
     } & Readonly<Errand>)
-  | { readonly kind: 'help' }
-  | ({
-      readonly kind: 'wrong';
-      /** Everything that could not be read, in order. etcd stops at the first. */
-      readonly faults: readonly [CommandLineFault, ...CommandLineFault[]];
-      /** What could be read. */
-      readonly given: GivenOptions;
-    } & Readonly<Errand>);
+  | { readonly kind: 'help' };
 
 export type CommandLineFault = { readonly message: string; readonly meant: string | undefined };
 
@@ -39,8 +38,7 @@ const byFlag: ReadonlyMap<string, OptionName> = new Map(optionNames.map((name) =
 const switches = { version: 'version', 'check-config': 'checkConfig' } as const;
 const ignored = new Set(ignoredFlags);
 
-export function parseCommandLine(argv: readonly string[]): CommandLine {
-  const given = new GivenOptions();
+export function parseCommandLine(argv: readonly string[], given = new GivenOptions()): CommandLine {
   const errand: Errand = { configFile: '', version: false, checkConfig: false };
   const faults: CommandLineFault[] = [];
   const wrong = (message: string, meant?: string) => faults.push({ message, meant });
@@ -74,9 +72,8 @@ export function parseCommandLine(argv: readonly string[]): CommandLine {
     const read = setFlag(name, value, given, errand);
     if (!read.ok) wrong(faultyValue(name, value, read.why), read.meant);
   }
-  const [first, ...others] = faults;
-  if (first !== undefined) return { kind: 'wrong', faults: [first, ...others], given, ...errand };
-  return { kind: 'flags', given, ...errand, stray: argv[at], meant: valueApart(argv, at) };
+  const rest = argv.slice(at + 1);
+  return { kind: 'flags', given, faults, ...errand, stray: argv[at], meant: valueApart(argv, at), rest };
 }
 
 /** `--pre-vote false` sets the flag to true, and `false` is left over. */
@@ -97,17 +94,20 @@ function splitFlag(argument: string): { name: string; inline: string | undefined
 const isSwitch = (flag: string): flag is keyof typeof switches => Object.hasOwn(switches, flag);
 
 function isKnown(flag: string): boolean {
-  return byFlag.has(flag) || ignored.has(flag) || isSwitch(flag) || flag === 'config-file';
+  return byFlag.has(flag) || oldFlags.has(flag) || ignored.has(flag) || isSwitch(flag) || flag === 'config-file';
 }
 
 function isBoolean(flag: string): boolean {
   const name = byFlag.get(flag);
-  return name === undefined ? isSwitch(flag) || ignored.has(flag) : anyOption(name).kind.boolean;
+  const option = name === undefined ? oldFlags.get(flag) : anyOption(name);
+  return option?.kind.boolean ?? (isSwitch(flag) || ignored.has(flag));
 }
 
 function setFlag(flag: string, value: string, given: GivenOptions, errand: Errand): Parsed<unknown> {
   const name = byFlag.get(flag);
   if (name !== undefined) return given.read(name, value, `--${flag}`);
+  const old = oldFlags.get(flag);
+  if (old !== undefined) return given.readOld(old, value, `--${flag}`);
   if (flag === 'config-file') errand.configFile = value;
   if (isSwitch(flag)) {
     const on = parseBoolean(value);

@@ -6,12 +6,13 @@
  */
 import { type Parsed, parsed, refused } from '../../base/go-text.js';
 import { nearest } from '../../base/nearest.js';
-import { folded, goFieldKeys, inAnyCase, unsupportedField } from './config-keys.js';
+import { folded, goFieldKeys, inAnyCase, unsupportedFields } from './config-keys.js';
 import { GivenOptions } from './given-options.js';
 import { jsonKind } from './kinds.js';
 import type { Note } from './note.js';
+import { type OldOption, oldOptions } from './old-options.js';
 import type { Option } from './option.js';
-import { anyOption, optionNames } from './options.js';
+import { anyOption, type OptionName, optionNames } from './options.js';
 import { readYamlTable, unmarshal } from './yaml-table.js';
 import { isTable, type Table } from './yaml-values.js';
 
@@ -23,15 +24,20 @@ export type FileRefusal = {
   readonly stderrOnly?: boolean;
   readonly exitCode?: number;
 };
+type FileSettings = {
+  readonly given: GivenOptions;
+  /** The keys at the top of the file. */
+  readonly keys: ReadonlySet<string>;
+  readonly notes: readonly Note[];
+};
 export type FileRead =
-  | {
-      readonly ok: true;
-      readonly given: GivenOptions;
-      /** The keys at the top of the file. */
-      readonly keys: ReadonlySet<string>;
-      readonly notes: readonly Note[];
-    }
-  | FileRefusal;
+  | ({ readonly ok: true } & FileSettings)
+  | (FileRefusal & {
+      /** The faults after the first, which is the one that etcd reports. */
+      readonly more: readonly FileRefusal[];
+      /** The other settings, unless the file is not YAML. */
+      readonly readable?: FileSettings;
+    });
 
 /** Go types of the tables that group keys. */
 const groupTypes: Readonly<Record<string, string>> = {
@@ -51,6 +57,7 @@ const inFileOrder = [...optionNames].sort((a, b) =>
 const knownKeys: readonly string[] = [
   ...optionNames.flatMap((name) => anyOption(name).fileKey ?? []),
   ...Object.keys(groupTypes),
+  ...oldOptions.flatMap(({ fileKeys }) => fileKeys),
 ];
 const goKeys = Object.values(goFieldKeys).flatMap((path) => [path, path.replace(/\..*/, '')]);
 
@@ -58,24 +65,49 @@ const goKeys = Object.values(goFieldKeys).flatMap((path) => [path, path.replace(
 export function readConfigFile(content: string, path: string): FileRead {
   const notes: Note[] = [];
   const root = readYamlTable(content, notes);
-  if (!root.ok) return root;
-  const field = unsupportedField(root.value);
-  if (field !== undefined) return refused(`${field} is a field in etcd's source code: use a documented key instead`);
+  if (!root.ok) return { ...root, more: [] };
   const given = new GivenOptions();
-  for (const name of inFileOrder) {
-    const option = anyOption(name);
-    if (option.fileKey === undefined) continue;
-    const found = settingAt(root.value, option.fileKey);
-    if (!found.ok) return found;
-    // Where a string stands for a list, etcd takes an empty string as "not set".
-    if (found.value === undefined || found.value === null) continue;
-    if (option.kind.textInFile && found.value === '') continue;
-    const value = option.kind.fromFile(found.value, option.fallback);
-    if (!value.ok) return faulty(option, found.value, value);
-    given.set(name, value.value, path);
-  }
+  const faults: readonly FileRefusal[] = [
+    ...unsupportedFields(root.value).map((field) =>
+      refused(`${field} is a field in etcd's source code: use a documented key instead`),
+    ),
+    ...inFileOrder.flatMap((name) => readOption(root.value, name, given, path) ?? []),
+    ...oldOptions.flatMap((old) => old.fileKeys.flatMap((key) => readOld(root.value, old, key, given, path) ?? [])),
+  ];
   notes.push(...unknownKeys(root.value, '').map(unrecognized));
-  return { ok: true, given, keys: new Set(Object.keys(root.value)), notes };
+  const readable = { given, keys: new Set(Object.keys(root.value)), notes };
+  // A group that is no table is a fault for each of its keys.
+  const [first, ...more] = new Map(faults.map((fault) => [fault.why, fault])).values();
+  return first === undefined ? { ok: true, ...readable } : { ...first, more, readable };
+}
+
+function readOption(root: Table, name: OptionName, given: GivenOptions, path: string): FileRefusal | undefined {
+  const option = anyOption(name);
+  if (option.fileKey === undefined) return undefined;
+  const found = settingAt(root, option.fileKey);
+  if (!found.ok) return found;
+  if (found.value === undefined || found.value === null) return undefined;
+  // Where a string stands for a list, etcd takes an empty string as "not set".
+  if (option.kind.textInFile && found.value === '') return undefined;
+  const value = option.kind.fromFile(found.value, option.fallback);
+  if (value.ok) given.set(name, value.value, path, typeof found.value === 'string' ? found.value : undefined);
+  else given.unread.push(name);
+  return value.ok ? undefined : faulty(option, found.value, value);
+}
+
+function readOld(
+  root: Table,
+  option: OldOption,
+  key: string,
+  given: GivenOptions,
+  path: string,
+): FileRefusal | undefined {
+  const found = inAnyCase(root, key);
+  if (found === undefined || found === null) return undefined;
+  const value = option.kind.fromFile(found, undefined);
+  if (!value.ok) return faulty({ flag: key, fileKey: key, kind: option.kind }, found, value);
+  given.setOld({ option, value: value.value, origin: path, key });
+  return undefined;
 }
 
 /** Returns the paths of keys that have a value but no meaning. */
@@ -119,8 +151,10 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
   return parsed(value);
 }
 
+type Key = Pick<Option<unknown>, 'flag' | 'fileKey' | 'kind'>;
+
 /** `fault.why` says only what was found, for example `string`, unless the value is a text that was parsed. */
-function faulty(option: Option<unknown>, value: unknown, fault: FileRefusal): FileRefusal {
+function faulty(option: Key, value: unknown, fault: FileRefusal): FileRefusal {
   const { fileKey: key = '', kind } = option;
   if (kind.textInFile && typeof value === 'string') return faultyText(option, fault);
   const goType = kind.goType.replace('[]', Array.isArray(value) ? '' : '[]');
@@ -128,7 +162,7 @@ function faulty(option: Option<unknown>, value: unknown, fault: FileRefusal): Fi
 }
 
 /** The Go structs around the key's field. */
-function ownerOf({ fileKey: key = '', flag, kind }: Option<unknown>): string {
+function ownerOf({ fileKey: key = '', flag, kind }: Key): string {
   const group = groupTypes[key.slice(0, Math.max(key.lastIndexOf('.'), 0))];
   // This list alone is a string in etcd's main struct.
   const isText = kind.textInFile && flag !== 'listen-metrics-urls';
@@ -137,7 +171,7 @@ function ownerOf({ fileKey: key = '', flag, kind }: Option<unknown>): string {
   return `${struct}.${struct === 'securityConfig' ? 'configJSON' : 'Config'}`;
 }
 
-function faultyText({ flag }: Option<unknown>, fault: FileRefusal): FileRefusal {
+function faultyText({ flag }: Key, fault: FileRefusal): FileRefusal {
   if (flag === 'feature-gates') return fault;
   if (flag === 'cors') {
     return { ok: false, why: `panic: new UniqueURLs should never fail: ${fault.why}`, stderrOnly: true, exitCode: 2 };

@@ -37,17 +37,19 @@ const urlFields = [
   'AdvertiseClient',
 ];
 /** The other such fields that have an effect in etcd. Most of them limit who may connect, so none is just ignored. */
-const unsupportedFields: readonly string[] = [
+const refusedFields: readonly string[] = [
   ...tlsFields.flatMap((field) => [`ClientTLSInfo.${field}`, `PeerTLSInfo.${field}`]),
   ...urlFields.map((field) => `${field}Urls`),
+  // The names of the first four in etcd 3.4.
+  ...['LPUrls', 'LCUrls', 'APUrls', 'ACUrls'],
   'HostWhitelist',
 ];
 
-/** Returns the first of them that the file sets. */
-export function unsupportedField(root: Table): string | undefined {
+/** Returns those of them that the file sets. */
+export function unsupportedFields(root: Table): readonly string[] {
   const valueAt = (path: string) =>
     path.split('.').reduce<unknown>((value, key) => (isTable(value) ? inAnyCase(value, folded(key)) : undefined), root);
-  return unsupportedFields.find((path) => isSet(valueAt(path)));
+  return refusedFields.filter((path) => isSet(valueAt(path)));
 }
 
 const isSet = (value: unknown): boolean =>

@@ -10,6 +10,7 @@ import { hidden, openValue } from '../../base/open-arguments.js';
 import type { GivenOptions } from './given-options.js';
 import { variableMeantBy } from './hints.js';
 import type { Note } from './note.js';
+import { oldFlags } from './old-options.js';
 import {
   anyOption,
   environmentNames,
@@ -23,18 +24,20 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 export type EnvironmentRead = {
   readonly notes: readonly Note[];
-  /** The program must exit at once. The last note says why. */
-  readonly fatal: boolean;
-  /** The error for a value that could not be parsed. */
-  readonly error: { readonly why: string; readonly meant?: string | undefined } | undefined;
+  /** Variables that set what a flag or another variable sets. Each is fatal. */
+  readonly conflicts: readonly Note[];
+  /** The values that could not be parsed. */
+  readonly errors: readonly VariableError[];
 };
+
+type VariableError = { readonly why: string; readonly meant?: string | undefined };
 
 type Slot = { readonly flag: string; readonly option: OptionName | undefined };
 
 /** Sorted by name, because Go visits flags in this order. */
 const slots: readonly Slot[] = [
   ...optionNames.map((option) => ({ flag: anyOption(option).flag, option })),
-  ...[...ignoredFlags, 'config-file'].map((flag) => ({ flag, option: undefined })),
+  ...[...oldFlags.keys(), ...ignoredFlags, 'config-file'].map((flag) => ({ flag, option: undefined })),
 ].sort((a, b) => (a.flag < b.flag ? -1 : 1));
 
 /** Returns the variables of a flag that have a value. */
@@ -52,7 +55,8 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
   const notes: Note[] = [];
   const flagged = new Set(given.flags.flatMap(environmentNames));
   const used = new Set<string>();
-  let error: EnvironmentRead['error'];
+  const conflicts: Note[] = [];
+  const errors: VariableError[] = [];
   // Images and build scripts set these for purposes of their own.
   for (const key of setVariables(environment, 'version')) {
     const fields = { key, value: environment[key] ?? '' };
@@ -62,15 +66,20 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
   for (const { flag, option } of slots) {
     const [variable, other] = setVariables(environment, flag);
     if (variable === undefined || flagged.has(variable)) continue;
-    if (other !== undefined) return { notes: [...notes, bothSet(variable, other)], fatal: true, error };
+    if (other !== undefined) {
+      conflicts.push(bothSet(variable, other));
+      used.add(other);
+    }
     const value = environment[variable] ?? '';
     used.add(variable);
-    const read = option === undefined ? undefined : given.read(option, value, variable);
+    const old = oldFlags.get(flag);
+    const read =
+      option === undefined ? old && given.readOld(old, value, variable) : given.read(option, value, variable);
     if (read?.ok === false) {
-      error = {
+      errors.push({
         why: `invalid value ${quote(openValue(variable, value))} for ${variable}: ${read.why}`,
         meant: read.meant,
-      };
+      });
       continue;
     }
     const fields = { 'variable-name': variable, 'variable-value': openValue(variable, value) };
@@ -78,13 +87,11 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
   }
   for (const [variable, value] of Object.entries(environment)) {
     if (used.has(variable)) continue;
-    if (flagged.has(variable)) {
-      notes.push({ level: 'fatal', msg: shadowed, fields: { 'environment-variable': variable } });
-      return { notes, fatal: true, error };
-    }
-    if (environmentPrefixOf(variable) !== undefined) notes.push(unrecognized(variable, value));
+    if (flagged.has(variable))
+      conflicts.push({ level: 'fatal', msg: shadowed, fields: { 'environment-variable': variable } });
+    else if (environmentPrefixOf(variable) !== undefined) notes.push(unrecognized(variable, value));
   }
-  return { notes, fatal: false, error };
+  return { notes, conflicts, errors };
 }
 
 /** Charts and images keep passwords in variables of their own. So a value is shown only if its option can be guessed. */

@@ -46,6 +46,12 @@ export function parseFeatureGates(text: string, before: FeatureGates): Parsed<Fe
   return parsed(gates);
 }
 
+/** The gates that a valid text sets by name. */
+export function namedGates(text: string): readonly string[] {
+  const named = parseNamed(text);
+  return named.ok ? Object.keys(named.value) : [];
+}
+
 function parseNamed(text: string): Parsed<FeatureGates> {
   const named = new Map<string, boolean>();
   for (const item of text.split(',')) {

@@ -1,8 +1,9 @@
 /** `--version`, `--help` and the page `docs/flags.md`, all generated from the table of options. */
 import { apiVersion, productVersion } from '../../base/version.js';
 import { featureGates } from './feature-gates.js';
+import { type OldOption, oldOptions, oldValues } from './old-options.js';
 import type { Option } from './option.js';
-import { environmentName, optionGroups } from './options.js';
+import { anyOption, environmentName, optionGroups } from './options.js';
 
 /** Tools parse the first line. The other lines say what really runs. */
 export const versionText = `etcd Version: ${apiVersion}
@@ -55,6 +56,7 @@ function flagText(option: Option<unknown>): string {
 
 export const help = `${entries.map(([title, group]) => `\n${title}:\n${group.map(flagText).join('')}`).join('')}
 Unsafe flags may break what the consensus protocol promises.
+The flags of etcd 3.4 to 3.6, such as --experimental-initial-corrupt-check, are accepted too. See docs/flags.md.
 `;
 
 function row(option: Option<unknown>): readonly string[] {
@@ -72,6 +74,55 @@ function markdownTable(head: readonly string[], rows: readonly (readonly string[
   return [line(head, ' '), line([], '-'), ...rows.map((cells) => line(cells, ' '))].join('\n');
 }
 
+function oldRow({ flag, fileKeys, meaning, kind }: OldOption): readonly string[] {
+  const keys = fileKeys.filter((key) => key !== flag).map((key) => `file key \`${key}\``);
+  const names = [...(flag === undefined ? [] : [`\`--${flag}\``]), ...keys].join(', ');
+  switch (meaning.kind) {
+    case 'option': {
+      const value = kind === anyOption(meaning.name).kind ? '' : `=${meaning.convert(true)}`;
+      return [names, `\`--${anyOption(meaning.name).flag}${value}\``];
+    }
+    case 'gate':
+      return [names, `the feature gate \`${meaning.name}\``];
+    case 'none':
+      return [names, `no effect${meaning.refusal ? ', or refused (see below)' : ''}: ${meaning.why}`];
+  }
+}
+
+function oldOptionsSection(): string {
+  const values = oldValues.map(({ name, value, why }) => [
+    `\`--${anyOption(name).flag}=${value}\``,
+    `no effect: ${why}`,
+  ]);
+  return `## Options of etcd 3.4 to 3.6
+
+A command line, environment or file that was written for an older etcd works unchanged. One warning, \`accepted options of an older etcd\`, lists the old options and what replaces each.
+Each old flag also has its variable and its file key, with the same type and unit. If an old and a new name set different values, the member does not start.
+
+${markdownTable(['old option', 'meaning'], [...oldOptions.map(oldRow), ...values])}
+
+Two old options are refused, because ignoring them would be unsafe:
+
+- \`--experimental-enable-v2v3\` together with \`--enable-v2\`. Clients of the v2 API would see an empty store instead of their keys.
+- \`--experimental-memory-mlock\`, like \`--memory-mlock\`. Keys and values could be written to swap.
+
+Options that are not set have the defaults on this page. These differ in older versions:
+
+${markdownTable(['option', 'older etcd', 'now'], changedDefaults)}
+`;
+}
+
+const changedDefaults = [
+  ['`--snapshot-count`', '100000 in 3.4 and 3.5', '10000'],
+  ['`--pre-vote`', 'false in 3.4', 'true'],
+  ['`--logger`', 'plain text in 3.4', 'JSON, or text with `--log-format=console`'],
+  [
+    '`auto-compaction-mode` in a file',
+    'empty in 3.4 and 3.5, so that a retention of `"1"` alone compacts nothing',
+    '`periodic`: it keeps one hour',
+  ],
+];
+
 /** Returns the whole page `docs/flags.md`. */
 export function flagsPage(): string {
   const head = ['flag', 'default', 'environment', 'file key', 'meaning'];
@@ -83,10 +134,13 @@ Written by \`node tools/docs/flags.js\` from the table in \`src/cli/server/optio
 A flag wins over the default, an \`ETCD_*\` variable stands in for its flag (both together are refused), and \`--config-file\` replaces them all.
 Durations are Go's: \`1m30s\`, \`100ms\`; the file may also have whole nanoseconds, and etcd reads only those there.
 \`--check-config\` starts nothing: it reports what is wrong, or prints the configuration in force and what set each option.
+A member that refuses its options reports all problems at once: etcd's error first, then the others, on further lines or in the log field \`other-errors\`.
+The [options of etcd 3.4 to 3.6](#options-of-etcd-34-to-36) are accepted too.
 
 ${tables.join('\n')}
 ## Feature gates
 
 ${gates}
-`;
+
+${oldOptionsSection()}`;
 }

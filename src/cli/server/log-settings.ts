@@ -17,7 +17,6 @@ export type LogSettingsRead =
 const wrong = (why: string): LogSettingsRead => ({ kind: 'refused', why });
 
 export function readLogSettings(config: Config): LogSettingsRead {
-  if (config.logger === 'capnslog') return wrong('--logger=capnslog is removed in v3.5');
   if (config.logger !== 'zap') return wrong(`unknown logger option ${quote(config.logger)}`);
   const targets = config.logOutputs.length === 0 ? ['default'] : config.logOutputs;
   if (targets.length > 1 && targets.includes('default')) {

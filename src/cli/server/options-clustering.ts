@@ -134,7 +134,7 @@ export const clustering = {
     'discovery-fallback',
     'exit',
     oneOf(['exit', 'proxy']),
-    'What to do if the token of --discovery has enough members: "proxy", its default, or "exit". Otherwise only "exit".',
+    'What to do if the token of --discovery has enough members: "proxy", its default, or "exit".',
     inFlagsOnly,
   ),
   discoverySrv: option('discovery-srv', '', text, 'Domain whose SRV records name the initial members.'),
@@ -166,7 +166,10 @@ export const clustering = {
   v2Deprecation: option(
     'v2-deprecation',
     'write-only',
-    someOf(['write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'], 'config.V2DeprecationEnum'),
+    someOf(
+      ['not-yet', 'write-only', 'write-only-skip-check', 'write-only-drop-data', 'gone'],
+      'config.V2DeprecationEnum',
+    ),
     'Accepted and ignored; "write-only" always applies. Deprecated.',
   ),
   maxLearners: option('max-learners', 1, int, 'Maximum number of learners in the cluster.'),

@@ -107,7 +107,7 @@ export const member = {
     'socket-reuse-port',
     false,
     boolean,
-    'Listen on a port that other processes of this user listen on too. Needs Node 22.12 or newer.',
+    'Listen on a port that other processes of this user listen on too. Before Node 22.12, it is ignored with a warning.',
     'socket-options.reuse-port',
   ),
   socketReuseAddress: option(

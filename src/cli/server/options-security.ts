@@ -24,6 +24,14 @@ export const security = {
     client('client-cert-auth'),
   ),
   clientCrlFile: option('client-crl-file', '', text, 'Revoked client certificates.', client('crl-file')),
+  // In etcd, only the configuration file can set this.
+  clientCertAllowedCn: option(
+    'client-cert-allowed-cn',
+    none,
+    texts,
+    'Allowed common names in client certificates. A certificate must have one of them.',
+    client('allowed-cn'),
+  ),
   clientCertAllowedHostname: option(
     'client-cert-allowed-hostname',
     none,

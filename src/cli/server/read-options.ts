@@ -17,6 +17,7 @@ export function readOptions(argv: readonly string[]): Settled | undefined {
     readFile,
     defaultHost: defaultHost(),
     nodeVersion: process.versions.node,
+    platform: process.platform,
   });
   if (start.kind !== 'print') return start;
   process.stdout.write(start.stdout);

@@ -3,7 +3,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Environment } from './environment.js';
-import { type Start, startOf } from './server-config.js';
+import type { Start } from './server-config.js';
 import { start } from './tested-start.js';
 
 /**
@@ -61,12 +61,7 @@ const flagCases: readonly (readonly [readonly string[], number, string])[] = [
   [['--max-learners=x'], 2, 'invalid value "x" for flag -max-learners: parse error'],
   [['--quota-backend-bytes=1.5'], 2, 'invalid value "1.5" for flag -quota-backend-bytes: parse error'],
   [['--initial-cluster-state=bad'], 2, 'invalid value "bad" for flag -initial-cluster-state: invalid value'],
-  [['--v2-deprecation=not-yet'], 2, 'invalid value "not-yet" for flag -v2-deprecation: invalid value "not-yet"'],
-  [
-    ['--discovery-fallback=proxy'],
-    1,
-    'v2 proxy is deprecated, and --discovery-fallback can\'t be configured as "proxy"',
-  ],
+  [['--v2-deprecation=soon'], 2, 'invalid value "soon" for flag -v2-deprecation: invalid value "soon"'],
   [
     ['--listen-client-urls=localhost:2379'],
     2,
@@ -171,7 +166,7 @@ const flagCases: readonly (readonly [readonly string[], number, string])[] = [
     '--election-timeout[1000ms] should be at least as 5 times as --heartbeat-interval[300ms]',
   ],
   [['--election-timeout=60000'], 1, '--election-timeout[60000ms] is too long, and should be set less than 50000ms'],
-  [['--auto-compaction-mode='], 1, 'undefined auto-compaction-mode'],
+  [['--auto-compaction-mode=', '--auto-compaction-retention=1'], 1, 'undefined auto-compaction-mode'],
   [['--auto-compaction-mode=x'], 1, 'unknown auto-compaction-mode "x"'],
   [['--compact-hash-check-time=0s'], 1, '--compact-hash-check-time must be >0 (set to 0s)'],
   [['--tls-min-version=TLS1.1'], 1, 'unexpected TLS version "TLS1.1" (must be one of: TLS1.2, TLS1.3)'],
@@ -186,7 +181,6 @@ const flagCases: readonly (readonly [readonly string[], number, string])[] = [
     'cipher suites cannot be configured when only TLS1.3 is enabled',
   ],
   [['--logger=x'], 1, 'unknown logger option "x"'],
-  [['--logger=capnslog'], 1, '--logger=capnslog is removed in v3.5'],
   [['--log-outputs=default,stdout'], 1, 'multi logoutput for "default" is not supported yet'],
   [['--log-format=x'], 1, 'unknown log format: x, supported values json, console'],
   [['--log-level=bad'], 2, 'panic: unrecognized level: "bad"'],
@@ -339,16 +333,16 @@ function hintOf(outcome: Start): unknown {
 const hintCases: readonly (readonly [Start, string | undefined])[] = [
   [start(['--listen-client-url=x']), '--listen-client-urls'],
   [start(['--listenPeerUrls', 'x']), '--listen-peer-urls'],
-  [start(['--experimental-watch-progress-notify-interval=1s']), '--watch-progress-notify-interval'],
-  [start(['--experimental-initial-corrupt-check']), '--feature-gates=InitialCorruptCheck=true'],
-  [start(['--experimental-enable-lease-checkpoint']), '--feature-gates=LeaseCheckpoint=true'],
+  [start(['--experimental-watch-progress-notify-intervall=1s']), '--watch-progress-notify-interval'],
+  [start(['--experimental-initial-corupt-check']), '--feature-gates=InitialCorruptCheck=true'],
+  [start(['--experimental-lease-checkpoint']), '--feature-gates=LeaseCheckpoint=true'],
   [start(['--bogus']), undefined],
   [start(['--feature-gates=LeaseCheckPiont=true']), 'LeaseCheckpoint'],
   [start(['--pre-vote', 'false']), '--pre-vote=false'],
   [start(['--name', 'false', 'true']), undefined],
   [start([], { ETCD_HEARTBEET_INTERVAL: '1' }), 'ETCD_HEARTBEAT_INTERVAL'],
   [start([], { QUORATE_DATADIR: '1' }), 'QUORATE_DATA_DIR'],
-  [start([], { ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK: '1' }), 'ETCD_FEATURE_GATES=InitialCorruptCheck=true'],
+  [start([], { ETCD_EXPERIMENTAL_INITIAL_CORUPT_CHECK: '1' }), 'ETCD_FEATURE_GATES=InitialCorruptCheck=true'],
   [start([], { ETCD_FEATURE_GATES: 'CompactHashChek=true' }), 'CompactHashCheck'],
   [start(['--config-file=f'], {}, { f: 'heartbeat-intervall: 1' }), 'heartbeat-interval'],
   [
@@ -364,8 +358,5 @@ for (const [i, [outcome, hint]] of hintCases.entries()) {
 
 test('what Node cannot do is refused', () => {
   equal(ending(start(['--memory-mlock']))[0], 1);
-  match(ending(start(['--socket-reuse-port']))[1], /^--socket-reuse-port needs Node 22\.12 or newer/);
-  const inputs = { environment: {}, readFile: () => ({ ok: false as const, why: '' }), defaultHost: undefined };
-  for (const nodeVersion of ['22.12.0', '23.1.0', '24.0.1'])
-    equal(startOf({ argv: ['etcd', '--socket-reuse-port'], nodeVersion, ...inputs }).kind, 'run');
+  match(ending(start(['--memory-mlock']))[1], /^--memory-mlock is not possible/);
 });

@@ -212,8 +212,8 @@ test('--help lists every flag, and --version starts with the line that tools par
   if (helped.kind !== 'print') throw new Error(helped.kind);
   equal(helped.exitCode, 0);
   // etcd has 111 flags. Quorate adds the recovery flags of docs/recovery.md, those of etcd's old proxy, four for
-  // discovery, --ui and --enable-v2.
-  equal(helped.stdout.match(/^ {2}--[a-z]/gm)?.length, 111 + Object.keys({ ...recovery, ...proxy }).length + 4 + 2);
+  // discovery, --ui, --enable-v2 and --client-cert-allowed-cn.
+  equal(helped.stdout.match(/^ {2}--[a-z]/gm)?.length, 111 + Object.keys({ ...recovery, ...proxy }).length + 4 + 3);
   const version = start(['--version']);
   if (version.kind !== 'print') throw new Error(version.kind);
   equal(version.stdout.split('\n')[0], 'etcd Version: 3.7.5');

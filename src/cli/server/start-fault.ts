@@ -7,9 +7,10 @@ import { listenPlace, placeText } from '../../net/listen-place.js';
 import { autoCompactionOf } from './auto-compaction.js';
 import type { Config } from './options.js';
 
-export function startFault(config: Config): string | undefined {
+export function startFaults(config: Config): readonly string[] {
   const compaction = autoCompactionOf(config);
-  return cipherFault(config.cipherSuites) ?? sharedPlace(config) ?? (compaction.ok ? undefined : compaction.why);
+  const faults = [cipherFault(config.cipherSuites), sharedPlace(config), compaction.ok ? undefined : compaction.why];
+  return faults.filter((fault) => fault !== undefined);
 }
 
 function sharedPlace({ listenClientUrls, listenClientHttpUrls }: Config): string | undefined {

@@ -25,14 +25,14 @@ import { type FeatureName, featureEnabled, featureGates, featureNames } from './
 import type { RunningMember } from './launch.js';
 import { localAddressOf } from './local-address.js';
 import type { Config } from './options.js';
-import { startFault } from './start-fault.js';
+import { startFaults } from './start-fault.js';
 import { startFields } from './start-fields.js';
 import { logTls, tlsOf } from './tls.js';
 import { tracingOf } from './tracing.js';
 
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
-  const fault = startFault(config);
-  if (fault !== undefined) throw new Error(fault);
+  const faults = startFaults(config);
+  if (faults.length > 0) throw new Error(faults.join('\n'));
   tuneCollector();
   const counters = new Counters();
   const tls = tlsOf(config, log);

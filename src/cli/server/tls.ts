@@ -53,6 +53,7 @@ function clientSettings(config: Config): TlsSettings {
     ca: file(config.trustedCaFile),
     requestCert: config.clientCertAuth,
     crl: file(config.clientCrlFile),
+    allowedCommonNames: config.clientCertAllowedCn,
     allowedHosts: config.clientCertAllowedHostname,
     clientCert: file(config.clientCertFile),
     clientKey: file(config.clientKeyFile),

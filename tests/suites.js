@@ -164,6 +164,12 @@ export const suites = [
     proves: 'hashes after quick compactions, sorted streams and empty range ends equal those of Go etcd',
   },
   {
+    name: 'old-options',
+    args: nodeTest('tests/differential/old-options.test.js'),
+    needs: ['go'],
+    proves: 'the options of etcd 3.4 to 3.6 are accepted, and those that installers write start a member',
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],

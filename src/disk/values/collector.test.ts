@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { committed, openStoredValues } from './stored-values.js';
 
 const valueBytes = 100_000;
@@ -48,9 +49,13 @@ test('a defragmentation without room fails, before or during its copy', async (t
 
 test('a collection that nobody has asked for is reported once, and tried again later', async (t) => {
   const { store, world } = await sparseStore(t, 60);
-  for (let i = 0; i < 3; i++) await committed(store);
+  // A collection begins only when no commit is waiting.
+  const rest = async () => {
+    for (let i = 0; i < 3; i++) await committed(store).then(() => nextTurn());
+  };
+  await rest();
   equal(world.failures.length, 1);
   world.nowMs += 31_000;
-  for (let i = 0; i < 3; i++) await committed(store);
+  await rest();
   equal(world.failures.length, 2);
 });

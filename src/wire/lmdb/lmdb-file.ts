@@ -249,14 +249,14 @@ function currentMeta(source: DatabaseSource, boot: bigint): Meta {
   const synced = metaAt(pageBytes / 2);
   if (synced.txid > first.txid && synced.txid > second.txid)
     throw new LmdbFault(0, `says that the unknown transaction ${synced.txid} was synced`);
-  // LMDB takes the kind of the file from the first page, whichever is current.
-  const current = pick(pick(first, second, boot), synced, boot);
-  for (const { free, main } of [first, current]) {
-    if ((free.flags & ~lateSyncFlag) !== fileFlags || main.flags !== 0) throw new LmdbFault(0, 'has unknown flags');
+  // LMDB may take the kind and the size of the file from any of them, whichever is current.
+  for (const meta of synced.txid === 0n ? [first, second] : [first, second, synced]) {
+    if ((meta.free.flags & ~lateSyncFlag) !== fileFlags || meta.main.flags !== 0)
+      throw new LmdbFault(0, 'has unknown flags');
+    if (meta.pageBytes !== pageBytes || meta.lastPage > source.sizeBytes / pageBytes + unwrittenPagesMax)
+      throw new LmdbFault(0, `describes a file of ${meta.lastPage} pages of ${meta.pageBytes} bytes`);
   }
-  if (current.pageBytes !== pageBytes || current.lastPage > source.sizeBytes / pageBytes + unwrittenPagesMax)
-    throw new LmdbFault(0, `describes a file of ${current.lastPage} pages of ${current.pageBytes} bytes`);
-  return current;
+  return pick(pick(first, second, boot), synced, boot);
 }
 
 function pick(one: Meta, other: Meta, boot: bigint): Meta {

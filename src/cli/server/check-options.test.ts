@@ -174,6 +174,18 @@ test('all problems of a file are listed', () => {
   match(checkOptions({ file }).notes.join('\n'), /unrecognized key .*: nmae/);
 });
 
+test('several problems of one kind are all listed', () => {
+  const urls = ['--listen-peer-urls=http://a:1', '--listen-metrics-urls=http://b:1'];
+  const args = [
+    ...urls,
+    '--heartbeat-interval=0',
+    '--election-timeout=0',
+    '--tls-min-version=a',
+    '--tls-max-version=b',
+  ];
+  expectProblems({ args }, /http:..a:1/, /http:..b:1/, /heartbeat/, /election/, /version "a"/, /version "b"/);
+});
+
 test('a value that cannot be read causes no second problem, and a stray word is not shown', () => {
   expectProblems(
     { args: ['--listen-client-urls=http://127.0.0.1:1', '--advertise-client-urls=x'] },

@@ -8,11 +8,12 @@ process.on('SIGUSR1', () => {});
 
 const { openBundle } = bundled();
 const argv = process.argv.slice(2);
-const program = openBundle(process.env.ETCDCTL_API === '2' ? 'quoratectl-v2' : 'quoratectl');
-if (program === undefined) {
+const program = openBundle(process.env.ETCDCTL_API === '2' ? 'quoratectl-v2' : 'quoratectl')?.run();
+// The commands that work on files are in another bundle.
+if (program === undefined || program.forUtility?.(argv) !== undefined) {
   const { load } = require('./load.js');
   void load('cli/programs').then(({ quoratectl }) => quoratectl(argv));
-} else void program.run().main(argv);
+} else void program.main(argv);
 
 function bundled() {
   const { existsSync } = require('node:fs');

@@ -21,8 +21,13 @@ export async function quorateutl(argv: readonly string[]): Promise<void> {
 
 export async function quoratectl(argv: readonly string[]): Promise<void> {
   if (process.env.ETCDCTL_API === '2') return quoratectlV2(argv);
-  const { main } = (openBundle('quoratectl')?.run() as Control | undefined) ?? (await import('./ctl/quoratectl.js'));
-  await main(argv);
+  const { main, forUtility } =
+    (openBundle('quoratectl')?.run() as Control | undefined) ?? (await import('./ctl/quoratectl.js'));
+  const offline = forUtility(argv);
+  if (offline === undefined) return main(argv);
+  const use = offline[0] === 'defrag' ? 'defrag' : `snapshot ${offline[1]}`;
+  console.error(`Deprecated: Use \`quorateutl ${use}\` instead.\n`);
+  await quorateutl(offline);
 }
 
 async function quoratectlV2(argv: readonly string[]): Promise<void> {

@@ -1,5 +1,5 @@
 // Proves: every flag, variable, file key and feature gate of etcd 3.4, 3.5 and 3.6 is known here with the same type, and
-// the command lines and files that installers write for those versions start a member.
+// the command lines and files that installers write for those versions start a member. So does etcdctl's old way to restore.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,9 +10,9 @@ import { oldFlags } from '../../dist/cli/server/old-options.js';
 import { environmentName } from '../../dist/cli/server/options.js';
 import { connect } from '../../dist/client/index.js';
 import { Certificates } from '../harness/certificates.js';
-import { freePort } from '../harness/member.js';
+import { freePort, Member, startMember } from '../harness/member.js';
 import { pageOf } from '../harness/page.js';
-import { run, TestProcess } from '../harness/processes.js';
+import { outputOf, run, TestProcess } from '../harness/processes.js';
 import { commandOf, go } from '../harness/programs.js';
 import { defer, tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
@@ -259,4 +259,24 @@ test("the file's allowed-cn for clients keeps other certificates out", async (t)
   });
   await clientOf(t, place, 'good').put('a', 'b');
   await rejects(clientOf(t, place, 'other').put('a', 'c'));
+});
+
+test("etcdctl's old commands for files work, whatever flags for connecting they have", async (t) => {
+  const quoratectl = (...args) => outputOf(commandOf('quoratectl', ...args));
+  const [source, target] = [await startMember(t), await Member.create(t)];
+  const backup = join(tempDir(t), 'a backup.db');
+  await source.connect().put('a', 'b');
+  await quoratectl('--endpoints', source.url, 'snapshot', 'save', backup);
+  await quoratectl('--endpoints', source.url, 'defrag');
+  await source.stop();
+  const connecting = ['--endpoints', source.url, '--cacert=missing.crt'];
+  equal(JSON.parse(await quoratectl(...connecting, 'snapshot', 'status', backup, '-w', 'json')).revision, 2);
+  const place = ['--data-dir', target.dataDir, '--initial-cluster', target.initialCluster];
+  const more = [`--initial-advertise-peer-urls=${target.peerUrl}`, '--bump-revision', '100', '--mark-compacted'];
+  await quoratectl(...connecting, 'snapshot', 'restore', backup, ...place, ...more);
+  await quoratectl('defrag', '--data-dir', target.dataDir, ...connecting);
+  await target.start().ready();
+  const { header, kvs } = JSON.parse(await quoratectl('--endpoints', target.url, 'get', 'a', '-w', 'json'));
+  deepEqual([header.revision, atob(kvs[0].value)], [102, 'b']);
+  equal((await run(commandOf('quoratectl', 'snapshot', 'restore', backup, ...place))).code, 1);
 });

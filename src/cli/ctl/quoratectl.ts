@@ -35,6 +35,7 @@ import { putCommand } from './kv/put.js';
 import { txnCommand } from './kv/txn.js';
 import { leaseCommand } from './lease/lease.js';
 import { makeMirrorCommand } from './mirror.js';
+import { offlineArguments } from './offline-commands.js';
 import { optionsCommand } from './options.js';
 import { watchCommand } from './watch/watch.js';
 
@@ -85,6 +86,9 @@ export const quoratectl: Command = {
 export async function run(argv: readonly string[], output: Output): Promise<number> {
   return answerShell(quoratectl, argv, output) ?? runCommand(quoratectl, argv, output);
 }
+
+/** Returns the arguments for `quorateutl` if the command works on files. */
+export const forUtility = (argv: readonly string[]) => offlineArguments(quoratectl, argv);
 
 export async function main(argv: readonly string[]): Promise<void> {
   process.exitCode = await run(argv, standardOutput());

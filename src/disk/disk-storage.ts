@@ -217,7 +217,8 @@ class DiskStorage implements Storage {
 
 /** The disk has failed. What reached it is unknown, so nothing is tried again. */
 function endProcess(log: Logger, what: string, cause: unknown): never {
-  log.error(what, { error: cause instanceof Error ? cause.message : String(cause) });
+  const advice = cause instanceof Unservable && { 'what-to-do': cause.whatToDo };
+  log.error(what, { error: cause instanceof Error ? cause.message : String(cause), ...advice });
   process.exit(diskFailedExitCode);
 }
 

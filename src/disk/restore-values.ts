@@ -4,8 +4,9 @@ import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { uint64Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
+import { Unservable } from '../base/unservable.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
-import { trustMembers } from '../member/trusted-members.js';
+import { hasOldClientData, trustMembers } from '../member/trusted-members.js';
 import { appliedKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
@@ -58,12 +59,19 @@ export interface Restoration {
 
 /** Replaces all values atomically. A crash leaves either the old or the new ones. */
 export async function restoreValues({ values, folder, options, path, index }: Restoration): Promise<void> {
+  const history = { image: snapshotAt(dirname(path), index)?.data, entries: [] };
+  if (hasOldClientData(history)) {
+    throw new Unservable(
+      'the cluster has keys or users of the v2 API, which a member that joins it would lose',
+      'remove this member again, and move the cluster as docs/v2.md describes',
+    );
+  }
   await replaceValues(values, folder, options, async (next) => {
     await importDatabase(path, next);
     const recorded = readRecordedNumber(next, appliedKey);
     check(recorded <= index, 'the database of a snapshot holds nothing that comes after it');
     // A leader of etcd sends its database with whatever is stale in it.
-    trustMembers(next, { image: snapshotAt(dirname(path), index)?.data, entries: [] });
+    trustMembers(next, history);
     // The snapshot may include later entries that change no values. The next start must not wait for them.
     next.setRecord(buckets.meta, appliedKey, uint64Bytes(index));
     await committed(next);

@@ -342,6 +342,18 @@ test('v2 keys of a cluster are kept only by a member that goes on alone', async 
   deepEqual(await v2Keys(member), keys);
 });
 
+test('a member that joins a cluster with v2 keys refuses its snapshot', async (t) => {
+  const old = await startMember(t, { program: 'etcd-3.5', flags: ['--enable-v2', '--snapshot-count=100'] });
+  await v2(old, 'PUT', 'keys/network?value=precious');
+  const etcd = old.connect();
+  for (let i = 0; i < 56; i++) await Promise.all(Array.from({ length: 100 }, (_, k) => etcd.put(`key/${k}`, '')));
+  const ours = await Member.create(t, { name: 'ours', flags: ['--enable-v2', '--initial-cluster-state=existing'] });
+  ours.initialCluster += `,${old.initialCluster}`;
+  await etcd.cluster.add([ours.peerUrl], { isLearner: true });
+  equal(await serves(ours), false);
+  match(ours.process.tail, /keys or users of the v2 API, which a member that joins it would lose/);
+});
+
 test('a disk without room is refused', { skip: process.getuid() !== 0 }, async (t) => {
   const dir = tempDir(t);
   await outputOf(['mount', '-t', 'tmpfs', '-o', 'size=220m', 'tmpfs', dir]);

@@ -95,6 +95,8 @@ export interface RequestKind<Request = unknown> {
    * was checked before it was proposed.
    */
   refusal?(question: Question, request: Request): Refusal | Work<Refusal>;
+  /** Whether it is applied whatever the alarms and the users are. */
+  isUnconditional?(request: Request): boolean;
   /** The text of the request in log messages. If left out, they show only the name. */
   text?(request: Request): string;
   /** What a trace shows of the request. If left out, it has no span of its own. */
@@ -238,6 +240,8 @@ export const requests = {
     decode: decodeV2Request,
     cost: v2Cost,
     refusal: ({ guard, caller }) => guard.root(caller),
+    // etcd 3.5 applies its own like this, and publishes its members by them.
+    isUnconditional: ({ isForeign }) => isForeign,
     apply: applyV2,
   }),
   downgradeInfoSet: kind({

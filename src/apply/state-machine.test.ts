@@ -1,9 +1,16 @@
-// Proves: a committed entry is never ignored or half applied because this version cannot read it.
+// Proves: a committed entry is never ignored or half applied because this version cannot read it, and
+// what etcd 3.5 says about its cluster is applied in spite of users and alarms, as etcd does.
 import { equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { noBytes } from '../base/bytes.js';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { openGuard } from '../auth/guard.js';
+import { noBytes, text, utf8 } from '../base/bytes.js';
 import { Unservable } from '../base/unservable.js';
+import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
+import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import { SoloMember } from '../testing/solo-member.js';
+import { plainV2Request, writeV2Request } from '../wire/messages/v2-request.js';
+import { Writer } from '../wire/proto/writer.js';
 import { type RequestField, requestField } from './request-field.js';
 
 const waiter = { applied() {}, failed() {} };
@@ -28,3 +35,19 @@ test('a request that is cut off is a broken rule, also for a put', () => {
     equal(member.store.revision, 1);
   }
 });
+
+for (const alarm of [AlarmType.NONE, AlarmType.NOSPACE, AlarmType.CORRUPT]) {
+  test(`etcd 3.5 sets the version without a user, under the alarm ${AlarmType[alarm]}`, () => {
+    const member = new SoloMember(undefined, { ...openGuard, isOpen: false, root: () => 'userEmpty' });
+    const action = AlarmRequest_AlarmAction.ACTIVATE;
+    const raise = toBinary(AlarmRequestSchema, create(AlarmRequestSchema, { action, memberID: 1n, alarm }));
+    member.propose(requestField.alarm, raise, 0, raise.length, waiter);
+    const writer = new Writer();
+    writeV2Request(writer, { ...plainV2Request, method: 'PUT', path: '/0/version', value: utf8('3.5.0') });
+    // Only etcd's requests have an id.
+    const request = Uint8Array.of(0x08, 1, ...writer.copy());
+    member.propose(requestField.v2, request, 0, request.length, waiter);
+    member.settle();
+    equal(text(member.values.getRecord(buckets.cluster, utf8(clusterVersionKey)) ?? noBytes), '3.5.0');
+  });
+}

@@ -73,11 +73,13 @@ export class StateMachine {
     if (kind === undefined) return this.#passOver(request);
     const decoded = kind.decode(bytes, start, end);
     check(decoded !== undefined, readable);
-    const refusal = this.#refusal(kind, decoded);
+    const isUnconditional = kind.isUnconditional?.(decoded) === true;
+    const refusal = isUnconditional ? undefined : this.#refusal(kind, decoded);
     if (refusal !== undefined) return refusal;
-    const outcome = guard.isOpen
-      ? kind.apply(decoded, this.#parts, wanted, index)
-      : this.#guarded(request, kind, decoded, { wanted, index });
+    const outcome =
+      guard.isOpen || isUnconditional
+        ? kind.apply(decoded, this.#parts, wanted, index)
+        : this.#guarded(request, kind, decoded, { wanted, index });
     return isWork(outcome) ? this.#begin(outcome) : outcome;
   }
 

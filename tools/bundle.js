@@ -16,6 +16,7 @@ const entries = {
   server: 'server/serve',
   quorateutl: 'utl/quorateutl',
   quoratectl: 'ctl/quoratectl',
+  'etcd-files': 'ctl/cluster/migrate/etcd-files',
   'quoratectl-v2': 'ctl-v2/quoratectl-v2',
 };
 const parts = Object.keys(entries);

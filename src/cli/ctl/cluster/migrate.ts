@@ -4,6 +4,7 @@ import { visibleText } from '../../../base/visible-text.js';
 import { finalizeAction, shortVersion } from '../../../cluster/version.js';
 import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
+import { text } from '../../flags.js';
 import { factsOf, findMembers } from '../care/member-facts.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
@@ -45,11 +46,29 @@ All members must run, and none may be an older etcd.`,
   }),
 };
 
+const checkCommand: Command = {
+  use: "check [-- etcd's flags]",
+  short: 'Says what stands in the way of a move from etcd, and prints the steps',
+  long: `Says what stands in the way of a move from etcd, and prints the steps for this cluster. It changes nothing.
+
+It asks the running cluster, or reads the files of a stopped member if --data-dir is given. Either way, it also checks
+a member's configuration: the flags after --, the file of --config-file, and the ETCD_ variables.
+
+It exits with 0 if nothing stands in the way, with 1 if something does, and with 2 if it could not check everything.`,
+  isOwn: true,
+  flags: [
+    text('data-dir', 'Read this data directory of a stopped etcd instead of asking the cluster'),
+    text('wal-dir', "Its WAL directory, unless that is inside it or named by the member's configuration"),
+    text('config-file', 'Check this configuration file of etcd'),
+  ],
+  run: inSession(async (session) => (await import('./migrate/check.js')).check(session)),
+};
+
 export const migrateCommand: Command = {
   use: 'migrate <subcommand>',
   short: 'Commands for the move from etcd',
   group: groups.maintenance,
   isOwn: true,
   flags: [],
-  commands: [finalizeCommand],
+  commands: [checkCommand, finalizeCommand],
 };

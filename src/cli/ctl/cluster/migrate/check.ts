@@ -1,0 +1,129 @@
+/** What `quoratectl migrate check` does. It is loaded only for that command. */
+import { idToHex } from '../../../../base/ids.js';
+import { withoutCredentials } from '../../../../base/open-arguments.js';
+import { visibleText } from '../../../../base/visible-text.js';
+import { shortVersion } from '../../../../cluster/version.js';
+import { openBundle } from '../../../bundle.js';
+import { colored } from '../../color.js';
+import { badArguments, badFeature, errorText, exitCode, Failure, isExpected } from '../../failure.js';
+import type { Session } from '../../session.js';
+import { type Cluster, clusterFindings, type Examination, type Finding, unchecked, v2Findings } from './findings.js';
+import type { MemberFlags } from './member-flags.js';
+import { examineCluster } from './running-cluster.js';
+import { type Step, stepsFor } from './steps.js';
+
+interface Report {
+  readonly verdict: 'ready' | 'blocked' | 'incomplete';
+  readonly cluster: Cluster | undefined;
+  readonly findings: readonly Finding[];
+  readonly steps: readonly Step[];
+}
+
+export async function check(session: Session): Promise<void> {
+  session.configure();
+  if (session.format !== 'simple' && session.format !== 'json') throw badFeature('migrate check prints simple or json');
+  checkArguments(session);
+  const flags = await flagsOf(session);
+  const { cluster, findings } = await examine(session, flags).catch((cause: unknown): Examination => {
+    if (!isExpected(cause) || (cause instanceof Failure && cause.exitCode === exitCode.badArguments)) throw cause;
+    const hint = session.isGiven('data-dir') ? [] : ['To read the files of a stopped member, add --data-dir.'];
+    return { cluster: undefined, findings: [unchecked(errorText(cause), ...hint)] };
+  });
+  const ofCluster =
+    cluster === undefined ? [] : [...clusterFindings(cluster, flags?.config), ...v2Findings(cluster, flags?.config)];
+  const report = reportOf(cluster, [...findings, ...ofCluster, ...(flags?.findings ?? [])]);
+  if (session.format === 'json') session.print(`${jsonOf(report)}\n`);
+  else print(session, report);
+  if (report.verdict !== 'ready')
+    throw new Failure('', report.verdict === 'blocked' ? exitCode.error : exitCode.badConnection);
+}
+
+function checkArguments(session: Session): void {
+  const { args, line } = session;
+  const dashes = line.argv.indexOf('--');
+  if (args.length > (dashes < 0 ? 0 : line.argv.length - dashes - 1))
+    throw badArguments("migrate check takes a directory with --data-dir, and etcd's flags after --");
+  for (const flag of ['data-dir', 'wal-dir', 'config-file'])
+    if (session.isGiven(flag) && session.text(flag) === '')
+      throw badArguments(`empty string is passed to --${flag} option`);
+  if (session.isGiven('wal-dir') && !session.isGiven('data-dir')) throw badArguments('--wal-dir needs --data-dir');
+}
+
+type EtcdFiles = typeof import('./etcd-files.js');
+
+async function etcdFiles(): Promise<EtcdFiles> {
+  // The bundler leaves a module out if its name is a variable.
+  const module = './etcd-files.js';
+  return (openBundle('etcd-files')?.run() ?? (await import(module))) as EtcdFiles;
+}
+
+/** Undefined if nothing is known about the member's flags. */
+async function flagsOf(session: Session): Promise<MemberFlags | undefined> {
+  const file = session.isGiven('config-file') ? [`--config-file=${session.text('config-file')}`] : [];
+  const words = [...session.args, ...file];
+  if (words.length === 0 && !Object.keys(process.env).some((name) => name.startsWith('ETCD_'))) return undefined;
+  return (await etcdFiles()).examineFlags(words, process.env);
+}
+
+async function examine(session: Session, flags: MemberFlags | undefined): Promise<Examination> {
+  if (!session.isGiven('data-dir')) return examineCluster(session);
+  const { examineMember } = await etcdFiles();
+  const config = flags?.config;
+  return examineMember({
+    dataDir: session.text('data-dir'),
+    walDir: session.text('wal-dir') || (config?.walDir ?? ''),
+    quotaBytes: config && Number(config.quotaBackendBytes),
+  });
+}
+
+/** Names, URLs and paths are whatever the members say, so the texts are made safe to show. */
+const shown = (line: string) => visibleText(withoutCredentials(line));
+
+function reportOf(cluster: Cluster | undefined, findings: readonly Finding[]): Report {
+  const has = (wanted: Finding['level']) => findings.some(({ level }) => level === wanted);
+  return {
+    verdict: has('obstacle') ? 'blocked' : has('unchecked') ? 'incomplete' : 'ready',
+    cluster,
+    findings: findings.map(({ level, text, remedy }) => ({ level, text: shown(text), remedy: remedy.map(shown) })),
+    steps: (cluster === undefined ? [] : stepsFor(cluster)).map(([text, ...rest]) => [shown(text), ...rest.map(shown)]),
+  };
+}
+
+function jsonOf({ verdict, cluster, findings, steps }: Report): string {
+  return JSON.stringify({
+    verdict,
+    clusterVersion: cluster?.version,
+    members: cluster?.members.map((member) => ({ ...member, id: idToHex(member.id), name: shown(member.name) })),
+    findings,
+    steps: steps.map(([text, ...commands]) => ({ text, commands })),
+  });
+}
+
+const headings = [
+  ['obstacle', 'In the way of the move:', 'red'],
+  ['unchecked', 'Could not be checked:', 'yellow'],
+  ['note', 'Good to know:', 'yellow'],
+] as const;
+
+function print(session: Session, { verdict, cluster, findings, steps }: Report): void {
+  const item = (mark: string, first: string, rest: readonly string[]) =>
+    `  ${mark} ${first}\n${rest.map((line) => `        ${line}\n`).join('')}`;
+  const parts = cluster === undefined ? [] : [`${shown(summaryOf(cluster))}\n`];
+  if (verdict === 'ready') parts.push(`${colored('green', 'Nothing stands in the way.')}\n`);
+  for (const [level, heading, color] of headings) {
+    const items = findings.filter((each) => each.level === level).map(({ text, remedy }) => item('-', text, remedy));
+    if (items.length > 0) parts.push(`${colored(color, heading)}\n${items.join('')}`);
+  }
+  const items = steps.map(([text, ...commands], i) => item(`${i + 1}.`, text, commands));
+  if (items.length > 0)
+    parts.push(`${verdict === 'ready' ? 'Steps:' : 'Steps, once that is settled:'}\n${items.join('')}`);
+  session.print(parts.join('\n'));
+}
+
+function summaryOf({ members, version, stopped }: Cluster): string {
+  const count = members.length === 1 ? '1 member' : `${members.length} members`;
+  const cluster = `${count}, cluster version ${version === undefined ? 'not decided' : shortVersion(version)}.`;
+  if (stopped !== undefined) return `${stopped.dataDir} has etcd's member ${stopped.name}: ${cluster}`;
+  const moved = members.filter(({ isMoved }) => isMoved).map(({ name }) => name);
+  return moved.length === 0 ? cluster : `${cluster} Quorate runs on ${moved.join(', ')}.`;
+}

@@ -1,0 +1,132 @@
+/** What `migrate check` finds out, and the rules that hold for a running cluster and a stopped member alike. */
+import { printBytes } from '../../../../base/go-text.js';
+import { idToHex } from '../../../../base/ids.js';
+import { joinedVersionMin } from '../../../../base/version.js';
+import { compareVersions, parseVersion, shortVersion } from '../../../../cluster/version.js';
+import { grantedBytesMax } from '../../../../rpc/auth-limits.js';
+import { keyBytesMax } from '../../../../wire/bolt/format.js';
+
+export interface Finding {
+  /** An `obstacle` must be removed before the move. `unchecked` may hide one. */
+  readonly level: 'obstacle' | 'unchecked' | 'note';
+  readonly text: string;
+  /** Commands, or what to do, one in each line. */
+  readonly remedy: readonly string[];
+}
+
+const findingOf =
+  (level: Finding['level']) =>
+  (text: string, ...remedy: string[]): Finding => ({ level, text, remedy });
+
+export const obstacle = findingOf('obstacle');
+export const unchecked = findingOf('unchecked');
+export const note = findingOf('note');
+
+export interface MovingMember {
+  readonly id: bigint;
+  /** Its name, or its id if it has none yet. */
+  readonly name: string;
+  readonly isLearner: boolean;
+  readonly isLeader: boolean;
+  /** Whether it is known to run Quorate. */
+  readonly isMoved: boolean;
+}
+
+export interface Cluster {
+  readonly members: readonly MovingMember[];
+  /** Such as `3.5.0`. Undefined if the cluster has not decided it. */
+  readonly version: string | undefined;
+  readonly hasV2Data: boolean;
+  /** The target of a downgrade that has begun. */
+  readonly downgradeTo: string | undefined;
+  /** Of the member whose files were read. */
+  readonly stopped?: { readonly name: string; readonly dataDir: string };
+}
+
+export interface Examination {
+  /** Undefined if too little could be found out. */
+  readonly cluster: Cluster | undefined;
+  readonly findings: readonly Finding[];
+}
+
+export function isOlder(version: string | undefined, than: string): boolean {
+  const [a, b] = [parseVersion(version ?? ''), parseVersion(than)];
+  return a !== undefined && b !== undefined && compareVersions(a, b) < 0;
+}
+
+/** Members of etcd 3.4 stop for good at the first entry that a later version proposes. */
+export const needsUpgrade = ({ version, members }: Cluster): boolean =>
+  members.length > 1 && isOlder(version, joinedVersionMin);
+
+/** The member's flags that decide what a first start converts. Undefined if they are not known. */
+type Flags = { readonly enableV2: boolean; readonly forceNewCluster: boolean } | undefined;
+
+export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
+  const { members, version = '', downgradeTo } = cluster;
+  if (members.every(({ isMoved }) => isMoved)) return [];
+  const findings: Finding[] = [];
+  // With v2 data, one member goes on alone anyway.
+  if (needsUpgrade(cluster) && !cluster.hasV2Data && flags?.forceNewCluster !== true) {
+    const text = `The cluster has version ${shortVersion(version)}, whose members would crash beside one of Quorate.`;
+    findings.push(obstacle(text, `Upgrade all members to etcd ${shortVersion(joinedVersionMin)} first.`));
+  }
+  if (downgradeTo !== undefined) {
+    const text = `A downgrade to ${shortVersion(downgradeTo)} has begun.`;
+    findings.push(obstacle(text, 'Finish it, or: quoratectl downgrade cancel'));
+  }
+  for (const { name, id } of members.filter(({ isLearner }) => isLearner)) {
+    const text = `${name} is a learner. It can move in place, but no other learner can be added unless --max-learners allows it.`;
+    findings.push(note(text, `To give it a vote: quoratectl member promote ${idToHex(id)}`));
+  }
+  if (flags?.forceNewCluster === true && members.length > 1)
+    findings.push(note('--force-new-cluster is set, so the member would drop all others from its cluster.'));
+  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  if (voters <= 2 && !cluster.hasV2Data && !isOlder(version, joinedVersionMin)) {
+    const text = `With ${voters === 1 ? 'one voter' : 'two voters'}, the cluster does not serve while a voter restarts.`;
+    findings.push(note(text, 'To avoid that, use live replacement: see docs/moving.md'));
+  }
+  return findings;
+}
+
+/** Without the flags, the member is taken to keep those with which it serves v2 now. */
+export function v2Findings({ hasV2Data, members }: Cluster, flags: Flags): Finding[] {
+  if (!hasV2Data) return [];
+  const found = 'There are keys or users of the v2 API';
+  const leave = 'To leave them behind, move by a backup, which has none.';
+  if (members.length > 1 && flags?.forceNewCluster !== true) {
+    const text = `${found}, which only a member that is alone can carry over.`;
+    return [obstacle(text, 'The members cannot move one by one. The steps below stop the cluster.', leave)];
+  }
+  if (flags?.enableV2 === false)
+    return [obstacle(`${found}, and --enable-v2 is not set.`, 'Add --enable-v2 to carry them over.', leave)];
+  return [note(`${found}. A start with --enable-v2 carries them over, but no export takes them back to etcd.`)];
+}
+
+const fullShare = 0.8;
+
+export function quotaFindings(name: string, usedBytes: number, quotaBytes: number): Finding[] {
+  if (quotaBytes <= 0 || usedBytes < quotaBytes * fullShare) return [];
+  const text = `The database of ${name} has ${printBytes(usedBytes)} in use, and its quota is ${printBytes(quotaBytes)}.`;
+  const remedy = 'Compact the history, delete keys, or raise --quota-backend-bytes on all members.';
+  return [(usedBytes >= quotaBytes ? obstacle : note)(text, remedy)];
+}
+
+export interface Account {
+  readonly kind: 'user' | 'role';
+  readonly name: string;
+  /** Of a role's permissions, or of the names of a user's roles. */
+  readonly grantedBytes: number;
+}
+
+const shownChars = 40;
+
+/** What is stored beyond a limit keeps working, so none of this is an obstacle. */
+export function accountFindings({ kind, name, grantedBytes }: Account): Finding[] {
+  const who = `The ${kind} ${name.length > shownChars ? `${name.slice(0, shownChars)}...` : name}`;
+  const findings: Finding[] = [];
+  if (Buffer.byteLength(name) > keyBytesMax)
+    findings.push(note(`${who} has a name of more than ${keyBytesMax} bytes, which etcd cannot take back.`));
+  if (grantedBytes > grantedBytesMax)
+    findings.push(note(`${who} has ${printBytes(grantedBytes)} of grants. They keep working, but none can be added.`));
+  return findings;
+}

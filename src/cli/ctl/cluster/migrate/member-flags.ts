@@ -1,0 +1,32 @@
+/** Says what a member of Quorate would make of etcd's flags, variables and configuration file. */
+import { basename } from 'node:path';
+import { checkOptions } from '../../../server/check-options.js';
+import type { Config } from '../../../server/options.js';
+import { type Finding, note, obstacle } from './findings.js';
+
+export interface MemberFlags {
+  /** As far as it could be read. */
+  readonly config: Config | undefined;
+  readonly findings: readonly Finding[];
+}
+
+/** `words` may begin with the program, as they do in a unit file or a manifest. */
+export function examineFlags(words: readonly string[], environment: NodeJS.ProcessEnv): MemberFlags {
+  const args = /^(etcd|quorate)/.test(basename(words[0] ?? '')) && !words[0]?.startsWith('-') ? words.slice(1) : words;
+  const { problems, notes, oldOptions, config } = checkOptions({ args, environment });
+  const findings = [
+    ...problems.map((problem) => obstacle(`The member would not start: ${problem}`)),
+    ...oldOptions.map((old) =>
+      note(
+        'use' in old
+          ? `${old.given} is accepted, and is now ${old.use}.`
+          : `${old.given} has no effect: ${old.ignoredBecause}.`,
+      ),
+    ),
+    // One of the warnings repeats the old options.
+    ...notes
+      .filter((warning) => !warning.startsWith('accepted options of an older etcd'))
+      .map((warning) => note(`The member would warn: ${warning}`)),
+  ];
+  return { config, findings };
+}

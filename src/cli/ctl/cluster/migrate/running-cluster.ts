@@ -1,0 +1,190 @@
+/** Asks a running cluster what matters for a move. Every request only reads. */
+import { faultText } from '../../../../base/fault.js';
+import { parseJson } from '../../../../base/json.js';
+import { silentLogger } from '../../../../base/logger.js';
+import { minClusterVersion } from '../../../../base/version.js';
+import { compareVersions, parseVersion, shortVersion, versionText } from '../../../../cluster/version.js';
+import { authService } from '../../../../gen/api.js';
+import { type Answer, get } from '../../../../net/ask.js';
+import { SecureDialing } from '../../../../net/secure-dialing.js';
+import { errors } from '../../../../wire/errors.js';
+import { compareData } from '../../care/data-comparison.js';
+import { diagnose } from '../../care/diagnosis.js';
+import { factsOf, findMembers, type MemberFacts } from '../../care/member-facts.js';
+import { securityOf } from '../../connect.js';
+import { errorText, isExpected } from '../../failure.js';
+import { metricsOf } from '../../metrics.js';
+import type { Session } from '../../session.js';
+import {
+  type Account,
+  accountFindings,
+  type Cluster,
+  type Examination,
+  type Finding,
+  isOlder,
+  note,
+  obstacle,
+  quotaFindings,
+  unchecked,
+} from './findings.js';
+
+/** What a member that answers tells over HTTP. */
+interface Pages {
+  readonly member: MemberFacts;
+  readonly isQuorate: boolean;
+  readonly clusterVersion: string | undefined;
+  readonly quotaBytes: number;
+  /** `hidden`: the member does not serve the v2 API, but may have stored keys while it did. */
+  readonly v2: 'none' | 'some' | 'hidden';
+  readonly fault: string | undefined;
+}
+
+const asRoot = 'Ask as root: --user=root, or a certificate of a user with that role.';
+const isDenial = (text: string) => text === errors.permissionDenied.text || text === errors.userEmpty.text;
+
+export async function examineCluster(session: Session): Promise<Examination> {
+  session.configure();
+  const timeoutMs = session.durationMs('command-timeout');
+  const members = await factsOf(session, await findMembers(session, timeoutMs), timeoutMs);
+  const denied = members.find(({ fault }) => isDenial(fault));
+  if (denied !== undefined)
+    return { cluster: undefined, findings: [unchecked(`${denied.name} does not tell: ${denied.fault}.`, asRoot)] };
+  const up = members.filter(({ status }) => status !== undefined);
+  const pages = await Promise.all(up.map((member) => pagesOf(session, member)));
+  const health = await healthFindings(session, members);
+  const hasQuorum = up.some(({ status }) => status?.leader !== 0n);
+  const findings = [...health, ...pageFindings(pages), ...(hasQuorum ? await accountsFindings(session) : [])];
+  return { cluster: clusterOf(members, pages), findings };
+}
+
+function clusterOf(members: readonly MemberFacts[], pages: readonly Pages[]): Cluster {
+  const statuses = members.flatMap(({ status }) => status ?? []);
+  const [lowest] = statuses.flatMap(({ version }) => parseVersion(version) ?? []).sort(compareVersions);
+  return {
+    members: members.map(({ id, name, isLearner }) => ({
+      id,
+      name,
+      isLearner,
+      isLeader: statuses.some(({ leader }) => leader === id),
+      isMoved: pages.some(({ member, isQuorate }) => member.id === id && isQuorate),
+    })),
+    version: pages.find((each) => each.clusterVersion)?.clusterVersion ?? (lowest && versionText(lowest)),
+    hasV2Data: pages.some(({ v2 }) => v2 === 'some'),
+    downgradeTo: statuses.find(({ downgradeInfo }) => downgradeInfo?.enabled)?.downgradeInfo?.targetVersion,
+  };
+}
+
+/** What `doctor` calls broken stands in the way, because each step of a move takes one more member away. */
+async function healthFindings(session: Session, members: readonly MemberFacts[]): Promise<Finding[]> {
+  // A learner of etcd refuses to hash its data.
+  const data = await compareData(
+    session,
+    members.filter(({ isLearner }) => !isLearner),
+  );
+  const broken = diagnose({ members, data }).filter(({ level }) => level === 'broken');
+  return [
+    ...broken.map(({ text, remedy }) => obstacle(text, ...remedy)),
+    ...members
+      .filter(({ isStarted }) => !isStarted)
+      .map(({ name }) =>
+        obstacle(`${name} was added, but has never started.`, `Start it, or: quoratectl member remove ${name}`),
+      ),
+    ...data.unknown.map(({ member, fault }) =>
+      unchecked(
+        `The data of ${member.name} could not be compared: ${fault}.`,
+        isDenial(fault) ? asRoot : 'Give it more time: --command-timeout=5m',
+      ),
+    ),
+  ];
+}
+
+async function pagesOf(session: Session, member: MemberFacts): Promise<Pages> {
+  const timeoutMs = session.durationMs('command-timeout');
+  const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
+  const page = (path: string) => get(member.endpoint, path, { timeoutMs, dialing });
+  const quotaBytes = member.status?.dbSizeQuota ?? 0;
+  try {
+    const version = await page('/version');
+    if (version.status !== 200) throw new Error(`/version has status ${version.status}`);
+    const metric = await metricsOf(session, member.endpoint, timeoutMs);
+    const decided = fieldOf(version, 'etcdcluster');
+    return {
+      member,
+      isQuorate: metric('quorate_heap_used_bytes') !== undefined,
+      clusterVersion: typeof decided === 'string' && isOlder(minClusterVersion, decided) ? decided : undefined,
+      quotaBytes: metric('etcd_server_quota_backend_bytes') ?? quotaBytes,
+      v2: isOlder(member.status?.version, '3.6.0') ? await v2DataAt(page) : 'none',
+      fault: undefined,
+    };
+  } catch (cause) {
+    return { member, isQuorate: false, clusterVersion: undefined, quotaBytes, v2: 'none', fault: faultText(cause) };
+  }
+}
+
+function fieldOf({ body }: Answer, ...path: string[]): unknown {
+  const child = (value: unknown, name: string) =>
+    typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined;
+  return path.reduce<unknown>(child, parseJson(body));
+}
+
+async function v2DataAt(page: (path: string) => Promise<Answer>): Promise<Pages['v2']> {
+  const keys = await page('/v2/keys/');
+  if (keys.status === 404) return 'hidden';
+  // Only a store with users asks for a password.
+  if (keys.status === 401 || fieldOf(keys, 'node', 'nodes') !== undefined) return 'some';
+  if (keys.status !== 200) throw new Error(`/v2/keys/ has status ${keys.status}`);
+  const users = await page('/v2/auth/users');
+  const listed = fieldOf(users, 'users');
+  if (users.status === 401 || (Array.isArray(listed) && listed.length > 0)) return 'some';
+  // Listings leave out keys that begin with an underscore, and deleted keys may still be in the log.
+  return Number(keys.headers['x-etcd-index']) > 0 ? 'hidden' : 'none';
+}
+
+function pageFindings(pages: readonly Pages[]): Finding[] {
+  const findings = pages.flatMap(({ member: { name, status }, quotaBytes, fault }) => [
+    ...quotaFindings(name, status?.dbSizeInUse ?? 0, quotaBytes),
+    ...(fault === undefined
+      ? []
+      : [unchecked(`${name} does not tell its program, quota and v2 keys over HTTP: ${fault}.`, readFiles)]),
+  ]);
+  const ofEtcd = pages.filter(({ isQuorate }) => !isQuorate);
+  const versions = new Set(ofEtcd.map(({ member }) => shortVersion(member.status?.version ?? '')));
+  if (versions.size > 1)
+    findings.push(
+      note(`The members run etcd ${[...versions].sort().join(' and ')}. The cluster keeps the lower version.`),
+    );
+  if (pages.some(({ v2 }) => v2 === 'hidden') && !pages.some(({ v2 }) => v2 === 'some')) {
+    const text =
+      'No v2 keys are served. If the files still hold some, the first start refuses them and changes nothing.';
+    findings.push(note(text, readFiles));
+  }
+  return findings;
+}
+
+const readFiles = 'To be sure, stop a member and run: quoratectl migrate check --data-dir DIR';
+
+async function accountsFindings(session: Session): Promise<Finding[]> {
+  try {
+    return (await accountsOf(session)).flatMap(accountFindings);
+  } catch (cause) {
+    if (!isExpected(cause)) throw cause;
+    const fault = errorText(cause);
+    return [unchecked(`The users and roles could not be read: ${fault}.`, ...(isDenial(fault) ? [asRoot] : []))];
+  }
+}
+
+const sum = (sizes: readonly number[]) => sizes.reduce((total, size) => total + size, 0);
+
+async function accountsOf(session: Session): Promise<Account[]> {
+  const accounts: Account[] = [];
+  for (const name of (await session.call(authService.userList, {})).users) {
+    const { roles } = await session.call(authService.userGet, { name });
+    accounts.push({ kind: 'user', name, grantedBytes: sum(roles.map((role) => Buffer.byteLength(role))) });
+  }
+  for (const name of (await session.call(authService.roleList, {})).roles) {
+    const { perm } = await session.call(authService.roleGet, { role: name });
+    const grantedBytes = sum(perm.map(({ key, rangeEnd }) => key.length + rangeEnd.length));
+    accounts.push({ kind: 'role', name, grantedBytes });
+  }
+  return accounts;
+}

@@ -1,0 +1,68 @@
+/** The steps that move one particular cluster. `docs/moving.md` explains them, and the other ways. */
+import { join } from 'node:path';
+import { shellWord } from '../../../../base/shell-word.js';
+import { apiVersion, joinedVersionMin } from '../../../../base/version.js';
+import { keptVersion, shortVersion } from '../../../../cluster/version.js';
+import { type Cluster, isOlder, type MovingMember, needsUpgrade } from './findings.js';
+
+/** What to do, followed by its commands. */
+export type Step = readonly [text: string, ...commands: string[]];
+
+export function stepsFor(cluster: Cluster): readonly Step[] {
+  const left = cluster.members.filter(({ isMoved }) => !isMoved);
+  if (left.length === 0) return lastSteps(cluster);
+  if (needsUpgrade(cluster) && !cluster.hasV2Data)
+    return [[`Upgrade all members to etcd ${shortVersion(joinedVersionMin)}, and run this check again.`]];
+  const moves = cluster.hasV2Data && cluster.members.length > 1 ? throughOneMember(cluster) : inPlace(cluster, left);
+  return [backup(cluster), ...moves, ...lastSteps(cluster)];
+}
+
+function backup({ stopped, hasV2Data }: Cluster): Step {
+  const text = hasV2Data ? 'Take a backup. It does not have the v2 keys:' : 'Take a backup:';
+  return stopped === undefined
+    ? [text, 'quoratectl snapshot save before-move.db']
+    : [text, `quorateutl snapshot save before-move.db --data-dir ${shellWord(stopped.dataDir)}`];
+}
+
+const untilHealthy = 'quoratectl endpoint health --cluster';
+
+/** The leader comes last, so that there is only one election. */
+function inPlace({ stopped, hasV2Data, members }: Cluster, left: readonly MovingMember[]): Step[] {
+  const start = `start quorate with the same flags${hasV2Data ? ', including --enable-v2' : ''}`;
+  const rank = ({ name, isLeader, isLearner }: MovingMember) =>
+    name === stopped?.name ? 0 : isLearner ? 1 : isLeader ? 3 : 2;
+  // A learner never reports itself healthy.
+  const wait = members.some(({ isLearner }) => isLearner) ? 'quoratectl doctor' : untilHealthy;
+  return left
+    .toSorted((a, b) => rank(a) - rank(b))
+    .map(({ name, isLeader }) => {
+      const stop = name === stopped?.name ? '' : 'stop etcd, and ';
+      return [
+        `On ${name}${isLeader && members.length > 1 ? ', the leader' : ''}: ${stop}${start}. Wait until this succeeds:`,
+        wait,
+      ];
+    });
+}
+
+function throughOneMember({ members, stopped }: Cluster): Step[] {
+  const first = stopped?.name ?? (members.find(({ isLeader }) => isLeader) ?? members[0])?.name;
+  const others = members.filter(({ name }) => name !== first).map(({ name }) => name);
+  return [
+    [`Stop the clients, and then etcd on all members. No member may have a higher raft index than ${first}.`],
+    [`On ${first}: start quorate with the same flags, and with --enable-v2 and, this once, --force-new-cluster.`],
+    [`Add ${others.join(', ')} again, one by one, with empty data directories and --enable-v2: see docs/operations.md`],
+  ];
+}
+
+function lastSteps({ version, stopped, members, downgradeTo }: Cluster): Step[] {
+  const original = stopped === undefined ? 'member/etcd-original' : join(stopped.dataDir, 'member', 'etcd-original');
+  const where = members.length > 1 ? ', on every member' : '';
+  const release: Step = [`When you no longer need etcd's original files, delete ${original}${where}.`];
+  const kept = downgradeTo === undefined ? keptVersion(version, undefined) : undefined;
+  if (kept === undefined) return [release];
+  const back = isOlder(version, joinedVersionMin)
+    ? `The only way back to etcd ${kept} is its original files, which lack all later writes.`
+    : `Members can go back to etcd ${kept} until you finalize the move.`;
+  const finalize = `${back} When you are sure to stay, raise the version to ${shortVersion(apiVersion)}:`;
+  return [[finalize, 'quoratectl migrate finalize'], release];
+}

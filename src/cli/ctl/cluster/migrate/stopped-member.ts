@@ -1,0 +1,189 @@
+/** Reads the files of a stopped etcd as a first start would, but writes nothing and takes no lock. */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { AlarmBook } from '../../../../apply/alarm-book.js';
+import { quotaBytesOf } from '../../../../apply/quota.js';
+import { text } from '../../../../base/bytes.js';
+import { printBytes } from '../../../../base/go-text.js';
+import { idToHex } from '../../../../base/ids.js';
+import { shellWord } from '../../../../base/shell-word.js';
+import { Unservable } from '../../../../base/unservable.js';
+import { apiVersion, minClusterVersion } from '../../../../base/version.js';
+import { MembershipBook } from '../../../../cluster/book.js';
+import { shortVersion } from '../../../../cluster/version.js';
+import { DatabaseFile } from '../../../../disk/database-file.js';
+import { databaseIn, isGoDataDir } from '../../../../disk/go-data-dir.js';
+import { logFolderOf, snapFolderOf } from '../../../../disk/member-folders.js';
+import { identityOf } from '../../../../disk/member-log.js';
+import { newestSnapshot, openStoppedLog, snapshotAt } from '../../../../disk/stopped-log.js';
+import { freeBytesOf } from '../../../../disk/values/held-files.js';
+import { verify } from '../../../../disk/verify/verify.js';
+import { logExists } from '../../../../disk/wal.js';
+import { AlarmType } from '../../../../gen/api.js';
+import { carryV2Store } from '../../../../member/old-v2-store.js';
+import { loadMembers } from '../../../../member/recorded-members.js';
+import { type History, hasOldClientData, replayMembers, trustMembers } from '../../../../member/trusted-members.js';
+import { buckets } from '../../../../mvcc/buckets.js';
+import { MemoryValues } from '../../../../mvcc/memory-values.js';
+import { BoltFile } from '../../../../wire/bolt/bolt-file.js';
+import type { OpenWal } from '../../../../wire/wal/open.js';
+import { refusalOf } from '../../../utl/stopped-directory.js';
+import {
+  accountFindings,
+  type Cluster,
+  type Examination,
+  type Finding,
+  isOlder,
+  note,
+  obstacle,
+  quotaFindings,
+  unchecked,
+} from './findings.js';
+
+export interface StoppedMember {
+  readonly dataDir: string;
+  /** Empty: inside the data directory. */
+  readonly walDir: string;
+  /** Undefined if the member's flags are not known. */
+  readonly quotaBytes: number | undefined;
+}
+
+/** What a conversion leaves free for the first writes. */
+const spareBytes = 8 << 20;
+
+const only = (...findings: Finding[]): Examination => ({ cluster: undefined, findings });
+
+export async function examineMember(member: StoppedMember): Promise<Examination> {
+  const { dataDir } = member;
+  const refusal = await refusalOf(dataDir);
+  if (refusal !== undefined) return only(unchecked(`${refusal}.`));
+  if (!isGoDataDir(dataDir)) {
+    if (verify({ ...member, progress() {} }).values === undefined)
+      return only(unchecked(`${dataDir} has neither etcd's database nor readable values of Quorate.`));
+    return only(note(`${dataDir} is a data directory of Quorate already.`));
+  }
+  const walDir = logFolderOf(member);
+  if (!logExists(walDir)) return only(obstacle(`There is no log in ${walDir}.`, 'Name the --wal-dir that etcd had.'));
+  const damage = verify({ ...member, progress() {} }).findings.filter(({ severity }) => severity === 'damage');
+  if (damage.length > 0) return only(...damage.map(({ path, what }) => damaged(path, what)));
+  const log = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)));
+  return typeof log === 'string' ? only(damaged(walDir, log)) : examineFiles(member, log);
+}
+
+const damaged = (path: string, what: string) =>
+  obstacle(`${path} is damaged: ${what}.`, 'Replace the member, or restore a backup: see docs/recovery.md');
+
+function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal): Examination {
+  const { records, contentBytes } = readDatabase(databaseIn(dataDir));
+  const { snapshot, entries, hardState } = log;
+  const image = snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data;
+  const committed: History = { image, entries: entries.filter(({ index }) => index <= hardState.commit) };
+  const book = membersOf(records, committed);
+  const { memberId } = identityOf(log);
+  const name = book.member(memberId)?.name || idToHex(memberId);
+  const cluster: Cluster = {
+    members: book.list().map(({ id, name, isLearner }) => ({
+      id,
+      name: name || idToHex(id),
+      isLearner,
+      isLeader: false,
+      isMoved: false,
+    })),
+    version: book.version === minClusterVersion ? undefined : book.version,
+    hasV2Data: hasOldClientData({ image, entries }),
+    downgradeTo: book.downgrade.enabled ? book.downgrade.targetVersion : undefined,
+    stopped: { name, dataDir },
+  };
+  if (book.isRemoved(memberId))
+    return only(obstacle(`${dataDir} belongs to member ${name}, which was removed from its cluster.`));
+  if (isOlder(apiVersion, cluster.version ?? ''))
+    return only(
+      obstacle(`The cluster has version ${cluster.version}, which is newer than ${shortVersion(apiVersion)}.`),
+    );
+  const overQuota = quotaFindings(name, contentBytes, quotaBytesOf(quotaBytes ?? 0));
+  const findings = [
+    ...roomFindings(dataDir, contentBytes + copiedBytesOf(dataDir, log) + spareBytes),
+    ...alarmFindings(records, book),
+    ...(quotaBytes === undefined ? overQuota.map(({ text }) => note(text, unknownQuota)) : overQuota),
+    ...accountsFindings(records),
+    ...(cluster.hasV2Data ? v2StoreFindings(committed) : []),
+  ];
+  return { cluster, findings };
+}
+
+const unknownQuota = "That is the default quota. To check the member's own, give its flags after --.";
+
+/** Keeps everything but the revisions, which are only measured. */
+function readDatabase(path: string) {
+  const source = new DatabaseFile(path);
+  const records = new MemoryValues();
+  let contentBytes = 0;
+  try {
+    for (const all = new BoltFile(source).buckets(); all.next(); ) {
+      if (!all.isBucket) continue;
+      const bucket = text(all.key());
+      const isKept = bucket !== buckets.key && bucket !== buckets.lease;
+      for (const cursor = all.open(); cursor.next(); ) {
+        contentBytes += cursor.page.valueEnd - cursor.page.keyStart;
+        if (isKept) records.setRecord(bucket, cursor.key().slice(), cursor.value().slice());
+      }
+    }
+    return { records, contentBytes };
+  } finally {
+    source.close();
+  }
+}
+
+/** The database may lag behind the log. A change that it already has is refused by the book, and has no effect. */
+function membersOf(records: MemoryValues, history: History): MembershipBook {
+  const book = new MembershipBook(Number.POSITIVE_INFINITY);
+  trustMembers(records, history);
+  loadMembers(records, book);
+  replayMembers(book, history.entries);
+  return book;
+}
+
+/** The original files are kept as links, apart from the segment that still grows, and a log on another disk. */
+function copiedBytesOf(dataDir: string, { tail }: OpenWal): number {
+  const segments = tail.segments.map(({ name }) => statSync(join(tail.directory, name)));
+  const copied = statSync(tail.directory).dev === statSync(dataDir).dev ? segments.slice(-1) : segments;
+  return copied.reduce((bytes, { size }) => bytes + size, 0);
+}
+
+function roomFindings(dataDir: string, neededBytes: number): Finding[] {
+  const freeBytes = freeBytesOf(dataDir);
+  if (freeBytes >= neededBytes) return [];
+  const text = `The conversion needs ${printBytes(neededBytes)} of free space, but ${dataDir} has ${printBytes(freeBytes)}.`;
+  return [
+    obstacle(text, `Make room, or convert onto another disk: quorateutl adopt ${shellWord(dataDir)} --data-dir NEW`),
+  ];
+}
+
+function alarmFindings(records: MemoryValues, book: MembershipBook): Finding[] {
+  return new AlarmBook(records).list(AlarmType.NONE).map(({ memberId, alarm }) => {
+    const name = book.list().find(({ id }) => id === memberId)?.name || idToHex(memberId);
+    const text = `${name} has raised the alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'}: the cluster refuses writes.`;
+    return obstacle(text, 'Start etcd again, and do what this says: quoratectl doctor');
+  });
+}
+
+/** Converts the v2 store in memory, because it may be too large, or have keys that are too deep. */
+function v2StoreFindings(history: History): Finding[] {
+  try {
+    carryV2Store(new MemoryValues(), history, history.entries.at(-1)?.index ?? 0);
+    return [];
+  } catch (cause) {
+    if (!(cause instanceof Unservable)) throw cause;
+    return [obstacle(`A start would be refused: ${cause.message.replace(/; .*/, '')}.`, `Instead, ${cause.whatToDo}`)];
+  }
+}
+
+function accountsFindings(records: MemoryValues): Finding[] {
+  const findings: Finding[] = [];
+  for (const kind of ['user', 'role'] as const) {
+    records.scanRecords(kind === 'user' ? buckets.authUsers : buckets.authRoles, (key, value) =>
+      findings.push(...accountFindings({ kind, name: text(key), grantedBytes: value.length })),
+    );
+  }
+  return findings;
+}

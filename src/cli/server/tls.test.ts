@@ -23,6 +23,7 @@ test('clients and peers have their own options', () => {
     trustedCaFile: 'c.ca',
     clientCertAuth: true,
     clientCrlFile: 'c.crl',
+    clientCertAllowedCn: ['app'],
     peerCertFile: 'p.crt',
     peerKeyFile: 'p.key',
     peerClientCertFile: 'pc.crt',
@@ -32,7 +33,7 @@ test('clients and peers have their own options', () => {
   });
   const none = { ca: undefined, crl: undefined, requestCert: false, clientCert: undefined, clientKey: undefined };
   const ofClient = { cert: 'c.crt', key: 'c.key', ca: 'c.ca', requestCert: true, crl: 'c.crl', allowedHosts: [] };
-  deepEqual(client, { ...shared, ...none, ...ofClient });
+  deepEqual(client, { ...shared, ...none, ...ofClient, allowedCommonNames: ['app'] });
   const ofPeer = { cert: 'p.crt', key: 'p.key', clientCert: 'pc.crt', clientKey: 'pc.key', skipAddressCheck: true };
   deepEqual(peer, { ...shared, ...none, ...ofPeer, allowedCommonNames: ['m1', 'm2'], allowedHosts: [] });
 });

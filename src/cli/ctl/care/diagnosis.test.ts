@@ -35,6 +35,11 @@ test('a member that is gone', () => {
   );
 });
 
+test('without a leader, the remedy is a command that needs none', () => {
+  const finding = findingsIn(member(1, { leader: 0n }), gone(2), gone(3)).find(({ text }) => /^No leader/.test(text));
+  match(finding?.remedy.join() ?? '', /quoratectl member list --consistency=s$/);
+});
+
 test('a member that runs and does not serve may have the last copy of a change', () => {
   const [, finding] = findingsIn(member(1), member(2), { ...gone(3), clusterId: 9n });
   equal(finding?.text, 'm3 runs, but does not serve clients at http://10.0.0.3:2379.');

@@ -199,7 +199,7 @@ const usedShareOf = ({ status }: MemberFacts) => (status?.dbSizeQuota ? status.d
 function leaderFindings(members: readonly MemberFacts[]): Finding[] {
   const lost = members.filter(({ status }) => status?.leader === 0n);
   if (lost.length === 0) return [];
-  const remedy = ['Check that the members reach each other at their peer URLs: quoratectl member list'];
+  const remedy = ['Check that the members reach each other at their peer URLs: quoratectl member list --consistency=s'];
   return [{ level: 'broken', text: `No leader is known to ${namesOf(lost)}.`, remedy }];
 }
 

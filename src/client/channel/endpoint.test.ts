@@ -10,6 +10,8 @@ test('URLs, addresses, and lists of them', () => {
   for (const [given, url] of [
     ['http://10.0.0.1:2379', 'http://10.0.0.1:2379'],
     ['https://etcd.example:2379/', 'https://etcd.example:2379'],
+    ['HTTP://10.0.0.1:2379', 'http://10.0.0.1:2379'],
+    ['Https://etcd.example', 'https://etcd.example:2379'],
     ['10.0.0.1:2379', 'http://10.0.0.1:2379'],
     ['localhost', 'http://localhost:2379'],
     ['https://etcd.example', 'https://etcd.example:2379'],

@@ -38,7 +38,7 @@ export function endpointsOf(given: string | readonly string[], isSecureByDefault
 function endpointOf(text: string, isSecureByDefault: boolean): Endpoint {
   const unix = /^(unixs?):(?:\/\/)?(.+)$/.exec(text);
   if (unix !== null) return unixEndpoint(`${unix[1]}://${unix[2]}`);
-  const scheme = /^([^:/]*):\/\//.exec(text)?.[1];
+  const scheme = /^([^:/]*):\/\//.exec(text)?.[1]?.toLowerCase();
   if (scheme !== undefined && scheme !== 'http' && scheme !== 'https')
     throw new Error(`invalid endpoint ${quote(text)}: its scheme must be http, https, unix or unixs`);
   const rest = scheme === undefined ? text : text.slice(`${scheme}://`.length);

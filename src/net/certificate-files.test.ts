@@ -59,6 +59,16 @@ test('half of a file does not count as all of it', () => {
   throws(() => pair(chain.slice(0, -40), leaf.key), /a PEM block in my.pem is incomplete or damaged/);
 });
 
+test('a file with the wrong kind of block is named, with what it holds', () => {
+  const labelled = (label: string) => leaf.cert.replaceAll('CERTIFICATE', label);
+  for (const label of ['CERTIFICATE REQUEST', 'TRUSTED CERTIFICATE'])
+    throws(() => pair(labelled(label), leaf.key), {
+      message: `tls: failed to find "CERTIFICATE" PEM block in certificate input after skipping PEM blocks of the following types: [${label}] (in my.pem)`,
+    });
+  throws(() => pair(chain, labelled('PUBLIC KEY')), /in key input after .* types: \[PUBLIC KEY\] \(in my.pem\)$/);
+  throws(() => pair(leaf.key, chain), /PEM inputs may have been switched$/);
+});
+
 test('encrypted keys, binary files and keys of another type are named', () => {
   const key = createPrivateKey(leaf.key);
   for (const type of ['pkcs8', 'sec1'] as const) {

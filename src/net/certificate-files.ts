@@ -35,12 +35,19 @@ function certificateBlocks({ name, content }: NamedFile): readonly [PemBlock, ..
   if (blocks.length === 0) throw new Error(`tls: failed to find any PEM data in certificate input${ifBinary(content)}`);
   const [first, ...others] = blocks.filter(({ label }) => label === 'CERTIFICATE');
   if (first === undefined) {
-    const found = blocks.some(isKey) ? ', but did find a private key; PEM inputs may have been switched' : '';
-    throw new Error(`tls: failed to find certificate PEM data in certificate input${found}`);
+    if (blocks.some(isKey))
+      throw new Error(
+        'tls: failed to find certificate PEM data in certificate input, but did find a private key; PEM inputs may have been switched',
+      );
+    throw new Error(`tls: failed to find "CERTIFICATE" PEM block in certificate input ${skipped(blocks, name)}`);
   }
   if (!isWhole) throw new Error(`tls: a PEM block in ${name} is incomplete or damaged`);
   return [first, ...others];
 }
+
+/** Says what a file holds instead, such as a signing request or a public key. */
+const skipped = (blocks: readonly PemBlock[], name: string): string =>
+  `after skipping PEM blocks of the following types: [${blocks.map(({ label }) => label).join(' ')}] (in ${name})`;
 
 function readPrivateKey({ name, content }: NamedFile): KeyObject {
   const { blocks } = readPem(content);
@@ -49,7 +56,9 @@ function readPrivateKey({ name, content }: NamedFile): KeyObject {
   if (block === undefined) {
     if (blocks.some(({ label }) => label === 'CERTIFICATE'))
       throw new Error('tls: found a certificate rather than a key in the PEM for the private key');
-    throw new Error('tls: failed to find PEM block with type ending in "PRIVATE KEY" in key input');
+    throw new Error(
+      `tls: failed to find PEM block with type ending in "PRIVATE KEY" in key input ${skipped(blocks, name)}`,
+    );
   }
   if (block.isEncrypted) throw new Error(`tls: failed to parse private key: ${name} ${encryptedKeyText}`);
   // As in Go, the label need not fit the format.

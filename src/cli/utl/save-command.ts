@@ -1,4 +1,6 @@
 /** `quorateutl snapshot save`: backs up a member that does not run, from its files. */
+import { existsSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { type Rescued, rescue } from '../../disk/rescue.js';
@@ -26,6 +28,8 @@ export const saveCommand: Command = {
       );
     const refusal = await refusalOf(dataDir);
     if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
+    if (existsSync(file) && statSync(file).isDirectory())
+      return failed(output, exitCode.failed, `${file} is a directory: name a file, such as ${join(file, 'backup.db')}`);
     const line = new ProgressLine(`writing ${file}`);
     const despiteDamage = flags.get('despite-damage') === 'true';
     try {

@@ -85,6 +85,15 @@ test('a snapshot that cannot be completed leaves nothing behind', async () => {
   deepEqual(parts(), []);
 });
 
+test('a directory in place of the file is refused, however it is written', async () => {
+  const folder = mkdtempSync(join(home, 'backups-'));
+  for (const path of [folder, `${folder}/`]) {
+    const { code, err } = await runUtility('snapshot', 'save', path, '--data-dir', filled);
+    equal(code, 1);
+    equal(err, `Error: ${path} is a directory: name a file, such as ${join(folder, 'backup.db')}\n`);
+  }
+});
+
 test('damaged values are an error, and nothing is lost while the log still begins at its first entry', async () => {
   const dir = damaged('values.etcd', 'snap/values', '.values', (bytes) => bytes.fill(0, 150_000, 150_010));
   const refused = await save(dir);

@@ -62,12 +62,16 @@ function adviceFor(damages: readonly Finding[], dataDir: string): string[] {
       : log
         ? 'everything before the damage of the log'
         : 'what can still be read of the values';
+  const isOfCatalog = damages.some(({ path }) => path.endsWith('.lmdb'));
   return [
     'What to do:',
     '- If other members run, replace this one: quoratectl member remove, quoratectl member add, then start it with an',
     '  empty data directory. No data is lost.',
     `- If it is alone, restore its last backup, or save ${rescued}:`,
     `    quorateutl snapshot save rescued.db --data-dir ${dataDir} --despite-damage`,
+    ...(isOfCatalog
+      ? ['  If the catalog cannot be read, that works only while the log still begins at its first entry.']
+      : []),
     '  See docs/recovery.md.',
   ];
 }

@@ -143,3 +143,17 @@ test('no directory is damaged after kill -9', async () => {
     );
   }
 });
+
+test('the advice says when a rescue depends on the whole log', async () => {
+  const copy = join(home, 'no-catalog.etcd');
+  cpSync(dir, copy, { recursive: true });
+  const adviceWithout = async (end: string) => {
+    for (const path of filesIn(copy)) if (path.endsWith(end)) rmSync(path);
+    return (await runUtility('verify', '--data-dir', copy)).out;
+  };
+  const condition = /If the catalog cannot be read, that works only while the log still begins at its first entry/;
+  const withCatalog = await adviceWithout('.values');
+  match(withCatalog, /--despite-damage/);
+  ok(!condition.test(withCatalog), withCatalog);
+  match(await adviceWithout('book.lmdb'), condition);
+});

@@ -1,9 +1,10 @@
 /** Gets a token when calls need one. All calls that wait meanwhile share one login. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { faultText } from '../../base/fault.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { EtcdError } from '../errors.js';
-import type { Credentials } from './credentials.js';
+import type { AuthCredentials, Credentials } from './credentials.js';
 import type { Monitor } from './monitor.js';
 
 export interface LoginHost {
@@ -37,6 +38,18 @@ export class Login {
 
   async #tokenOf(timeoutMs: number) {
     const given = await this.#credentials.current(timeoutMs);
+    try {
+      return await this.#tokenFor(given, timeoutMs);
+    } catch (cause) {
+      if (!(cause instanceof EtcdError && cause.is('authFailed'))) throw cause;
+      // Calls that were made after a change of the password may be waiting for this login, which began before it.
+      const latest = await this.#credentials.current(timeoutMs);
+      if (isDeepStrictEqual(latest, given)) throw cause;
+      return this.#tokenFor(latest, timeoutMs);
+    }
+  }
+
+  async #tokenFor(given: AuthCredentials, timeoutMs: number) {
     if ('token' in given) return { user: undefined, token: given.token };
     return { user: given.user, token: await this.#host.authenticate(given.user, given.password, timeoutMs) };
   }

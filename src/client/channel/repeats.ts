@@ -52,6 +52,13 @@ const repeatable: ReadonlySet<string> = new Set([
   '/v3electionpb.Election/Leader',
 ]);
 
+/** The maintenance calls of etcd 3.5 pass on the errors of its `auth` package, which have other texts. */
+const untranslated = {
+  userEmpty: 'auth: user name is empty',
+  invalidAuthToken: 'auth: invalid auth token',
+  authOldRevision: 'auth: revision in header is old',
+};
+
 /** Errors of a request that no member has applied. `userEmpty` answers a request without a token. */
 const repeats: ReadonlyMap<string, Repeat> = new Map<string, Repeat>([
   [errors.noLeader.text, 'later'],
@@ -60,6 +67,7 @@ const repeats: ReadonlyMap<string, Repeat> = new Map<string, Repeat>([
   [errors.invalidAuthToken.text, 'loggedIn'],
   [errors.authOldRevision.text, 'loggedIn'],
   [errors.userEmpty.text, 'loggedIn'],
+  ...Object.values(untranslated).map((text) => [text, 'loggedIn'] as const),
 ]);
 
 export function repeatOf(path: string, message: Bytes, { code, text, isUntouched }: Failure): Repeat {
@@ -101,8 +109,13 @@ const reads = ({ requestRange, requestTxn }: RequestOp): boolean =>
 
 /** Whether a stream without a token was refused because the cluster has users now. etcd before 3.6 denies a watch. */
 export const isTokenMissed = (reason: string): boolean =>
-  reason.includes(errors.userEmpty.text) || reason.includes(errors.permissionDenied.text);
+  [errors.userEmpty.text, untranslated.userEmpty, errors.permissionDenied.text].some((text) => reason.includes(text));
 
 /** Whether a watch was canceled, or a stream has ended, because of the token. `reason` may contain more than the text. */
 export const isTokenRefused = (reason: string): boolean =>
-  reason.includes(errors.invalidAuthToken.text) || reason.includes(errors.authOldRevision.text);
+  [
+    errors.invalidAuthToken.text,
+    errors.authOldRevision.text,
+    untranslated.invalidAuthToken,
+    untranslated.authOldRevision,
+  ].some((text) => reason.includes(text));

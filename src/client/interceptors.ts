@@ -63,6 +63,13 @@ const isTraced = (): boolean =>
   asyncEnd.hasSubscribers ||
   error.hasSubscribers;
 
+function wrapped(next: Send, interceptor: Interceptor): Send {
+  const send = interceptor(next);
+  if (typeof send !== 'function')
+    throw new TypeError('an interceptor must have the form (next) => (request) => next(request)');
+  return send;
+}
+
 export class Intercepted implements Caller {
   readonly #inner: Caller;
   readonly #intercept: Send | undefined;
@@ -72,8 +79,7 @@ export class Intercepted implements Caller {
       throw new TypeError('interceptors must be an array of functions');
     this.#inner = inner;
     // As in Connect, an interceptor may keep state between its two arrows, so the chain is built once.
-    if (interceptors.length > 0)
-      this.#intercept = interceptors.reduceRight<Send>((next, wrap) => wrap(next), sendTraced);
+    if (interceptors.length > 0) this.#intercept = interceptors.reduceRight<Send>(wrapped, sendTraced);
   }
 
   call<Request, Response>(

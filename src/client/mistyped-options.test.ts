@@ -48,3 +48,52 @@ test('one object of options can serve several calls', () => {
   for (const check of [checkPutOptions, checkDeleteOptions, checkLockOptions, checkConnectOptions])
     doesNotThrow(() => check(shared));
 });
+
+test('an unknown order, sort target or kind of change is refused', async () => {
+  const all = { prefix: '' };
+  await rejects(
+    etcd.list(all, untyped({ order: 'desc' })),
+    /order must be one of 'ascending', 'descending', not 'desc'/,
+  );
+  await rejects(etcd.list(all, untyped({ sortBy: 'version', order: 'asc' })), /order must be one of/);
+  await rejects(etcd.list(all, untyped({ sortBy: 'mod' })), /sortBy must be one of/);
+  throws(() => etcd.watch('a', untyped({ only: 'PUT' })), /only must be one of 'put', 'delete', not 'PUT'/);
+});
+
+test('a prefix is a range, and not an option', async () => {
+  const options = untyped({ prefix: true });
+  await rejects(etcd.get('a', options), /has no option 'prefix'/);
+  await rejects(etcd.list('a', options), /has no option 'prefix'/);
+  await rejects(etcd.delete('a', options), /has no option 'prefix'/);
+  throws(() => etcd.watch('a', options), /has no option 'prefix'/);
+  doesNotThrow(() => etcd.at('a').delete(untyped({ prefix: 'a/' })));
+});
+
+test('a number, a callback or a signal does not pass for options', async () => {
+  await rejects(etcd.put('a', '', untyped(60)), /options of put must be an object, not a number/);
+  await rejects(etcd.lock('a', untyped(unexpected)), /must be an object, not a function/);
+  await rejects(etcd.lock('a', untyped(new AbortController().signal)), /pass the signal as \{ signal \}/);
+  await rejects(etcd.lock('a', untyped({ timeout: 5 })), /did you mean 'timeoutMs'/);
+  throws(() => etcd.watch('a', untyped(unexpected)), /must be an object, not a function/);
+});
+
+test('a lock needs a name', async () => {
+  await rejects(
+    async () => etcd.lock(untyped(undefined)),
+    /name of a lock or an election must be a string, not undefined/,
+  );
+  await rejects(async () => etcd.election(untyped({})).campaign('a'), /must be a string, not object/);
+});
+
+test('a time limit must be a number', async () => {
+  await using real = connect('127.0.0.1:1');
+  for (const timeoutMs of [Number.NaN, untyped('5s')]) {
+    await rejects(real.get('a', { timeoutMs }), /^TypeError: timeoutMs must be a number of milliseconds/);
+    await rejects(real.lock('a', { timeoutMs }), /^TypeError: timeoutMs must be a number of milliseconds/);
+  }
+  throws(() => connect('127.0.0.1:1', untyped({ requestTimeoutMs: '5s' })), /requestTimeoutMs must be a number/);
+});
+
+test('an interceptor of the wrong shape is refused at once', () => {
+  throws(() => connect('127.0.0.1:1', untyped({ interceptors: [() => {}] })), /an interceptor must have the form/);
+});

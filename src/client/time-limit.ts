@@ -1,5 +1,6 @@
 /** Time limits of things that take more than one call. */
 import { anyOf } from '../base/any-of.js';
+import { checkMilliseconds } from '../base/option-checks.js';
 import { timerMsMax } from '../base/timer-limit.js';
 import { EtcdError } from './errors.js';
 
@@ -16,6 +17,7 @@ const unexplained = new WeakSet<object>();
 /** A signal that aborts when the caller's does, or with `contextDeadlineExceeded` when the time is over. */
 export function signalOf({ signal, timeoutMs = 0 }: Limits): AbortSignal | undefined {
   if (timeoutMs === 0 || timeoutMs > timerMsMax) return signal;
+  checkMilliseconds('timeoutMs', timeoutMs);
   const late = new AbortController();
   setTimeout(() => {
     const error = EtcdError.of('contextDeadlineExceeded');

@@ -8,6 +8,7 @@
  * It connects with the first call, and does not keep the process alive between calls.
  */
 import type { Init, Method } from '../../base/message-table.js';
+import { checkMilliseconds } from '../../base/option-checks.js';
 import { timerMsMax } from '../../base/timer-limit.js';
 import { clusterService } from '../../gen/api.js';
 import { type ClientLimits, clientDefaults } from '../../wire/grpc/client.js';
@@ -177,6 +178,7 @@ export class Channel implements Caller, Disposable {
   #termsOf(traits: Traits, options: CallOptions, usuallyNeedsLeader: boolean): Terms {
     const { signal, endpoint, token, requireLeader = usuallyNeedsLeader } = options;
     const { timeoutMs = traits.isLong ? 0 : this.#dispatcher.usualTimeoutMs } = options;
+    checkMilliseconds('timeoutMs', timeoutMs);
     const link = endpoint === undefined ? undefined : this.#links.at(this.#endpointsOf(endpoint)[0] as Endpoint);
     return {
       traits,

@@ -1,5 +1,7 @@
 /** How a client reaches its cluster. */
+
 import type { Logger } from '../../base/logger.js';
+import { checkMilliseconds } from '../../base/option-checks.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import type { TlsSettings } from '../../net/tls-settings.js';
 import type { ClientLogger } from '../log.js';
@@ -90,8 +92,6 @@ const times = [
   'keepaliveTimeoutMs',
 ] as const satisfies readonly (keyof ChannelOptions)[];
 
-/** Timers take NaN, which is what an unset variable becomes, for "at once". Then no connection would ever be made. */
 export function checkTimes(options: ClientChannelOptions): void {
-  for (const name of times)
-    if (Number.isNaN(options[name])) throw new TypeError(`${name} must be a number of milliseconds, not NaN`);
+  for (const name of times) checkMilliseconds(name, options[name] ?? 0);
 }

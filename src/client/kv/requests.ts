@@ -1,6 +1,7 @@
 /** What reads and writes can be told, and the requests that come of it. */
 import { noBytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
+import { checkOneOf } from '../../base/option-checks.js';
 import {
   type DeleteRangeRequest,
   type DeleteRangeResponse,
@@ -11,7 +12,7 @@ import {
   RangeRequestSortTarget,
   type RangeResponse,
 } from '../../gen/api.js';
-import { checkDeleteOptions, checkPutOptions } from '../mistyped-options.js';
+import { checkDeleteOptions, checkPutOptions, refusePrefixOption } from '../mistyped-options.js';
 import type { Span } from './keys.js';
 import type { Pair } from './pair.js';
 import type { Space } from './space.js';
@@ -118,6 +119,9 @@ const unlessInfinite = (max: number | undefined) => (max === Number.POSITIVE_INF
 
 export function rangeRequest({ key, rangeEnd }: Span, options: ListOptions): Init<RangeRequest> {
   const { sortBy = 'key', order = 'ascending' } = options;
+  refusePrefixOption('a read', options);
+  if (sortBy !== 'key') checkOneOf('sortBy', sortBy, Object.keys(sortTargets));
+  if (order !== 'ascending') checkOneOf('order', order, ['ascending', 'descending']);
   // Keys are in ascending order anyway, and a request that does not ask for it is cheaper.
   const isSorted = sortBy !== 'key' || order === 'descending';
   const sortOrder = order === 'ascending' ? RangeRequestSortOrder.ASCEND : RangeRequestSortOrder.DESCEND;
@@ -173,6 +177,7 @@ export function putResult<R>(space: Space<never, R>, { prevKv }: PutResponse, re
 
 export function deleteRequest(span: Span, options: DeleteOptions): Init<DeleteRangeRequest> {
   checkDeleteOptions(options);
+  refusePrefixOption('delete', options);
   return { ...span, prevKv: options.previous };
 }
 

@@ -219,7 +219,7 @@ test('a wait with a lease of yours ends with that, and says for which lock', asy
   const lease = await etcd.lease(60);
   const second = etcd.lock('given', { lease });
   await inLine('given', 2);
-  const lost = rejects(second, /^HoldingEnded: lost the place in the line for 'given': the lease was revoked$/);
+  const lost = rejects(second, /^HoldingEnded: lost the place in the queue for 'given': the lease was revoked$/);
   await lease.revoke();
   await lost;
   await rejects(etcd.lock('given', { timeoutMs: 10 }), /deadline exceeded/);

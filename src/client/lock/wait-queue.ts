@@ -86,6 +86,11 @@ export class WaitQueue {
     name: string,
     { key, rivals, prefix = rivals, filter, failFast = false }: WaitOptions = {},
   ) {
+    // Otherwise, all who lack an id would share the lock `undefined`. JavaScript programs use numbers as names.
+    if (!['string', 'number', 'bigint'].includes(typeof name))
+      throw new TypeError(
+        `the name of a lock or an election must be a string, not ${name === null ? null : typeof name}`,
+      );
     this.#failFast = failFast;
     this.#keys = keys;
     this.#name = name;
@@ -160,7 +165,7 @@ export class WaitQueue {
   }
 
   #lostEntry(cause: LeaseEndedError): Error {
-    return new LockEndedError('lost', `lost the place in the line for '${this.#name}': ${cause.message}`, { cause });
+    return new LockEndedError('lost', `lost the place in the queue for '${this.#name}': ${cause.message}`, { cause });
   }
 
   /** Joins the queue at its end. */

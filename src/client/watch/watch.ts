@@ -1,11 +1,13 @@
 /** A watch as its reader has it. */
+
+import { checkOneOf } from '../../base/option-checks.js';
 import { WatchCreateRequestFilterType } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
 import type { Keys } from '../kv/keys.js';
 import { revisionOf } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
 import { listenForAbort } from '../listen-for-abort.js';
-import { checkWatchOptions } from '../mistyped-options.js';
+import { checkWatchOptions, refusePrefixOption } from '../mistyped-options.js';
 import { explainTimeout, type Limits, signalOf } from '../time-limit.js';
 import { type Change, changeOf } from './change.js';
 import type { WatchHub } from './hub.js';
@@ -43,6 +45,8 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   constructor(hub: WatchHub, space: Space<never, Value>, keys: Keys, options: WatchOptions) {
     checkWatchOptions(options);
     const { revision, only, previous = false, signal } = options;
+    refusePrefixOption('watch', options);
+    if (only !== undefined) checkOneOf('only', only, Object.keys(filters));
     this.#hub = hub;
     this.#space = space;
     this.#signal = signal;

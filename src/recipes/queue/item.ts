@@ -12,6 +12,7 @@ import {
   type Pair,
   type WaitQueueEntry,
 } from '../../client/index.js';
+import { checkReleaseOptions } from '../mistyped-options.js';
 import { limitOf } from '../time-limit.js';
 import { dueAfter } from './delay.js';
 
@@ -128,6 +129,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
    *     await item.release({ delayMs: 60_000 });
    */
   override async release({ delayMs, ...options }: ReleaseOptions = {}): Promise<void> {
+    checkReleaseOptions(options);
     const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
     if (!this.signal.aborted) this.#settlement.ending = { dueMs };
     await super.release(options);

@@ -15,6 +15,7 @@ import {
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { explained } from '../explained.js';
+import { checkAddOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
 import type { Item } from './item.js';
@@ -61,6 +62,8 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    * aborted, the first of them may be in the queue. Errors of the cluster say how many.
    */
   async addAll(values: Iterable<Written>, options: AddOptions = {}): Promise<void> {
+    checkAddOptions(options);
+    if (typeof values === 'string') throw new TypeError('addAll takes a list of items, not a string: use add for one');
     const { priority = 0, delayMs } = options;
     const signal = signalOf(options);
     const { keys, name, shelves } = this.#place;

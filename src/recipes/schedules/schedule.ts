@@ -6,7 +6,9 @@
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { checkOneOf } from '../../base/option-checks.js';
 import { abortable, type Leadership, type Limits, LockEndedError, type Namespace, retry } from '../../client/index.js';
+import { checkScheduleOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
 import { limitOf } from '../time-limit.js';
@@ -57,6 +59,10 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
 
   constructor(keys: Namespace, when: ScheduleSpec, work: (run: ScheduledRun) => unknown, options: ScheduleOptions) {
     super();
+    checkScheduleOptions(options);
+    checkOneOf('missed', options.missed ?? 'run', ['run', 'skip']);
+    if (typeof work !== 'function')
+      throw new TypeError(`the work of a schedule must be a function, not ${typeof work}`);
     this.#keys = keys;
     this.#next = timesOf(when, options.timeZone);
     this.#work = work;

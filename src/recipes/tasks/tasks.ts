@@ -71,6 +71,7 @@ export class Tasks<Input, Result, Progress> {
     work: TaskHandler<Input, Result, Progress>,
     options: WorkOptions = {},
   ): Promise<Worker<Input, Result, Progress>> {
+    if (typeof work !== 'function') throw new TypeError(`the work of a worker must be a function, not ${typeof work}`);
     const { name: host = hostname(), ttlSeconds, signal, timeoutMs } = options;
     const slots = options.concurrency ?? options.slots ?? 1;
     const attemptsMax = options.maxAttempts ?? options.attemptsMax ?? 3;

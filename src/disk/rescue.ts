@@ -119,20 +119,21 @@ class Rescue {
   }
 
   #openLog(): { readonly identity: WalMetadata; readonly log: RecoveredLog } {
-    if (!logExists(this.#directory)) {
-      this.#lose(`the log: there is none in ${this.#directory}`);
+    const wal = logExists(this.#directory) ? this.#openWal() : `there is none in ${this.#directory}`;
+    if (typeof wal === 'string') {
+      this.#lose(`the log: ${wal}`);
       return { identity: anybody, log: emptyLog };
     }
-    const wal = this.#openWal();
     return { identity: identityOf(wal), log: recoveredOf(wal) };
   }
 
-  #openWal(): OpenWal {
+  /** Returns the reason if nothing of the log can be read. */
+  #openWal(): OpenWal | string {
     const newest = newestSnapshot(this.#snapFolder);
     const whole = openStoppedLog(this.#directory, newest);
     if (typeof whole !== 'string') return whole;
     const untilDamage = openStoppedLog(this.#directory, newest, true);
-    if (typeof untilDamage === 'string') throw new Error(whole);
+    if (typeof untilDamage === 'string') return whole;
     this.#lose(`the log after entry ${untilDamage.tail.lastIndex}, because of damage: ${whole}`);
     return untilDamage;
   }

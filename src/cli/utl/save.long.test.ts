@@ -175,6 +175,15 @@ test('without the log, the values are saved as they are', async () => {
   equal((await restored('leased')).count, allKeys);
 });
 
+test('if not even the head of the log can be read, the values are saved as they are', async () => {
+  const dir = damaged('headless.etcd', 'wal', '.wal', (bytes) => bytes.fill(0, 0, 512));
+  match((await save(dir)).err, /cannot read the log: a segment without its head/);
+  const { code, out, err } = await save(dir, '--despite-damage');
+  equal(code, 0, err);
+  match(out, /could not be read:\n {2}the log: a segment without its head/);
+  equal((await restored('leased')).count, allKeys);
+});
+
 test('a member in use is left alone', async () => {
   const dir = join(home, 'running.etcd');
   const member = await startMember({ dir });

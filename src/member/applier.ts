@@ -18,6 +18,7 @@ import type { Logger } from '../base/logger.js';
 import type { Budget } from '../base/work.js';
 import type { MembershipBook } from '../cluster/book.js';
 import { snapshotImage } from '../cluster/snapshot-image.js';
+import { compareVersions, parseVersion } from '../cluster/version.js';
 import { appliedKey, buckets, confStateKey, termKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { isV2 } from '../raft/conf-change.js';
@@ -52,6 +53,7 @@ export class Applier implements CommittedState {
   applied: number;
   appliedTerm: number;
   confState: ConfState;
+  versionLoweredAt = 0;
   #recordedConfState: ConfState | undefined;
   /** The entry that is being applied over several turns. */
   #unfinished: Entry | undefined;
@@ -174,7 +176,7 @@ export class Applier implements CommittedState {
     this.field = request.field;
     this.idHi = request.idHi;
     this.idLo = request.idLo;
-    if (request.field === requestField.clusterVersionSet) return this.#setVersion(request);
+    if (request.field === requestField.clusterVersionSet) return this.#setVersion(request, entry.index);
     // A put's outcome costs nothing. Others may take as long to build as the request takes to apply, so they are built
     // only for a waiter.
     const wanted = request.field === requestField.put || awaited(this.idHi, this.idLo);
@@ -204,9 +206,11 @@ export class Applier implements CommittedState {
     });
   }
 
-  #setVersion(request: InternalRaftRequest): Outcome | undefined {
+  #setVersion(request: InternalRaftRequest, index: number): Outcome | undefined {
     const before = this.#members.version;
     const outcome = this.#machine.apply(request);
+    const [from, to] = [parseVersion(before ?? ''), parseVersion(this.#members.version ?? '')];
+    if (from !== undefined && to !== undefined && compareVersions(to, from) < 0) this.versionLoweredAt = index;
     this.#events.versionSet(before);
     return outcome;
   }

@@ -35,6 +35,8 @@ export interface CommittedState {
   readonly applied: number;
   readonly appliedTerm: number;
   readonly confState: ConfState;
+  /** The index of the entry that has lowered the cluster's version, if one was applied since the start. */
+  readonly versionLoweredAt?: number;
   /** Increases with everything that changes the values: applied entries and slices of a compaction. */
   readonly changes: number;
   /**
@@ -227,14 +229,17 @@ export class StateCommitter {
   #snapshot(position: Position): void {
     const { snapshotCount } = this.#limits;
     if (this.#taking || position.index === this.#snapshotIndex) return;
-    if (position.index - this.#snapshotIndex < snapshotCount && !this.#holdsTooMuch) return;
+    // An older etcd applies the log again from the last snapshot, and panics at an entry that sets a later version.
+    const { versionLoweredAt = 0 } = this.#state;
+    const isDowngraded = this.#snapshotIndex < versionLoweredAt && versionLoweredAt <= position.index;
+    if (position.index - this.#snapshotIndex < snapshotCount && !this.#holdsTooMuch && !isDowngraded) return;
     const before = this.#snapshotIndex;
     this.#log.info('triggering snapshot', {
       'local-member-id': idToHex(this.#memberId),
       'local-member-applied-index': position.index,
       'local-member-snapshot-index': before,
       'local-member-snapshot-count': snapshotCount,
-      // True if the log took too much memory before the count was reached.
+      // True after a downgrade, or if the log took too much memory before the count was reached.
       'snapshot-forced': position.index - before < snapshotCount,
     });
     this.#snapshotIndex = position.index;

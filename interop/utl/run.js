@@ -8,6 +8,7 @@ import { fork, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { rewriteDatabase } from '../../dist/disk/rewritten-database.js';
 import { goProgram } from '../../tests/harness/programs.js';
 import { root } from '../../tools/run.js';
 import { commandLines } from './command-lines.js';
@@ -83,6 +84,9 @@ async function compare(directories) {
   for (const folder of folders) {
     mkdirSync(folder);
     cpSync(directories.small, join(folder, 'go.etcd'), { recursive: true });
+    // We refuse to migrate below the cluster's version, so this one has been downgraded.
+    const [key, value] = ['clusterVersion', '3.5.0'].map((text) => new TextEncoder().encode(text));
+    rewriteDatabase(join(folder, 'go.etcd', 'member', 'snap', 'db'), () => {}, { bucket: 'cluster', key, value });
     for (const name of ['saved.db', 'copy.db']) cpSync(directories.snapshot, join(folder, name));
     writeFileSync(join(folder, 'nothing.txt'), 'no database');
   }

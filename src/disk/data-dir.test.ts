@@ -3,7 +3,7 @@
 import { equal, ok, rejects, throws } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -53,6 +53,12 @@ test('a path that is a file is refused', async () => {
   const path = join(home, 'file');
   writeFileSync(path, '');
   await rejects(takeDataDir(path, silentLogger, 0), /^Error: cannot access data directory: /);
+});
+
+test('a link to a volume that is not there is named', async () => {
+  symlinkSync(join(home, 'unmounted'), join(home, 'link'));
+  for (const dir of [join(home, 'link'), join(home, 'link', 'data')])
+    await rejects(takeDataDir(dir, silentLogger, 0), /link is a link to .*unmounted, which does not exist/);
 });
 
 test('a file system that creates no directories is reported', { skip: process.platform !== 'linux' }, async () => {

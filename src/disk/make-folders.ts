@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readlinkSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { syncFolderNow } from './platform.js';
+import { codeOf, syncFolderNow } from './platform.js';
 
 export const privateMode = 0o700;
 
@@ -18,6 +18,8 @@ export function makeFolders(path: string): string | undefined {
     return dir;
   } catch (cause) {
     if (existsSync(dir) && statSync(dir).isDirectory()) return undefined;
+    if (codeOf(cause) === 'EEXIST' && !existsSync(dir))
+      throw new Error(`${dir} is a link to ${readlinkSync(dir)}, which does not exist`, { cause });
     const parent = dirname(resolve(dir));
     if (existsSync(parent)) throw cause;
     const made = makeFolders(parent);

@@ -31,6 +31,7 @@ import { writeDump } from './snapshot-file.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
 import { copyDurably } from './unfinished-file.js';
 import type { Progress } from './verify/findings.js';
+import { logExists } from './wal.js';
 
 export interface MoveOptions {
   readonly from: string;
@@ -108,6 +109,7 @@ type Convert = (log: OpenWal, folders: ReturnType<typeof makeDataDirectory>, dat
 async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<Moved> {
   if (!isVacant(to)) throw new Error(`${to} is not empty`);
   const directory = logFolderOf({ dataDir: from, walDir });
+  if (!logExists(directory)) throw new Error(`there is no log in ${directory}: name the member's --wal-dir`);
   const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(from)));
   if (typeof log === 'string') throw new Error(log);
   const fill = async (unfinished: string): Promise<State> => {

@@ -11,6 +11,8 @@ import { UnfinishedFile } from './unfinished-file.js';
 import type { Progress } from './verify/findings.js';
 
 export interface MetaChange {
+  /** Default: `meta`. */
+  readonly bucket?: string;
   readonly key: Bytes;
   /** Undefined to remove the record. */
   readonly value: Bytes | undefined;
@@ -61,7 +63,7 @@ function walk(file: BoltFile, change: MetaChange | undefined, sink: Sink): void 
     const name = content.key().slice();
     sink.begin(name);
     // The change takes its place among the other keys.
-    let left = text(name) === buckets.meta ? change : undefined;
+    let left = text(name) === (change?.bucket ?? buckets.meta) ? change : undefined;
     const place = (before?: Bytes) => {
       if (left === undefined || (before !== undefined && compareBytes(before, left.key) < 0)) return false;
       const { key, value } = left;

@@ -39,6 +39,8 @@ export interface BeginningsParts {
 export async function beginningsOf(storage: Storage, parts: BeginningsParts): Promise<Beginnings> {
   const recovered = storage.takeRecovered();
   if (isEmpty(recovered)) {
+    if (parts.forceNewCluster)
+      parts.log.warn('--force-new-cluster found no data, so the cluster starts empty', { 'data-dir': parts.dataDir });
     const found = await parts.bootstrap();
     refuseAnothersLog(storage.identity, found, parts.dataDir);
     return { recovered, founders: () => found.founders, known: found.members };

@@ -1,6 +1,6 @@
 /** `quoratectl snapshot save`: a copy of all data, which `quorateutl snapshot restore` turns into new members. */
 import { createHash } from 'node:crypto';
-import { type FileHandle, open, rm } from 'node:fs/promises';
+import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { faultText } from '../../../base/fault.js';
 import { rename, syncFile, syncFolder } from '../../../disk/platform.js';
@@ -49,6 +49,8 @@ const saveCommand: Command = {
  * part for the whole.
  */
 async function save(session: Session, path: string): Promise<string> {
+  if ((await stat(path).catch(() => undefined))?.isDirectory())
+    throw new Error(`${path} is a directory: name a file in it`);
   const part = `${path}.part`;
   const file = await open(part, 'w', 0o600).catch((cause: unknown) => {
     throw new Error(`could not open ${part} (${faultText(cause)})`);

@@ -170,6 +170,24 @@ export const suites = [
     proves: 'the options of etcd 3.4 to 3.6 are accepted, and those that installers write start a member',
   },
   {
+    name: 'moving',
+    args: nodeTest('tests/moving/matrix.test.js'),
+    needs: ['go'],
+    proves: 'clusters of etcd 3.5 to 3.7 move to Quorate and back in three ways, and lose nothing',
+  },
+  {
+    name: 'migrate-check',
+    args: nodeTest('tests/moving/check.test.js'),
+    needs: ['go'],
+    proves: '`migrate check` finds what stands in the way in clusters and directories of etcd 3.4 to 3.7',
+  },
+  {
+    name: 'moving-page',
+    args: nodeTest('tests/moving/page.test.js'),
+    needs: ['go'],
+    proves: 'the commands of docs/moving.md work as they are written',
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],

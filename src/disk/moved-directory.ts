@@ -14,10 +14,14 @@ import { silentLogger } from '../base/logger.js';
 import { Replay } from '../member/replay.js';
 import { appliedKey, buckets, clusterVersionKey, readRecordedNumber, v2OpenKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import { makeDataDirectory } from '../wire/wal/data-directory.js';
+import type { Snapshot } from '../wire/raftpb/types.js';
+import { type DataDirectory, makeDataDirectory } from '../wire/wal/data-directory.js';
 import { parseSegmentName } from '../wire/wal/format.js';
-import type { OpenWal } from '../wire/wal/open.js';
+import { type OpenWal, openWalAt } from '../wire/wal/open.js';
 import type { WalMetadata } from '../wire/wal/records.js';
+import { SnapDirectory } from '../wire/wal/snap-directory.js';
+import { WalWriter } from '../wire/wal/writer.js';
+import { checksum } from './checksum.js';
 import { recordFormat } from './data-format.js';
 import { NodeDisk } from './disk.js';
 import { isGoDataDir, keepGoOut } from './go-data-dir.js';
@@ -84,7 +88,8 @@ export async function exportDirectory(options: MoveOptions): Promise<Moved> {
       const dump = state.dump();
       await writeDump(dump, join(folders.snap, 'db'), { progress: options.progress });
       dump.close();
-      return stateOf(values);
+      const { index, term, confState } = dump;
+      return { ...stateOf(values), snapshot: { data: state.image(), metadata: { index, term, confState } } };
     } finally {
       await values.close();
       rmSync(folders.values, { recursive: true });
@@ -92,7 +97,10 @@ export async function exportDirectory(options: MoveOptions): Promise<Moved> {
   });
 }
 
-type State = Pick<Moved, 'applied' | 'clusterVersion' | 'hasV2Store'>;
+type State = Pick<Moved, 'applied' | 'clusterVersion' | 'hasV2Store'> & {
+  /** The log of the result begins there. */
+  readonly snapshot?: Snapshot;
+};
 
 function stateOf(values: ValueStore): State {
   const version = values.getRecord(buckets.cluster, utf8(clusterVersionKey));
@@ -103,7 +111,7 @@ function stateOf(values: ValueStore): State {
   };
 }
 
-type Convert = (log: OpenWal, folders: ReturnType<typeof makeDataDirectory>, dataDir: string) => Promise<State>;
+type Convert = (log: OpenWal, folders: DataDirectory, dataDir: string) => Promise<State>;
 
 /** `convert` writes the state, and describes it. */
 async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<Moved> {
@@ -123,12 +131,34 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
       );
     copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
     copyFiles(snapFolderOf(from), folders.snap, (name) => name.endsWith('.snap'));
+    if (state.snapshot !== undefined && done > log.snapshot.index) await beginLogAt(state.snapshot, folders);
     syncFolderNow(dirname(folders.wal));
     return state;
   };
   // The member wrote its files as the owner of this folder. Others may own the one around it.
   const state = await makeDirectory(to, fill, join(from, 'member'));
   return { identity: identityOf(log), ...state, last: lastOf(log) };
+}
+
+/**
+ * An older etcd applies its log again from the last snapshot. It would panic at an entry that has set a later version,
+ * even if the cluster was downgraded since.
+ */
+async function beginLogAt(snapshot: Snapshot, folders: DataDirectory): Promise<void> {
+  const disk = new NodeDisk();
+  const opening = openWalAt({ disk, directory: folders.wal, checksum }, newestSnapshot(folders.snap));
+  if (!opening.ok) throw new Error(opening.refusal.text);
+  const { tail, hardState } = opening.wal;
+  const snaps = new SnapDirectory(disk, folders.snap, checksum, silentLogger);
+  await new Promise<void>((resolve, reject) =>
+    snaps.save(snapshot, (failure) => (failure ? reject(failure) : resolve())),
+  );
+  await new Promise<void>((resolve, reject) => {
+    const writer = new WalWriter(tail, { disk, checksum, persisted() {}, failed: reject });
+    const commit = Math.max(hardState.commit, snapshot.metadata.index);
+    writer.append({ entries: [], hardState: { ...hardState, commit }, snapshot, mustSync: true });
+    writer.close(resolve);
+  });
 }
 
 const lastOf = ({ entries, snapshot }: OpenWal): number => Math.max(entries.at(-1)?.index ?? 0, snapshot.index);

@@ -5,9 +5,12 @@
  * This is the real member, but its log is not written and it has no peers. A sole voter elects itself, and so commits all
  * of its log. Any other member applies only what it knows to be committed.
  */
+
+import type { Bytes } from '../base/bytes.js';
 import { check, isBug } from '../base/check.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
+import { snapshotImage } from '../cluster/snapshot-image.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { type Assembled, assemble } from './assembly.js';
 import { memberDefaults } from './options.js';
@@ -85,6 +88,11 @@ export class Replay {
       this.fault = `entry ${this.applied + 1} cannot be applied: ${cause.message}`;
       return true;
     }
+  }
+
+  /** The members, as a `.snap` file has them. */
+  image(): Bytes {
+    return snapshotImage(this.#assembled.members);
   }
 
   /** Call this after the last step. */

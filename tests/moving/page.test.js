@@ -1,7 +1,7 @@
 // Proves: the commands of docs/moving.md work as they are written, on a real etcd 3.5 or 3.6, and lose no write. Only the
 // place of the data directory is changed. A command that the page adds and no test runs is a failure.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -177,10 +177,6 @@ const walks = {
       await operator.follow(downgrade);
       const status = () => operator.type('quoratectl endpoint status --cluster -w json');
       await waitFor('the older storage version', async () => (await status()).includes('"storageVersion":"3.6.0"'));
-      // A snapshot follows within moments. No person stops the member before it, but this test could.
-      const snap = join(operator.member.dataDir, 'member', 'snap');
-      await waitFor('a snapshot', () => readdirSync(snap).some((name) => name.endsWith('.snap')), 30_000);
-      await operator.writeAndCheck('quorate');
       await operator.changeInPlace(back, 'etcd');
     },
   ],

@@ -188,6 +188,12 @@ export const suites = [
     proves: 'the commands of docs/moving.md work as they are written',
   },
   {
+    name: 'kubernetes',
+    args: ['tests/kubernetes/run.js'],
+    needs: ['go', 'micromamba', 'unshare', 'nsenter', 'ip', 'mount', 'curl', 'pgrep'],
+    proves: "kubeadm's control plane moves from etcd 3.5 and back as its page says, and no watcher misses an event",
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],

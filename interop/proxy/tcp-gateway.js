@@ -40,7 +40,7 @@ const ends = [
   ['gateway', 'start', '--listen-addr=nowhere.invalid:1'],
   ['gateway', 'start', '--listen-addr=192.0.2.1:PORT'],
   ['gateway', 'start', '--listen-addr=127.0.0.1:PORT', '--endpoints=127.0.0.1:PORT'],
-  ['gateway', 'start', '--listen-addr=127.0.0.1:PORT', '--endpoints=a:1,http://localhost:PORT'],
+  ['gateway', 'start', '--listen-addr=127.0.0.1:PORT', '--endpoints=127.0.0.1:1,http://localhost:PORT'],
   ['gateway', 'start', '--discovery-srv=nowhere.invalid'],
 ];
 

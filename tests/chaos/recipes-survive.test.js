@@ -40,15 +40,18 @@ const contended = (take) => async (etcd, rival) => {
 };
 
 /** Adds an item after the fault for a worker that has waited since before. */
-const handedOver = (make) => async (etcd) => async () => {
-  const taking = pending(make(etcd).take(brief));
-  return async (round) => {
-    await make(etcd).add(round, 0);
-    const item = await taking;
-    equal(item.text(), round);
-    await item.done?.();
+const handedOver =
+  (make, ...priority) =>
+  async (etcd) =>
+  async () => {
+    const taking = pending(make(etcd).take(brief));
+    return async (round) => {
+      await make(etcd).add(round, ...priority);
+      const item = await taking;
+      equal(item.text(), round);
+      await item.done?.();
+    };
   };
-};
 
 /**
  * Each recipe is started once. It returns a function that is called before each fault, which returns the check that
@@ -61,7 +64,7 @@ const scenes = {
   readWriteLock: contended((etcd, options) => recipes.readWriteLock(etcd, 'rw').write(options)),
   take: handedOver((etcd) => recipes.queue(etcd, 'take', { startsWhen: { size: 1 } })),
   goQueue: handedOver((etcd) => recipes.goQueue(etcd, 'go')),
-  goPriorityQueue: handedOver((etcd) => recipes.goPriorityQueue(etcd, 'urgent')),
+  goPriorityQueue: handedOver((etcd) => recipes.goPriorityQueue(etcd, 'urgent'), 0),
 
   async items(etcd) {
     const jobs = recipes.queue(etcd, 'items', { json: true });

@@ -156,7 +156,9 @@ for (const [name, bundle] of Object.entries(bundlers)) {
         const outfile = join(tempDir(t), `bundle.${extension}`);
         deepEqual(await bundle(join(cwd, entry), format, outfile), []);
         equal(await outputOf([node, outfile, url], { env }), 'ok\n');
-        ok(statSync(outfile).size < 500_000, 'the bundle has more than the client');
+        t.diagnostic(`${entry}: ${statSync(outfile).size} bytes`);
+        ok(!/book\.lmdb|became leader/.test(readFileSync(outfile, 'utf8')), 'the bundle has parts of the server');
+        ok(statSync(outfile).size < 600_000, 'the bundle has grown');
       }
     });
 

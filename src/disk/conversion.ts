@@ -69,7 +69,7 @@ export async function leaveEtcd(conversion: Conversion): Promise<void> {
   else await convertInPlace(conversion);
 }
 
-function appliedInDatabase(dataDir: string): number {
+export function appliedInDatabase(dataDir: string): number {
   try {
     const recorded = metaRecord(databaseIn(dataDir), appliedKey);
     return recorded === undefined ? 0 : uint64Of(recorded);

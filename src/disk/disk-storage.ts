@@ -31,6 +31,7 @@ import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
+import { refuseStaleLog } from './stale-log.js';
 import type { DatabaseIntake, Identity, Storage } from './storage.js';
 import { catalogIn } from './values/catalog.js';
 import { folderInUse } from './values/replacement.js';
@@ -61,6 +62,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const dir = join(options.dir, '.');
   const directory = resolve(logFolderOf({ dataDir: dir, walDir: options.walDir }));
   const isNew = !logExists(directory);
+  if (options.walDir !== '') refuseStaleLog(dir, directory);
   if (hasGoDatabase(dir)) await leaveEtcd({ ...options, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir)));
   if (isNew && applied > 0) throw withoutLog(directory);

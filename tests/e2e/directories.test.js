@@ -2,10 +2,21 @@
 // disk fails optional work without ending the member. Needs Linux with namespaces, for containers and a small disk.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statfsSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  statfsSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startCluster } from '../harness/cluster.js';
+import { serves } from '../harness/kill-points.js';
 import { Member, startMember } from '../harness/member.js';
 import { outputOf, run, TestProcess } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
@@ -84,6 +95,30 @@ test('a restore goes into fresh volumes, and deletes nothing if it is refused or
   match((await restore(backup, volume(), taken)).stderr, /exists/);
   deepEqual(missing(taken, ['unfinished/draft']), []);
 });
+
+for (const tool of ['quorateutl', 'etcdutl']) {
+  test(`the old log in --wal-dir is not applied to what ${tool} has restored`, async (t) => {
+    const wal = join(tempDir(t), 'wal');
+    const member = await startMember(t, { flags: [`--wal-dir=${wal}`] });
+    const etcd = member.connect();
+    const { revision } = await etcd.put('once', '');
+    const backup = join(tempDir(t), 'backup.db');
+    await outputOf(commandOf('quoratectl', '--endpoints', member.url, 'snapshot', 'save', backup));
+    await member.stop();
+    rmSync(member.dataDir, { recursive: true });
+    const names = [`--initial-cluster=${member.initialCluster}`, `--initial-advertise-peer-urls=${member.peerUrl}`];
+    await outputOf(commandOf(tool, 'snapshot', 'restore', backup, `--data-dir=${member.dataDir}`, ...names));
+    equal(await serves(member), false);
+    match(member.process.tail, /has the log from before; nothing was changed/);
+    rmSync(wal, { recursive: true });
+    cpSync(join(member.dataDir, 'member', 'wal'), wal, { recursive: true });
+    for (let start = 0; start < 2; start++) {
+      await member.start().ready();
+      equal((await member.connect().maintenance.status()).revision, revision);
+      await member.stop();
+    }
+  });
+}
 
 /** Runs a server as a container would: with a network and process ids of its own, and no other programs. */
 function inContainer(t, program, ...flags) {

@@ -1,0 +1,36 @@
+/**
+ * A restore without `--wal-dir` puts its log into the data directory. If the member then starts with the `--wal-dir` that
+ * it always had, it finds its old log there, and would apply that to the restored data a second time.
+ */
+import { Unservable } from '../base/unservable.js';
+import { isFromBackup } from '../member/recovered-log.js';
+import { appliedInDatabase } from './conversion.js';
+import { isGoDataDir } from './go-data-dir.js';
+import { logFolderOf, valuesFolderOf } from './member-folders.js';
+import { recoveredOf } from './member-log.js';
+import { openStoppedLog } from './stopped-log.js';
+import { folderInUse } from './values/replacement.js';
+import { checkCatalog } from './values/stopped-catalog.js';
+import { logExists } from './wal.js';
+
+/** A copy of the restored log in `walDir` is accepted, and so is the original beside a member that has run since. */
+export function refuseStaleLog(dataDir: string, walDir: string): void {
+  const inside = logFolderOf({ dataDir, walDir: '' });
+  if (!logExists(inside) || !logExists(walDir)) return;
+  const restoredAt = restoredIndexOf(inside);
+  if (restoredAt === undefined || restoredIndexOf(walDir) !== undefined) return;
+  const applied = isGoDataDir(dataDir)
+    ? appliedInDatabase(dataDir)
+    : checkCatalog(folderInUse(valuesFolderOf(dataDir)));
+  if (applied > restoredAt) return;
+  throw new Unservable(
+    `${dataDir} was restored with its log in ${inside}, but ${walDir} has the log from before; nothing was changed`,
+    `move the old log away, and move the files of ${inside} there, or start without --wal-dir`,
+  );
+}
+
+/** Undefined unless a restore has made the log, and no member has run on it. */
+function restoredIndexOf(directory: string): number | undefined {
+  const log = openStoppedLog(directory, undefined);
+  return typeof log !== 'string' && isFromBackup(recoveredOf(log)) ? log.snapshot.index : undefined;
+}

@@ -35,6 +35,8 @@ const timeScale = 1000;
 export function carryV2Store(values: ValueStore, history: History, last: number): void {
   const old = rebuilt(history);
   const store = new V2Store(values);
+  // A database that was exported earlier still has the records of that time.
+  store.close();
   store.open();
   const left = [...(old.root.children?.values() ?? [])];
   for (let node = left.pop(); node !== undefined; node = left.pop()) {

@@ -326,6 +326,24 @@ for (const [program, count, rounds] of [
   });
 }
 
+test('v2 keys are carried over after a way back, too', async (t) => {
+  const member = await startMember(t, { program: 'etcd-3.5', flags: ['--enable-v2'] });
+  await member.stop();
+  member.program = 'quorate';
+  await member.start().ready();
+  await waitFor('a write', async () => (await v2(member, 'PUT', 'keys/left?value=behind')).ok);
+  await member.stop();
+  await exportInPlace(member);
+  member.program = 'etcd-3.5';
+  await member.start().ready();
+  await fillV2(member, 0);
+  const keys = await v2Keys(member);
+  await member.stop();
+  member.program = 'quorate';
+  await member.start().ready();
+  deepEqual(await v2Keys(member), keys);
+});
+
 test('v2 keys of a cluster are kept only by a member that goes on alone', async (t) => {
   const flags = [...quick, '--enable-v2'];
   const { members } = await startCluster(t, { programs: ['etcd-3.5', 'etcd-3.5'], flags });

@@ -71,7 +71,8 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
         );
         if (isV2Left)
           output.out('etcd cannot read our v2 store: copy its keys while this member runs. See docs/v2.md.\n');
-        output.out(`Start it with the flags that it had: ${program} --data-dir ${to} ...\n`);
+        const except = flags.get('wal-dir') ? ', but without --wal-dir, because its log is inside now' : '';
+        output.out(`Start it with the flags that it had${except}: ${program} --data-dir ${to} ...\n`);
         if (program === 'etcd' && clusterVersion !== undefined)
           output.out(
             `That must be etcd ${visibleText(shortVersion(clusterVersion))} or later, which is the version of its cluster.\n`,

@@ -18,6 +18,10 @@ test('a move from etcd is open while the data have an older version than all ser
   equal(all({ storageVersion: '3.6.0', version: '3.6.9' }), '');
 });
 
+test('a member without a client URL', () => {
+  match(texts(member(1), member(2), { ...gone(3), endpoint: '' }).join(), /m3 does not answer: /);
+});
+
 test('a member that is gone', () => {
   deepEqual(texts(member(1), member(2), gone(3)), [
     'risky: 2 of 3 voting members answer: if one more fails, nothing can be written.',

@@ -117,7 +117,7 @@ function absence(member: MemberFacts, hasQuorum: boolean): Finding[] {
     return [{ level: 'broken', text: `${name} runs, but does not serve clients at ${endpoint}.`, remedy }];
   }
   const isSilent = fault === '';
-  const text = `${name} does not answer at ${endpoint}${isSilent ? '' : `: ${fault}`}.`;
+  const text = `${name} does not answer${endpoint && ` at ${endpoint}`}${isSilent ? '' : `: ${fault}`}.`;
   const first = isSilent
     ? 'Look at its machine, its network and its log.'
     : 'Start it. If it stops again, look at its log.';

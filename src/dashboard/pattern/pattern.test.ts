@@ -21,7 +21,8 @@ test('any pattern finds the same as in JavaScript', () => {
     const found = patternOf(text);
     // A few of them repeat what is repeated, and again.
     if (!found.ok) return equal(found.fault, 'it is too long');
-    const theirs = new RegExp(text, 'u');
+    // In Node 26, `$` misses a match that ends with a surrogate pair.
+    const theirs = new RegExp(text.replaceAll('$', '(?![^])'), 'u');
     for (let i = 0; i < 20; i++) {
       const key = Array.from({ length: random.below(7) }, () => random.pick([...'aabb/é1-€😀\n\x05'])).join('');
       equal(found.pattern.isIn(utf8(key), noPause), theirs.test(key), `/${text}/ in '${key}'`);

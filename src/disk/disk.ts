@@ -24,7 +24,6 @@ import { type Disk, DiskFailure, type DiskFile, type Done } from '../wire/wal/di
 import { makeFolders } from './make-folders.js';
 import {
   codeOf,
-  locksAreAdvisory,
   rename,
   renameNow,
   syncFileNow,
@@ -171,7 +170,7 @@ class NodeFile implements DiskFile {
     const sync = options.unsafeNoFsync !== true;
     const through = sync ? writeThroughFlag() : 0;
     this.#descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT | through, 0o600);
-    if (options.locksFiles === true && locksAreAdvisory() && !tryLock(this.#descriptor, 'exclusive')) {
+    if (options.locksFiles === true && !tryLock(this.#descriptor, 'exclusive')) {
       closeSync(this.#descriptor);
       throw Object.assign(new Error(`${path} is in use by another server: file already locked`), { code: 'EAGAIN' });
     }

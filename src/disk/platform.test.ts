@@ -1,13 +1,19 @@
 // Proves: on macOS each write of the log is followed by a sync, on Windows no folder is synced and a refused rename is
-// repeated, and a folder that cannot be synced stops nothing. The platform and its refusals are imitated.
-import { deepEqual, equal, throws } from 'node:assert/strict';
+// repeated, and a folder that cannot be synced stops nothing. No rename on Windows touches an open file. The platform and
+// its refusals are imitated.
+import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { utf8 } from '../base/bytes.js';
+import { BoltPlan, BoltWriter } from '../wire/bolt/bolt-writer.js';
 import { NodeDisk } from './disk.js';
-import { renameNow, syncFolder, syncFolderNow } from './platform.js';
+import { renameNow, syncFolder, syncFolderNow, tryLock, whyNoLocks } from './platform.js';
+import { metaRecord, rewriteDatabase } from './rewritten-database.js';
+import { replaceValues } from './values/replacement.js';
+import { committed, openStoredValues } from './values/stored-values.js';
 
 const refusal = (code: string) => Object.assign(new Error(code), { code });
 
@@ -78,4 +84,69 @@ test('only Windows repeats a rename that was refused', (t) => {
   equal(tries, 3);
   Object.defineProperty(process, 'platform', { value: 'linux' });
   throws(() => renameNow('a', 'b'), /EPERM/);
+});
+
+/** These tests look at the process's descriptors and locks as Linux shows them. */
+const linuxOnly = { skip: process.platform !== 'linux' };
+
+/** As Windows does, refuses to rename a folder with an open file in it, or to replace an open file. */
+function refuseOpenFiles(t: TestContext): void {
+  const { renameSync } = fs;
+  const targetOf = (descriptor: string) => (fs.existsSync(descriptor) ? [fs.readlinkSync(descriptor)] : []);
+  t.mock.method(fs, 'renameSync', (from: string, to: string) => {
+    const open = fs.readdirSync('/proc/self/fd').flatMap((number) => targetOf(`/proc/self/fd/${number}`));
+    if (open.some((path) => path === to || path.startsWith(`${from}/`))) throw refusal('EPERM');
+    renameSync(from, to);
+  });
+}
+
+test('on Windows, a snapshot replaces values that a view still reads, and the view is lost', linuxOnly, async (t) => {
+  const folder = join(
+    on(t, 'win32', () => refuseOpenFiles(t)),
+    'values',
+  );
+  const options = { onFatal: (cause: unknown) => Promise.reject(cause) };
+  const values = openStoredValues(folder, options);
+  values.append(2, 0, false, utf8('old'));
+  await committed(values);
+  const lost = t.mock.fn();
+  values.view(lost);
+  await replaceValues(values, folder, options, (next) => {
+    next.append(2, 0, false, utf8('new'));
+    return committed(next);
+  });
+  deepEqual([values.get(2, 0)?.slice(), lost.mock.callCount()], [utf8('new'), 1]);
+  await values.close();
+});
+
+test("on Windows, etcd's database can be rewritten in place", linuxOnly, (t) => {
+  const path = join(
+    on(t, 'win32', () => refuseOpenFiles(t)),
+    'db',
+  );
+  const plan = new BoltPlan(4096);
+  plan.begin(utf8('meta'));
+  const writer = new BoltWriter(plan.end());
+  writer.begin(utf8('meta'));
+  writer.end();
+  for (let piece = writer.take(); piece !== undefined; piece = writer.take()) fs.appendFileSync(path, piece);
+  rewriteDatabase(path, () => {}, { key: utf8('key'), value: utf8('value') });
+  deepEqual(metaRecord(path, utf8('key')), utf8('value'));
+});
+
+test("on Windows, a lock keeps other locks out, but leaves the file's content readable", linuxOnly, (t) => {
+  // The library must be loaded for the real platform.
+  equal(whyNoLocks(), undefined);
+  const path = join(
+    on(t, 'win32', () => {}),
+    'pid',
+  );
+  const [first, second] = [fs.openSync(path, 'w+'), fs.openSync(path, 'r+')];
+  deepEqual(
+    [tryLock(first, 'exclusive'), tryLock(second, 'exclusive'), tryLock(second, 'shared')],
+    [true, false, false],
+  );
+  const [, firstLockedByte] = /^lock:.* (\d+) \w+$/m.exec(fs.readFileSync(`/proc/self/fdinfo/${first}`, 'utf8')) ?? [];
+  ok(Number(firstLockedByte) > 2 ** 30);
+  for (const file of [first, second]) fs.closeSync(file);
 });

@@ -6,10 +6,12 @@
  * | durable write | `O_DSYNC` | write, then sync: `O_DSYNC` leaves data in the drive's cache | write, then sync |
  * | durable name | sync the folder | sync the folder | a folder cannot be synced; NTFS journals names |
  * | rename | | | refused while a virus scanner has the file open, so it is retried |
- * | lock | `F_OFD_SETLK` | `flock` | `LockFileEx`, which also keeps readers out |
+ * | open files | | | their folder cannot be renamed, and no rename can replace them |
+ * | lock | `F_OFD_SETLK` | `flock` | `LockFileEx`, on a byte beyond the end, because it keeps readers out |
  *
  * On macOS, Node's `fsync` and `fdatasync` flush the drive with `F_FULLFSYNC`. The locks are those that Go etcd takes.
  */
+import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -98,12 +100,27 @@ export async function rename(from: string, to: string): Promise<void> {
   }
 }
 
-/** Whether a locked file can still be read by others. */
-export const locksAreAdvisory = (): boolean => process.platform !== 'win32';
+/** Whether a folder can be renamed while files in it are open. */
+export const canMoveOpenFiles = (): boolean => process.platform !== 'win32';
+
+/** An id that changes with each boot, where LMDB reads it too. Empty if the system has none. */
+export function bootId(): string {
+  if (process.platform === 'darwin')
+    return spawnSync('/usr/sbin/sysctl', ['-n', 'kern.bootsessionuuid'], { encoding: 'utf8' }).stdout?.trim() ?? '';
+  try {
+    return process.platform === 'linux' ? fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim() : '';
+  } catch {
+    return '';
+  }
+}
 
 interface LockLibrary {
-  tryLock(descriptor: number, options: { readonly shared: boolean }): boolean;
+  /** A length of 0 means the whole file. */
+  tryLock(descriptor: number, offset: number, length: number, options: { readonly shared: boolean }): boolean;
 }
+
+/** No file that we lock gets this long. */
+const lockedByteOnWindows = 2 ** 31 - 1;
 
 /** The library, or why it cannot be loaded. */
 let lockLibrary: LockLibrary | string | undefined;
@@ -132,8 +149,11 @@ export function whyNoLocks(): string | undefined {
 export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boolean {
   lockLibrary ??= loadLockLibrary();
   if (typeof lockLibrary === 'string') return true;
+  const shared = kind === 'shared';
+  // A shared lock only looks for others, so it covers the first byte too, which Go etcd locks.
+  const [offset, length] = process.platform === 'win32' && !shared ? [lockedByteOnWindows, 1] : [0, 0];
   try {
-    return lockLibrary.tryLock(descriptor, { shared: kind === 'shared' });
+    return lockLibrary.tryLock(descriptor, offset, length, { shared });
   } catch (cause) {
     // POSIX allows EACCES for a lock that is taken, and SMB mounts use it. Windows reports EBUSY.
     if (['EACCES', 'EBUSY'].includes(codeOf(cause))) return false;

@@ -24,8 +24,18 @@ interface Sink {
 }
 
 export function rewriteDatabase(path: string, progress: Progress, change?: MetaChange): void {
-  const source = new DatabaseFile(path);
   const result = new UnfinishedFile(path, '.tmp');
+  try {
+    copy(path, result, progress, change);
+    // The original is closed by now, because Windows cannot replace an open file.
+    result.finish();
+  } finally {
+    result.drop();
+  }
+}
+
+function copy(path: string, result: UnfinishedFile, progress: Progress, change: MetaChange | undefined): void {
+  const source = new DatabaseFile(path);
   try {
     const file = new BoltFile(source);
     const plan = new BoltPlan(file.meta.pageBytes);
@@ -50,9 +60,7 @@ export function rewriteDatabase(path: string, progress: Progress, change?: MetaC
     });
     writer.end();
     flush();
-    result.finish();
   } finally {
-    result.drop();
     source.close();
   }
 }

@@ -79,6 +79,11 @@ export class HeldFiles {
     return oldest !== undefined;
   }
 
+  /** Closes all views, and tells their readers. */
+  giveUpAll(): void {
+    for (const view of [...this.#views.keys()]) this.#giveUp(view);
+  }
+
   closeViews(): void {
     for (const view of [...this.#views.keys()]) view.close();
   }

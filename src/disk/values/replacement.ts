@@ -17,18 +17,20 @@ import { openStoredValues, type StoredValues, type StoredValuesOptions } from '.
 
 const nextOf = (folder: string) => `${folder}.next`;
 const oldOf = (folder: string) => `${folder}.old`;
+/** On Windows, a virus scanner may keep a file from being deleted for a moment. */
+const whole = { recursive: true, force: true, maxRetries: 5 };
 
 /** Completes or discards a replacement that was interrupted by a crash. Called at start, before the store is opened. */
 export function settleReplacement(folder: string): void {
   const [next, old] = [nextOf(folder), oldOf(folder)];
   if (existsSync(old) && existsSync(next)) {
     // If the folder exists, an earlier start has created it, and it is empty.
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(folder, whole);
     renameNow(next, folder);
   }
-  rmSync(next, { recursive: true, force: true });
+  rmSync(next, whole);
   syncFolderNow(dirname(folder));
-  rmSync(old, { recursive: true, force: true });
+  rmSync(old, whole);
 }
 
 /** Returns the folder that `settleReplacement` would put in use, for readers that change nothing. */
@@ -46,13 +48,13 @@ export async function replaceValues(
   fill: (next: ValueStore) => Promise<void>,
 ): Promise<void> {
   const [next, old] = [nextOf(folder), oldOf(folder)];
-  rmSync(next, { recursive: true, force: true });
+  rmSync(next, whole);
   const filled = openStoredValues(next, options);
   try {
     await fill(filled);
   } catch (cause) {
     await filled.close();
-    rmSync(next, { recursive: true, force: true });
+    rmSync(next, whole);
     throw cause;
   }
   await filled.close();
@@ -65,5 +67,5 @@ export async function replaceValues(
     renameNow(next, folder);
     syncFolderNow(parent);
   });
-  await rm(old, { recursive: true, force: true });
+  await rm(old, whole);
 }

@@ -2,7 +2,7 @@
  * The catalog of a stopped member, in any format, read without LMDB: nothing is changed, and damage is reported instead
  * of ending the process.
  */
-import { readFileSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Bytes, equalBytes, text, uint64Of } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
@@ -10,6 +10,7 @@ import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { LmdbFile } from '../../wire/lmdb/lmdb-file.js';
 import { DamagedFile } from '../damage.js';
 import { DatabaseFile } from '../database-file.js';
+import { bootId } from '../platform.js';
 import { BlockIndex } from './block-index.js';
 import { catalogIn, eachRow, readStoredFile, type StoredFile } from './catalog.js';
 import { checkedValue, kindOf, Seal, sealKey, storedSumOf, summedKey } from './catalog-sums.js';
@@ -162,10 +163,6 @@ const bufferOf = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteO
 
 /** The number by which LMDB recognizes a restart of the system: the beginning of the boot's id. 0 if there is none. */
 function currentBoot(): bigint {
-  try {
-    const [digits] = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').split('-');
-    return BigInt(`0x${digits}`);
-  } catch {
-    return 0n;
-  }
+  const [digits = '0'] = /^[\da-f]+/i.exec(bootId()) ?? [];
+  return BigInt(`0x${digits}`);
 }

@@ -14,6 +14,7 @@ import { check } from '../../base/check.js';
 import { DiskCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from '../../mvcc/value-store.js';
+import { canMoveOpenFiles } from '../platform.js';
 import { Block, BlockWriter, rowHeaderBytes } from './block.js';
 import { BlockCache } from './block-cache.js';
 import { Catalog, catalogIn } from './catalog.js';
@@ -267,11 +268,12 @@ export class StoredValues implements ValueStore {
 
   /**
    * Switches to the contents that `swap` puts into the folder. Nothing else may use the store until the promise
-   * settles. Open views keep showing the old contents.
+   * settles. Open views keep showing the old contents, except on Windows, where they are lost.
    */
   async replace(swap: () => void): Promise<void> {
     await this.#untilIdle();
     const { catalog, valueFiles, collector } = this.#content;
+    if (!canMoveOpenFiles()) this.#held.giveUpAll();
     this.#held.unnamed();
     this.#held.add(valueFiles.all, (valueFile) => valueFile.close());
     if (this.#held.anyView) this.#afterViews.push(() => void catalog.close());

@@ -78,6 +78,8 @@ export class ListenError extends Error {
 
 function listenText(place: ListenPlace, cause: NodeJS.ErrnoException): string {
   if (cause instanceof LookupError) return `listen tcp: ${cause.message}`;
+  if (place.path !== '' && process.platform === 'win32' && !place.path.startsWith('\\\\'))
+    return `listen unix ${place.path}: Node has no unix sockets on Windows; use an http or https URL`;
   // libuv reports EACCES if the directory of a unix socket is missing.
   const missing = place.path !== '' && cause.code === 'EACCES' && !existsSync(dirname(place.path));
   const reason = reasons[missing ? 'ENOENT' : (cause.code ?? '')] ?? cause.message;

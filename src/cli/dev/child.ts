@@ -2,12 +2,14 @@
  * The process of one member of `quorate dev`. It runs the program `quorate` and shuts down cleanly when its parent
  * process is gone.
  *
- * The IPC channel to the parent closes however the parent ends, which is how the member notices.
+ * The IPC channel to the parent closes however the parent ends, which is how the member notices. The parent also closes
+ * it to stop the member, because Windows has no signal for that.
  */
+import { raise } from '../../host/signals.js';
 import { quorate } from '../programs.js';
 
 // Otherwise Node would open its debugger.
 process.on('SIGUSR1', () => {});
-process.on('disconnect', () => process.kill(process.pid, 'SIGTERM'));
+process.on('disconnect', () => raise('SIGTERM'));
 // The parent may have ended while the modules were loading, before this process listened for the disconnect.
 if (process.connected) await quorate(['quorate', ...process.argv.slice(2)]);

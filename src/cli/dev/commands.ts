@@ -66,6 +66,7 @@ export const commands: Readonly<Record<string, Command>> = {
   }),
   pause: eachMember('pause N', 'freeze member N, like a machine that stalls', async (member) => {
     if (member.state !== 'running') return `is not running: ${member.state}`;
+    if (process.platform === 'win32') return 'cannot be paused on Windows';
     member.pause();
     return 'paused';
   }),

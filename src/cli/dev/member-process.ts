@@ -66,6 +66,7 @@ export class MemberProcess {
     const child = spawn(process.execPath, [program, ...this.#flags], {
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,
+      windowsHide: true,
       env: withoutServerVariables(),
     });
     this.#child = child;
@@ -76,12 +77,12 @@ export class MemberProcess {
     this.#exited = once(child, 'exit').then(([code, signal]) => this.#ended(child, code, signal));
   }
 
-  /** Shuts the member down cleanly, by SIGTERM. */
+  /** Shuts the member down cleanly. */
   async stop(patienceMs = stopPatienceMs): Promise<void> {
     if (!this.isAlive) return;
     this.resume();
     this.state = 'stopped';
-    this.#child?.kill('SIGTERM');
+    if (this.#child?.connected === true) this.#child.disconnect();
     const late = setTimeout(() => this.#child?.kill('SIGKILL'), patienceMs);
     await this.#exited;
     clearTimeout(late);

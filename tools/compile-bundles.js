@@ -32,7 +32,8 @@ await part('quoratectl-v2').run([`--endpoints=${address}`, 'ls'], { out() {}, er
 setFlagsFromString('--heap-growing-percent=0');
 setFlagsFromString('--parallel-scavenge');
 for (const [name, { script }] of bundles) writeFileSync(compiledCodePath(name), script.createCachedData());
-rmSync(dir, { recursive: true, force: true });
+// On Windows, the caller deletes it, because the member has its files open.
+if (process.platform !== 'win32') rmSync(dir, { recursive: true, force: true });
 process.exit(0);
 
 async function clientAddress() {

@@ -13,7 +13,7 @@ import { fileOf } from './pack/code.js';
 import { writeContents } from './pack/contents.js';
 import { writeDocuments } from './pack/documents.js';
 import { client, entriesOf, project, quorate } from './pack/packages.js';
-import { build, install, root } from './run.js';
+import { build, install, npmCommand, root } from './run.js';
 
 const output = resolve(process.argv[2] ?? join(root, 'dist'));
 
@@ -92,7 +92,7 @@ function writeManifest({ name, description, bin, main, types, typesVersions, exp
 }
 
 function npmPack(folder, ...flags) {
-  const { status, stdout, stderr } = spawnSync('npm', ['pack', '--json', '--ignore-scripts', ...flags], {
+  const { status, stdout, stderr } = spawnSync(...npmCommand(['pack', '--json', '--ignore-scripts', ...flags]), {
     cwd: folder,
     encoding: 'utf8',
   });

@@ -4,7 +4,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -19,8 +19,33 @@ export function run(command, args, options = {}) {
 }
 
 export const node = (script, args = [], options = {}) => run(process.execPath, [script, ...args], options);
-const bin = (name) => join(root, 'node_modules', '.bin', name);
-export const tool = (name, args) => run(bin(name), args);
+
+/** Runs a program of a dependency. On Windows, `.bin` has batch files, which only a shell can start. */
+export function tool(name, args) {
+  if (process.platform !== 'win32') return run(join(root, 'node_modules', '.bin', name), args);
+  const [place, { bin }] = Object.entries(packagesOf(join(root, 'package-lock.json'))).find(
+    ([, { bin }]) => bin?.[name],
+  );
+  return node(join(root, place, bin[name]), args);
+}
+
+/**
+ * The program and the arguments that run npm without a shell. On Windows, `npm` is a batch file too.
+ *
+ * @param {string[]} args
+ * @returns {[string, string[]]}
+ */
+export function npmCommand(args) {
+  if (process.platform !== 'win32') return ['npm', args];
+  // The variable may also name pnpm or Yarn.
+  const { npm_execpath: running = '', PATH = '' } = process.env;
+  const folders = [dirname(process.execPath), ...PATH.split(';')];
+  const installed = folders.map((folder) => join(folder, 'node_modules', 'npm', 'bin', 'npm-cli.js'));
+  const script = [running, ...installed].find((path) => basename(path) === 'npm-cli.js' && existsSync(path));
+  return script === undefined ? ['npm', args] : [process.execPath, [script, ...args]];
+}
+
+export const npm = (args, options = {}) => run(...npmCommand(args), options);
 
 /**
  * Installs the packages of the lock file, unless they are already there. npm records in `node_modules` what it has
@@ -36,7 +61,7 @@ export function install() {
   // An npm that runs this script passes on its own settings, such as `--omit=dev`, `--global` or `--dry-run`.
   const overrides = ['--include=dev', '--include=optional', '--no-global', '--location=project', '--no-dry-run'];
   const flags = ['--ignore-scripts', '--no-audit', '--no-fund', `--prefix=${root}`, ...overrides];
-  run('npm', ['ci', ...flags], { stdio: ['ignore', 'ignore', 'inherit'] });
+  npm(['ci', ...flags], { stdio: ['ignore', 'ignore', 'inherit'] });
 }
 
 const packagesOf = (lock) => JSON.parse(readFileSync(lock, 'utf8')).packages;

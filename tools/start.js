@@ -1,23 +1,33 @@
 /**
  * `npm start [-- FLAGS]`: installs the dependencies, builds the project, and runs a member on 127.0.0.1:2379 with its
- * data in `default.etcd`, like etcd.
+ * data in `default.etcd`, like etcd. The member runs in this process, so signals need not be passed on.
  */
-import { spawn } from 'node:child_process';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { build, install, root } from './run.js';
+
+const echoMs = 500;
+const { ppid } = process;
 
 // Otherwise Node would open its debugger.
 process.on('SIGUSR1', () => {});
 install();
 build();
-const member = spawn(process.execPath, [join(root, 'bin', 'quorate.js'), ...process.argv.slice(2)], {
-  stdio: 'inherit',
+const { raise } = await import('../dist/host/signals.js');
+
+// Ctrl-C may arrive twice, from the terminal and from npm. The second one would keep the member from stopping in order.
+process.prependOnceListener('SIGINT', () => {
+  if (process.listenerCount('SIGINT') === 0) process.exit(130);
+  const ignore = () => {};
+  process.on('SIGINT', ignore);
+  setTimeout(() => process.off('SIGINT', ignore), echoMs).unref();
 });
-// The terminal sends Ctrl-C to both processes. Any other signal reaches only this one, which passes it on.
-for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => member.kill(signal));
-process.on('SIGINT', () => {});
-// npm forwards a signal only to its shell, which then dies. Losing the parent process therefore means that the member
-// should stop.
-const { ppid } = process;
-setInterval(() => process.ppid !== ppid && member.kill('SIGTERM'), 500).unref();
-member.on('exit', (code, signal) => process.exit(code ?? (signal === 'SIGINT' ? 130 : 143)));
+// npm passes signals only to its shell, which may die of them. The member then stops too.
+const watch = setInterval(() => {
+  if (process.ppid === ppid) return;
+  clearInterval(watch);
+  raise('SIGTERM');
+}, 500).unref();
+
+process.argv[1] = join(root, 'bin', 'quorate.js');
+await import(pathToFileURL(process.argv[1]).href);

@@ -54,10 +54,14 @@ function testsIn(folder) {
     .sort();
 }
 
-/** @param {string} source */
+/**
+ * The path is relative to the root, because a command line on Windows holds only 32,767 characters.
+ *
+ * @param {string} source
+ */
 function builtPath(source) {
   const built = source.replace(/^src\//, 'dist/').replace(/^dashboard\/src\//, 'dist/dashboard-tests/');
-  return join(root, built.replace(/\.ts$/, '.js'));
+  return built.replace(/\.ts$/, '.js');
 }
 
 /**

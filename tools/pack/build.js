@@ -3,8 +3,9 @@
  * The last step of the build: writes `dist/package/`, unless it is newer than its inputs. The `exports` of
  * `package.json` point there, and it is all the built code that an installed `quorate` has.
  */
-import { readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { renameNow } from '../../dist/disk/platform.js';
 import { root } from '../run.js';
 import { writeContents } from './contents.js';
 import { quorate } from './packages.js';
@@ -26,5 +27,5 @@ if (!isCurrent()) {
   rmSync(unfinished, { recursive: true, force: true });
   await writeContents(quorate, unfinished);
   rmSync(folder, { recursive: true, force: true });
-  renameSync(unfinished, folder);
+  renameNow(unfinished, folder);
 }

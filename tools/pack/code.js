@@ -59,7 +59,7 @@ const programsFromBundles = {
   name: 'programs-from-bundles',
   setup({ onResolve, onLoad }) {
     onResolve({ filter: /^\.\/(server|ctl|utl)\// }, ({ importer, path }) =>
-      importer.endsWith('/cli/programs.js') ? { path, namespace: 'no-bundle' } : undefined,
+      importer.endsWith(join(sep, 'cli', 'programs.js')) ? { path, namespace: 'no-bundle' } : undefined,
     );
     onLoad({ filter: /./, namespace: 'no-bundle' }, () => ({
       contents: `throw new Error('the folder "bundle" of the package is incomplete: install quorate again');`,

@@ -5,7 +5,6 @@ import { readdirSync } from 'node:fs';
 import { constants, getPriority } from 'node:os';
 import { after, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
-import { parseOptions } from '@node-rs/bcrypt';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { PasswordTask } from './password-worker.js';
 
@@ -63,7 +62,8 @@ test('a user who does not exist, or has no valid hash, costs as much work as a w
     equal(await check('wrong', hashed), false);
   const tasks = sent.mock.calls.map(({ arguments: [task] }) => task as PasswordTask);
   equal(tasks.length, 5);
-  for (const task of tasks) deepEqual(task.kind === 'check' && parseOptions(task.hash), { version: '2a', cost });
+  for (const task of tasks)
+    match(task.kind === 'check' ? task.hash : '', /^\$2a\$04\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{31}$/);
 });
 
 test('programs that log in together do not have the low priority of a flood', async (t) => {

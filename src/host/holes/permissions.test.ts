@@ -4,7 +4,6 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import type { DescMethod, MessageInitShape } from '@bufbuild/protobuf';
-import { parseOptions } from '@node-rs/bcrypt';
 import { noBytes, text, utf8 } from '../../base/bytes.js';
 import { UnaryClient } from '../../client/unary.js';
 import { Permission_Type as Type } from '../../gen/authpb/auth_pb.js';
@@ -195,7 +194,7 @@ test('an unknown user costs an attacker as much work as a wrong password', async
   for (const name of ['root', 'nobody'])
     equal(await refused(stranger, Auth.method.authenticate, { name, password: 'x' }), wrongPassword);
   const work = sent.mock.calls.map(({ arguments: [task] }) => task as PasswordTask);
-  const costs = work.map((task) => task.kind === 'check' && parseOptions(task.hash).cost);
+  const costs = work.map((task) => task.kind === 'check' && Number(task.hash.split('$')[2]));
   deepEqual(costs, [10, 10]);
 });
 

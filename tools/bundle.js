@@ -3,11 +3,13 @@
  * unless both exist. See `src/cli/bundle.ts`. The modules stay for programs that embed Quorate.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { SourceMap } from 'node:module';
+import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { buildSync } from 'esbuild';
 import { compiledCodePath, openBundle } from '../dist/cli/bundle.js';
+import { renameNow } from '../dist/disk/platform.js';
 import { root } from './run.js';
 
 /** The name of each part and its entry module. */
@@ -46,11 +48,15 @@ if (parts.some((part) => openBundle(part) === undefined)) {
   for (const part of parts) bundle(part);
   buildSync({ ...settings, entryPoints: ['dist/cli/bundle.js'], outfile: join(unfinished, 'open-bundle.cjs'), banner });
   rmSync(folder, { recursive: true, force: true });
-  renameSync(unfinished, folder);
+  renameNow(unfinished, folder);
 }
 if (!parts.every((part) => existsSync(compiledCodePath(part)))) {
   const script = join(root, 'tools', 'compile-bundles.js');
-  const { status } = spawnSync(process.execPath, [script, ...parts], { stdio: 'inherit' });
+  // Windows cannot delete the member's files while the script runs.
+  const work = mkdtempSync(join(tmpdir(), 'quorate-build-'));
+  const env = { ...process.env, TMPDIR: work, TEMP: work };
+  const { status } = spawnSync(process.execPath, [script, ...parts], { stdio: 'inherit', env });
+  rmSync(work, { recursive: true, force: true, maxRetries: 5 });
   // This step runs a member, which is not possible everywhere a build is.
   if (status !== 0) console.warn('could not store compiled code next to the programs: they start a little slower');
 }
@@ -90,7 +96,7 @@ function lineTable(map, lines) {
     const { originalSource, originalLine, generatedLine } = places.findEntry(line, Number.MAX_SAFE_INTEGER);
     // A line without code of its own continues the previous run.
     if (originalSource === undefined || generatedLine !== line) continue;
-    const source = relative(root, resolve(folder, originalSource));
+    const source = relative(root, resolve(folder, originalSource)).replaceAll('\\', '/');
     if (!sources.has(source)) sources.set(source, sources.size);
     const ahead = originalLine - line;
     if (last?.source !== source || last.ahead !== ahead) runs.push(line + 1, sources.get(source), originalLine + 1);

@@ -1,0 +1,27 @@
+// Proves: buffers and caches shrink with the memory limit, never exceed their defaults, and still take a whole request.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { memorySizes } from './memory-sizes.js';
+
+const mib = 2 ** 20;
+const requestBytes = 1.5 * mib;
+
+function mebibytes(limitMib: number): number[] {
+  const { grpc, member, valueCacheBytes } = memorySizes(limitMib * mib, requestBytes);
+  return [grpc.heldTotalBytesMax, grpc.heldBytesMax, member.logBytesMax, valueCacheBytes].map((bytes) => bytes / mib);
+}
+
+test('the sizes follow the limit between 256 MiB and 4 GiB', () => {
+  deepEqual(mebibytes(64), [32, 16, 16, 8]);
+  deepEqual(mebibytes(256), [32, 16, 16, 8]);
+  deepEqual(mebibytes(1024), [128, 64, 64, 32]);
+  deepEqual(mebibytes(4096), [512, 256, 64, 32]);
+  deepEqual(mebibytes(65_536), [512, 256, 64, 32]);
+});
+
+test('a higher --max-request-bytes keeps the buffers large enough', () => {
+  const { grpc, member } = memorySizes(256 * mib, 10 * mib);
+  ok(grpc.loanBytesMax >= 20 * mib);
+  ok(member.bufferScale < 1);
+  equal(memorySizes(256 * mib, 100 * mib).member.bufferScale, 1);
+});

@@ -1,0 +1,34 @@
+// Proves: the memory limit is found in both versions of control groups, inside and outside of containers.
+import { equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { memoryLimitBytes } from './memory-limit.js';
+
+const machineBytes = 8_000_000_000;
+
+function limitOf(groups: string, files: Readonly<Record<string, string>>): number {
+  const read = (path: string) => (path === '/proc/self/cgroup' ? groups : files[path.replace('/sys/fs/cgroup/', '')]);
+  return memoryLimitBytes((path) => read(path) ?? '', machineBytes);
+}
+
+test('version 2, in a container', () => {
+  equal(limitOf('0::/\n', { 'memory.max': '268435456\n', 'memory.high': 'max\n' }), 268_435_456);
+  equal(limitOf('0::/\n', { 'memory.max': '268435456\n', 'memory.high': '200000000\n' }), 200_000_000);
+});
+
+test('version 2, with a lower limit on a group above', () => {
+  const files = { 'a.slice/memory.max': '500000000\n', 'a.slice/q.service/memory.max': '900000000\n' };
+  equal(limitOf('0::/a.slice/q.service\n', { ...files, 'b.slice/memory.max': '1\n' }), 500_000_000);
+});
+
+test('version 1, on the host and in a container that sees only its own group', () => {
+  const groups = '5:cpu,cpuacct:/other\n4:memory:/docker/1f2e\n0::/\n';
+  equal(limitOf(groups, { 'memory/docker/1f2e/memory.limit_in_bytes': '300000000\n' }), 300_000_000);
+  equal(limitOf(groups, { 'memory/memory.limit_in_bytes': '400000000\n' }), 400_000_000);
+  equal(limitOf('4:cpu,memory:/a\n', { 'memory/a/memory.limit_in_bytes': '300000000\n' }), 300_000_000);
+});
+
+test('without a limit, it is the memory of the machine', () => {
+  equal(limitOf('0::/\n', { 'memory.max': 'max\n' }), machineBytes);
+  equal(limitOf('4:memory:/\n', { 'memory/memory.limit_in_bytes': '9223372036854771712\n' }), machineBytes);
+  equal(limitOf('', {}), machineBytes);
+});

@@ -1,0 +1,41 @@
+/**
+ * How much memory this process may use: the lowest limit of its control group and of the groups above it, or else the
+ * memory of the machine.
+ *
+ * `process.constrainedMemory()` reads only the process's own group, so it misses the limit of a systemd slice.
+ */
+import { readFileSync } from 'node:fs';
+import { totalmem } from 'node:os';
+
+/** Returns the text of a file, or an empty one if it cannot be read. */
+type Read = (path: string) => string;
+
+export function memoryLimitBytes(read: Read = textOf, machineBytes = totalmem()): number {
+  // Without a limit, version 2 has the word "max" here, and version 1 a huge number.
+  const limits = limitFiles(read('/proc/self/cgroup')).map((path) => Number(read(path)));
+  return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
+}
+
+/** `groups` has lines such as `4:memory:/docker/1f2e` in version 1, and `0::/system.slice/quorate.service` in version 2. */
+function limitFiles(groups: string): string[] {
+  const [, v1] = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups) ?? [];
+  if (v1 !== undefined) return lineage('/sys/fs/cgroup/memory', v1).map((group) => `${group}/memory.limit_in_bytes`);
+  const [, v2] = /^0::(.*)$/m.exec(groups) ?? [];
+  if (v2 === undefined) return [];
+  // Above `memory.high`, the kernel slows a process down so much that it is as good as dead.
+  return lineage('/sys/fs/cgroup', v2).flatMap((group) => [`${group}/memory.max`, `${group}/memory.high`]);
+}
+
+/** The folders of a group and of those above it. A container often sees only its own group, at the mount point. */
+function lineage(mountPoint: string, group: string): string[] {
+  const names = group.split('/').filter((name) => name !== '');
+  return [mountPoint, ...names.map((_, i) => [mountPoint, ...names.slice(0, i + 1)].join('/'))];
+}
+
+function textOf(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}

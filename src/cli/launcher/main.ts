@@ -1,0 +1,81 @@
+/**
+ * The script inside the executable of a release, which is Node itself: see `tools/release/executable.js`. It runs one
+ * of the programs from the folder `lib` next to the executable, in this same process.
+ */
+import { subscribe } from 'node:diagnostics_channel';
+import { existsSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'node:path';
+import { readyChannel } from '../../host/ready-channel.js';
+import type { ImageDefaults } from '../server/image-defaults.js';
+import { healthCheckName, type Invocation, invocationOf, nameOf, programs } from './invocation.js';
+
+const imageDataDir = '/var/lib/quorate';
+const etcdWorkDir = '/var/lib/etcd';
+
+// etcd ignores this signal.
+process.on('SIGUSR1', () => {});
+
+const calledAs = onPath(process.argv0);
+// Without /proc, Node knows only the name that it was called by.
+process.execPath = realpathSync(isAbsolute(process.execPath) ? process.execPath : calledAs);
+const lib = join(dirname(process.execPath), 'lib');
+const load = createRequire(join(lib, 'package.json'));
+
+void main(nameOf(calledAs, linkTarget), process.argv.slice(2));
+
+async function main(name: string, args: readonly string[]): Promise<void> {
+  if (name === healthCheckName) return (await import('./health.js')).checkHealth();
+  if (!existsSync(join(lib, 'bin', 'quorate.js'))) {
+    console.error(`Error: ${process.execPath} needs the folder ${lib}, which is missing or incomplete.`);
+    console.error('Keep the unpacked archive together, and link to its programs instead of copying them.');
+    process.exit(1);
+  }
+  const [script = ''] = args;
+  // `quorate dev` starts its members with what it takes for Node.
+  if (name === 'quorate' && resolve(script) === script && script.startsWith(join(lib, 'dist') + sep)) {
+    process.argv = [process.execPath, ...args];
+    return void load('node:module').runMain(script);
+  }
+  await run(invocationOf(name, args), args);
+}
+
+async function run({ name, args, hasImageDefaults }: Invocation, given: readonly string[]): Promise<void> {
+  const program = programs.get(name);
+  const isMember = program === 'quorate' && (args[0] ?? '-').startsWith('-');
+  // A tool from `docker exec` must not answer for a member that is not ready.
+  const isMainProgram = program === 'quorate' || args.length < given.length;
+  if (isMainProgram && existsSync(join('/usr/local/bin', healthCheckName))) {
+    const { answerHealthChecks } = await import('./health.js');
+    if (isMember) subscribe(readyChannel, answerHealthChecks);
+    else answerHealthChecks();
+  }
+  process.argv = [process.execPath, join(dirname(process.execPath), name), ...args];
+  if (!(isMember && hasImageDefaults)) return void load(`./bin/${program}.js`);
+  const { quorate }: typeof import('../programs.js') = await load('./bin/load.js').load('cli/programs');
+  await quorate(['quorate', ...args], imageDefaults());
+}
+
+/** etcd's image keeps the data in its working directory. A volume that was mounted for that must keep its use. */
+function imageDefaults(): ImageDefaults {
+  const isMounted = statSync(etcdWorkDir).dev !== statSync('/').dev;
+  const isInUse =
+    process.cwd() === etcdWorkDir && (isMounted || readdirSync('.').some((name) => name.endsWith('.etcd')));
+  return { dataDir: isInUse && !existsSync(join(imageDataDir, 'member')) ? undefined : imageDataDir };
+}
+
+/** The path that a shell finds for a command. */
+function onPath(command: string): string {
+  if (command !== basename(command)) return resolve(command);
+  const paths = (process.env.PATH ?? '').split(delimiter).map((folder) => resolve(folder, command));
+  return paths.find((path) => existsSync(path)) ?? resolve(command);
+}
+
+function linkTarget(path: string): string | undefined {
+  try {
+    // A relative target starts in the real folder of the link.
+    return resolve(realpathSync(dirname(path)), readlinkSync(path));
+  } catch {
+    return undefined;
+  }
+}

@@ -1,10 +1,11 @@
 /** The installed programs. Each part is loaded when it is needed, from its bundle if there is one. */
 import { openBundle } from './bundle.js';
+import type { ImageDefaults } from './server/image-defaults.js';
 
-export async function quorate(argv: readonly string[]): Promise<void> {
+export async function quorate(argv: readonly string[], imageDefaults?: ImageDefaults): Promise<void> {
   const { readOptions } =
     (openBundle('read-options')?.run() as Options | undefined) ?? (await import('./server/read-options.js'));
-  const start = readOptions(argv);
+  const start = readOptions(argv, imageDefaults);
   if (start === undefined) return;
   const { serve } = await withNativePackages(
     async () => (openBundle('server')?.run() as Server | undefined) ?? import('./server/serve.js'),

@@ -44,6 +44,8 @@ export interface DiskStorageOptions extends V2Wishes {
   /** Empty: inside the data directory. */
   readonly walDir: string;
   readonly unsafeNoFsync: boolean;
+  /** The size of the cache for values. */
+  readonly cacheBytes?: number;
   readonly walsMax: number;
   readonly snapshotsMax: number;
   readonly defragThresholdMegabytes?: number;
@@ -84,7 +86,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     const beganMs = performance.now();
     const onFatal = (cause: unknown) => endProcess(log, 'the value store cannot be written; stopping', cause);
     const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
-    values = new MemberValues(folders, { onFatal, onCollectFailed, counters });
+    values = new MemberValues(folders, { onFatal, onCollectFailed, cacheBytes: options.cacheBytes, counters });
     if (await values.catchUp(memberLog.startIndex)) {
       log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });
     }

@@ -14,6 +14,8 @@ export interface GatewayOptions {
   readonly counters: ReadonlyMap<string, MethodCounters>;
   readonly traffic: ClientCounters;
   readonly messageBytesMax: number;
+  /** The limit for incomplete requests is multiplied by this. By default 1. */
+  readonly bufferScale?: number;
   readonly slow: SlowCallOptions;
   /** If set, the duration of every call is measured. */
   readonly clock?: () => number;

@@ -63,7 +63,8 @@ export class OneRequest implements Receiver {
   get #holdsTooMuch(): boolean {
     const { bodyBytesMax } = this.#exchange;
     if (this.#heldBytes <= shortBytes) return this.#heldBytes > bodyBytesMax;
-    return this.#bodyBytes > bodyBytesMax || this.#endpoint.state.heldBytes > heldBytesMax;
+    const { heldBytes, options } = this.#endpoint.state;
+    return this.#bodyBytes > bodyBytesMax || heldBytes > heldBytesMax * (options.bufferScale ?? 1);
   }
 
   whole(bytes: Bytes, start: number, end: number): void {

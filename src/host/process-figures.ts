@@ -13,6 +13,7 @@ import type { ProcessView } from '../server/endpoints.js';
 import { GarbageCollections } from './garbage-collections.js';
 import { timestamp } from './log-line.js';
 import { LoopDelay } from './loop-delay.js';
+import { memoryLimitBytes } from './memory-limit.js';
 import { memoryStats } from './memory-stats.js';
 
 /** Figures that parts of the host count anyway. */
@@ -47,6 +48,7 @@ export class ProcessWatch implements ProcessView {
       openFds: openFds(),
       maxFds: this.fdLimit,
       residentBytes: memory.rss,
+      memoryLimitBytes: memoryLimitBytes(),
       virtualBytes: virtualBytes(),
       virtualBytesMax: this.#virtualBytesMax,
       startTimeSeconds: performance.timeOrigin / 1000,

@@ -9,6 +9,7 @@ export type ProcessFigures = {
   readonly openFds: number;
   readonly maxFds: number;
   readonly residentBytes: number;
+  readonly memoryLimitBytes: number;
   readonly virtualBytes: number;
   readonly virtualBytesMax: number;
   readonly startTimeSeconds: number;
@@ -58,6 +59,12 @@ const rows: Rows<ProcessFigures> = [
   ],
   ['os_fd_used', 'gauge', 'openFds', 'The number of used file descriptors.'],
   ['os_fd_limit', 'gauge', 'maxFds', 'The file descriptor limit.'],
+  [
+    'quorate_process_memory_limit_bytes',
+    'gauge',
+    'memoryLimitBytes',
+    'Memory limit of the control group, or else the memory of the machine.',
+  ],
   ['quorate_heap_used_bytes', 'gauge', 'heapUsedBytes', 'JavaScript heap in use.'],
   ['quorate_heap_total_bytes', 'gauge', 'heapTotalBytes', 'JavaScript heap held.'],
   ['quorate_heap_limit_bytes', 'gauge', 'heapLimitBytes', 'Size at which the JavaScript heap ends the process.'],

@@ -33,6 +33,8 @@ export interface MemberOptions {
   readonly catchUpEntries: number;
   /** Limit on the bytes of log entries in memory. A snapshot is taken early when they exceed it. */
   readonly logBytesMax: number;
+  /** The limits for requests in memory are multiplied by this. It is below 1 where memory is short. */
+  readonly bufferScale: number;
   /** Applied values are committed in the background at this interval, or after this many entries. */
   readonly commitIntervalMs: number;
   readonly commitEntries: number;
@@ -89,6 +91,7 @@ export const memberDefaults = {
   snapshotCount: 10_000,
   catchUpEntries: 5000,
   logBytesMax: 64 * 1024 ** 2,
+  bufferScale: 1,
   commitIntervalMs: 100,
   commitEntries: 10_000,
   compactionBatchLimit: 1000,

@@ -19,6 +19,11 @@ const messageBytes = 500;
 /** The memory that the waiting messages of all methods take. */
 export class Waiting {
   bytes = 0;
+  readonly bytesMax: number;
+
+  constructor(scale = 1) {
+    this.bytesMax = waitingBytesMax * scale;
+  }
 }
 
 export interface ServedMethodParts {
@@ -55,7 +60,7 @@ export class ServedMethod implements Method {
     }
     const { waiting } = this.#parts;
     const held = end - start + messageBytes;
-    if (waiting.bytes + held > waitingBytesMax) return refuse(call, 'tooManyRequests');
+    if (waiting.bytes + held > waiting.bytesMax) return refuse(call, 'tooManyRequests');
     waiting.bytes += held;
     const kept = bytes.slice(start, end);
     this.#later(call, () => {

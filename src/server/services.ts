@@ -116,7 +116,7 @@ export function memberServices(
   member.onTick((nowMs) => leaders.tick(nowMs));
   const { restoring } = assembled;
   restoring.follow({ began: () => chores.pause(), ended: () => chores.resume() });
-  const whole = { restoring, leaders, waiting: new Waiting(), member };
+  const whole = { restoring, leaders, waiting: new Waiting(assembled.options.bufferScale), member };
   const served = [...services].map(([path, method]) => {
     const demand = methodDemands[path];
     check(demand !== undefined, `${path} has a row in auth/demands.ts`);

@@ -289,6 +289,7 @@ export const noProcess: ProcessView = {
     heapUsedBytes: 0,
     heapTotalBytes: 0,
     heapLimitBytes: 0,
+    memoryLimitBytes: 0,
     externalBytes: 0,
     collectionSeconds: new HistogramsBy([]),
     loopDelaySeconds: new Histogram([]),

@@ -11,6 +11,7 @@ import { type FileRefusal, readConfigFile } from './config-file.js';
 import { derive, raiseRaftTimeouts } from './derive.js';
 import { configFileIn, type Environment, readEnvironment } from './environment.js';
 import type { GivenOptions } from './given-options.js';
+import { addImageDefaults, type ImageDefaults } from './image-defaults.js';
 import { readLogSettings } from './log-settings.js';
 import { type Note, noteText } from './note.js';
 import { anyOption, type Config, defaultConfig, deprecatedFlags, type OptionName } from './options.js';
@@ -24,6 +25,7 @@ export type Inputs = Runtime & {
   readonly environment: Environment;
   readonly readFile: (path: string) => FileContent;
   readonly defaultHost: string | undefined;
+  readonly imageDefaults?: ImageDefaults | undefined;
 };
 export type FileContent =
   | { readonly ok: true; readonly content: string }
@@ -99,6 +101,7 @@ function examineFlags(inputs: Inputs, given: GivenOptions, found: Findings): voi
   // etcd reports the last one.
   for (const { why, meant } of [...errors].reverse()) found.refuse(why, meant);
   const keys = new Set(given.flags);
+  if (inputs.imageDefaults !== undefined) addImageDefaults(given, inputs.imageDefaults);
   const read = translated(given, found);
   const searching = read.discoverySrvName !== '' || isSearching(read);
   const config = {
@@ -118,6 +121,7 @@ function examineFile(inputs: Inputs, path: string, found: Findings): void {
   const readable = file.ok ? file : file.readable;
   if (readable === undefined) return;
   const { given, keys, notes } = readable;
+  if (inputs.imageDefaults !== undefined) addImageDefaults(given, inputs.imageDefaults);
   const read = translated(given, found);
   const defaults = defaultConfig();
   const config = {

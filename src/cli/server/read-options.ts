@@ -7,12 +7,14 @@ import { faultText } from '../../base/fault.js';
 import { withoutCredentials } from '../../base/open-arguments.js';
 import { savedText } from '../../base/saved-text.js';
 import { defaultHost } from '../../net/default-host.js';
+import type { ImageDefaults } from './image-defaults.js';
 import { type FileContent, type Settled, startOf } from './server-config.js';
 
 /** Returns undefined if the answer has been printed and the exit code set. */
-export function readOptions(argv: readonly string[]): Settled | undefined {
+export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaults): Settled | undefined {
   const start = startOf({
     argv,
+    imageDefaults,
     environment: process.env,
     readFile,
     defaultHost: defaultHost(),

@@ -12,6 +12,7 @@ import { tokensOf } from '../../host/auth-token.js';
 import { bcryptCosts } from '../../host/bcrypt-passwords.js';
 import { bootstrapCluster } from '../../host/bootstrap.js';
 import { startHost } from '../../host/host.js';
+import { memoryLimitBytes } from '../../host/memory-limit.js';
 import { builtPage } from '../../host/page-files.js';
 import { memberDefaults, requestDefaults, requestTimeoutMsOf } from '../../member/options.js';
 import type { SecureDialing } from '../../net/secure-dialing.js';
@@ -24,6 +25,7 @@ import { discoveryOf } from './discovery.js';
 import { type FeatureName, featureEnabled, featureGates, featureNames } from './feature-gates.js';
 import type { RunningMember } from './launch.js';
 import { localAddressOf } from './local-address.js';
+import { logMemorySizes, memorySizes } from './memory-sizes.js';
 import type { Config } from './options.js';
 import { startFaults } from './start-fault.js';
 import { startFields } from './start-fields.js';
@@ -34,6 +36,9 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const faults = startFaults(config);
   if (faults.length > 0) throw new Error(faults.join('\n'));
   tuneCollector();
+  const limitBytes = memoryLimitBytes();
+  const sizes = memorySizes(limitBytes, config.maxRequestBytes);
+  logMemorySizes(limitBytes, sizes, log);
   const counters = new Counters();
   const tls = tlsOf(config, log);
   log.info('configuring peer listeners', { 'listen-peer-urls': config.listenPeerUrls });
@@ -44,7 +49,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const tracing = tracingOf(config, log);
   const host = await startHost(
     {
-      member: memberOptions(config),
+      member: { ...memberOptions(config), ...sizes.member },
       tokens: tokensOf(config.authToken, log),
       bcryptCost: bcryptCostOf(config.bcryptCost, log),
       bootstrap: (dialing) => bootstrapOf(config, dialing, log),
@@ -64,6 +69,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
             servesV2: config.enableV2,
             forceNewCluster: config.forceNewCluster,
             unsafeNoFsync: config.unsafeNoFsync,
+            cacheBytes: sizes.valueCacheBytes,
             walsMax: config.maxWals,
             snapshotsMax: config.maxSnapshots,
             defragThresholdMegabytes: config.bootstrapDefragThresholdMegabytes,
@@ -89,6 +95,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       counters,
       grpc: {
         ...grpcLimits(config),
+        ...sizes.grpc,
         ...(config.metrics === 'extensive' && { clock: () => performance.now() }),
         ...(tracing !== undefined && { tracer: tracing.tracer }),
       },

@@ -38,7 +38,7 @@ export interface StoredValuesOptions {
   readonly onCollectFailed?: (why: string) => void;
   /** A new value file is started when the current one reaches this size. */
   readonly fileBytes?: number;
-  readonly cacheBytes?: number;
+  readonly cacheBytes?: number | undefined;
   /** Free disk space and the clock. Tests replace both. */
   readonly freeBytes?: () => number;
   readonly nowMs?: () => number;
@@ -48,7 +48,7 @@ export interface StoredValuesOptions {
 
 const slabBytes = 1 << 20;
 const defaultFileBytes = 64 << 20;
-const defaultCacheBytes = 32 << 20;
+export const defaultCacheBytes = 32 << 20;
 
 /** The contents of the folder and the components that work on them. `replace` opens new ones. */
 interface Content {

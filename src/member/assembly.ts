@@ -39,6 +39,8 @@ import type { MemberOptions } from './options.js';
 import type { Peers } from './peers.js';
 import { found, raftNode } from './raft-node.js';
 import { appliedPosition, type RecoveredLog, raftStorage, withoutTornStart } from './recovered-log.js';
+import { guardedDump } from './repair/guarded-dump.js';
+import { Repair, type RepairHost } from './repair/repair.js';
 import { Replica } from './replica.js';
 import { ReplicatedState, type ReplicatedStateParts } from './replicated-state.js';
 import { RequestIds } from './request-ids.js';
@@ -84,6 +86,7 @@ interface MemberCore {
   readonly ids: RequestIds;
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
+  readonly repair: Repair;
   readonly storage: MemoryStorage;
 }
 
@@ -111,6 +114,8 @@ export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'co
   readonly founders: () => readonly ClusterMember[];
   /** The members to contact until the log says who belongs to the cluster. */
   readonly known?: readonly ClusterMember[];
+  /** Without it, the member never repairs itself. */
+  readonly repairHost?: RepairHost | undefined;
 }
 
 export function assemble(options: MemberOptions, parts: AssemblyParts): Assembled {
@@ -118,6 +123,7 @@ export function assemble(options: MemberOptions, parts: AssemblyParts): Assemble
   const { dump, ...core } = coreOf(options, parts, counters);
   const duties = dutiesOf(options, core, parts, counters);
   core.member.listen(duties.duties);
+  duties.duties.publication.whenDone(() => core.repair.published());
   const beginDump = () => (core.restoring.active ? undefined : dump());
   return { beginDump, log, options, counters, ...core, ...duties, peers: world.peers, wallMs: () => world.wallMs() };
 }
@@ -148,11 +154,11 @@ function coreOf(
   const storage = raftStorage(recovered, position);
   const node = raftNode(options, { storage, applied: position.index, world, log });
   /** Undefined while an entry is partly applied: some records then belong to the state before it, and some do not. */
-  const dump = () => {
+  const dump = (): DatabaseDump | undefined => {
     if (applier.isPartlyApplied) return undefined;
     state.v2.record();
     const begun = beginDump(values, { ...applier.position, revision: store.revision });
-    return timedDump(begun, nowMs, counters.disk.snapshotSeconds);
+    return guardedDump(timedDump(begun, nowMs, counters.disk.snapshotSeconds), (cause) => repair.caught(cause));
   };
   const snapshotSends = new SnapshotSends({
     world,
@@ -191,13 +197,18 @@ function coreOf(
     loadV2: (max) => state.loadV2(max),
   });
   const ids = new RequestIds(options.memberId, world.wallMs());
-  const member: Replica = new Replica(options, { ...shared, node, storage, restoring, snapshotSends, ids });
+  const { repairHost: host } = parts;
+  const votes = host?.directory;
+  const member: Replica = new Replica(options, { ...shared, node, storage, restoring, snapshotSends, ids, votes });
+  const repair: Repair = new Repair(options, { ...shared, host, member, restoring, snapshotSends });
 
   roster.introduce(parts.known ?? []);
+  // After a repair, the values may be empty, or older than the last membership change.
+  if (votes?.progress.isActive === true) roster.introduce(votes.identity?.members ?? []);
   events.loaded();
   if (storage.lastIndex() === 0 && recovered.hardState === undefined) found(node, parts.founders());
   const kept = { guard, auth, tokens, store, kv, leases, alarms, members, v2, hub, storage };
-  return { ...kept, member, events, departure, storageVersion, ids, committer, restoring, dump };
+  return { ...kept, member, events, departure, storageVersion, ids, committer, restoring, repair, dump };
 }
 
 function dutiesOf(

@@ -19,7 +19,7 @@ import { localAppendThread, localApplyThread } from '../raft/message.js';
 import type { RawNode } from '../raft/raw-node.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { InternalRaftRequest } from '../wire/messages/raft-request.js';
-import type { ConfChange, HardState, Message, Snapshot } from '../wire/raftpb/types.js';
+import { type ConfChange, type HardState, type Message, messageType, type Snapshot } from '../wire/raftpb/types.js';
 import type { AppendTimes } from './append-times.js';
 import { AppliedWaits } from './applied-waits.js';
 import type { Applier } from './applier.js';
@@ -74,6 +74,8 @@ export interface ReplicaParts {
   readonly ids: RequestIds;
   readonly log: Logger;
   readonly counters: ServerCounters;
+  /** Keeps a second copy of term and vote. It is durable when the call returns. */
+  readonly votes?: { recordVote(term: number, vote: MemberId): void } | undefined;
 }
 
 /** Receives changes of leadership, the opening of this leader's term, and reports of exhausted space. */
@@ -402,7 +404,9 @@ export class Replica implements MemberFront {
 
   /** Passes a peer's message to raft. Raft's reaction is carried out at the end of the turn. */
   received(message: Message): void {
-    if (!this.#stopped && this.#peerMessages.accepts(message)) this.#node.step(message);
+    // A snapshot without a term was requested for a repair that has ended since.
+    if (this.#stopped || (message.type === messageType.snap && message.term === 0)) return;
+    if (this.#peerMessages.accepts(message)) this.#node.step(message);
   }
 
   /** Reports that the last message to `id` was probably lost. */
@@ -472,13 +476,18 @@ export class Replica implements MemberFront {
 
   /** Refuses all requests from now on, and fails the pending ones. The log keeps its entries. */
   stop(): void {
+    this.abandon();
+    this.#entries.end();
+  }
+
+  /** Like `stop`, but leaves an entry that is partly applied as it is, because the values cannot be trusted. */
+  abandon(): void {
     this.#stopped = true;
     this.#peerMessages.end();
     this.#proposals.failAll('stopped');
     this.#confChanges.failAll('stopped');
     this.#reads.failAll('stopped');
     this.#appliedWaits.failAll('stopped');
-    this.#entries.end();
   }
 
   /** Takes the newest hard state if only its commit index is still unwritten. A log that is closing writes it. */
@@ -516,6 +525,7 @@ export class Replica implements MemberFront {
     if (message.to === localAppendThread) {
       const newest = message.entries.at(-1);
       if (newest !== undefined && this.isLeader) this.appendTimes.appended(newest.index);
+      if (message.term !== 0) this.#parts.votes?.recordVote(message.term, message.vote);
       this.#logWriter.write(message);
     } else if (message.to !== localApplyThread) this.#peerMessages.add(message);
     else if (!this.#stopped) this.#entries.add(message);

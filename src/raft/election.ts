@@ -98,7 +98,7 @@ export function answerVote(raft: Raft, request: Message): void {
     (raft.vote === noMember && raft.lead === noMember) ||
     (pre && request.term > raft.term); // A pre-vote is a question, not yet a vote.
   // A learner votes too: it may have been promoted without knowing it yet, and its vote may be needed.
-  const granted = mayVote && log.isUpToDate(request.index, request.logTerm);
+  const granted = mayVote && !raft.abstains && log.isUpToDate(request.index, request.logTerm);
   const what = pre ? 'MsgPreVote' : 'MsgVote';
   const theirs = `${describeAsker(request)} at term ${raft.term}`;
   logger.info(`${raft.standing} ${granted ? `cast ${what} for` : `rejected ${what} from`} ${theirs}`);

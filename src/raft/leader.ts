@@ -13,6 +13,7 @@ import { asV2 } from './conf-change.js';
 import { decodeConfChange } from './conf-change-codec.js';
 import { describeConfiguration, isJoint } from './configuration.js';
 import { describeConfChange } from './describe.js';
+import { forgetLostEntries } from './lost-entries.js';
 import { newMessage } from './message.js';
 import type { Progress } from './progress.js';
 import type { Raft } from './raft.js';
@@ -162,6 +163,7 @@ function checkQuorum(raft: Raft): void {
  */
 function appendRefused(raft: Raft, from: Progress, refusal: Message): void {
   const { log, logger, name } = raft;
+  if (forgetLostEntries(raft, from, refusal)) return;
   const fromName = idToHex(from.id);
   logger.debug(
     `${name} received MsgAppResp(rejected, hint: (index ${refusal.rejectHint}, term ${refusal.logTerm})) from ${fromName} for index ${refusal.index}`,

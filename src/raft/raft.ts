@@ -41,6 +41,10 @@ export class Raft {
   /** The leader of `term`, if known. Invariant: a leader names itself. */
   lead: MemberId = noMember;
   isLearner = false;
+  /** The log may lack entries that this node has acknowledged. It follows a leader, but neither votes nor campaigns. */
+  abstains = false;
+  /** The leader's last heartbeat has committed entries beyond the end of the log. */
+  missesAcknowledged = false;
   /** The member that leadership is being transferred to. Set only on a leader. Thesis 3.10. */
   leadTransferee: MemberId = noMember;
 
@@ -84,10 +88,10 @@ export class Raft {
     return { term: this.term, vote: this.vote, commit: this.log.committed };
   }
 
-  /** Whether this node may lead: it is a voter and has no snapshot left to store. */
+  /** Whether this node may lead: it is a voter, does not abstain, and has no snapshot left to store. */
   get promotable(): boolean {
     const own = this.tracker.get(this.id);
-    return own !== undefined && !own.isLearner && this.log.unstable.snapshot === undefined;
+    return own !== undefined && !own.isLearner && !this.abstains && this.log.unstable.snapshot === undefined;
   }
 
   /** Formats this node, the end of its log and its vote, for log lines about elections. */
@@ -218,6 +222,7 @@ export class Raft {
       this.vote = noMember;
     }
     this.lead = noMember;
+    this.missesAcknowledged = false;
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
     const { electionTicks, random } = this.config;

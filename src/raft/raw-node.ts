@@ -77,6 +77,23 @@ export class RawNode {
     return this.raft.electionElapsed;
   }
 
+  /**
+   * Set this before the first tick if the log may lack entries that this node has acknowledged, but term and vote are
+   * intact. The node then neither votes nor campaigns. Clear it when an entry that was proposed since has been applied.
+   */
+  set abstains(abstains: boolean) {
+    this.raft.abstains = abstains;
+  }
+
+  get abstains(): boolean {
+    return this.raft.abstains;
+  }
+
+  /** Whether the leader counts on entries that this node has acknowledged, but does not have. */
+  get missesAcknowledged(): boolean {
+    return this.raft.missesAcknowledged;
+  }
+
   /** Campaigns now, without waiting for the election timeout. */
   campaign(): Refusal | undefined {
     return step(this.raft, newMessage(messageType.hup, noMember));

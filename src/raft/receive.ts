@@ -1,6 +1,7 @@
 /** How a node handles its leader's appends, heartbeats and snapshots. Thesis 3.5, 5. */
 import { idToHex, noMember } from '../base/ids.js';
 import { type Message, messageType, type Snapshot } from '../wire/raftpb/types.js';
+import { lostEntriesContext, reportLostEntries } from './lost-entries.js';
 import { restoreConfState } from './membership.js';
 import { emptySnapshot } from './memory-storage.js';
 import { newMessage } from './message.js';
@@ -37,6 +38,7 @@ export function receiveAppend(raft: Raft, append: Message): void {
   answer.reject = true;
   answer.rejectHint = hint.index;
   answer.logTerm = hint.term;
+  if (raft.abstains) answer.context = lostEntriesContext;
   raft.send(answer);
 }
 
@@ -56,7 +58,10 @@ function isConsistent({ index, logTerm, term, entries }: Message): boolean {
 }
 
 export function receiveHeartbeat(raft: Raft, heartbeat: Message): void {
-  if (heartbeat.commit > raft.log.lastIndex()) {
+  raft.missesAcknowledged = heartbeat.commit > raft.log.lastIndex();
+  if (!raft.missesAcknowledged) raft.log.commitTo(heartbeat.commit);
+  else if (raft.abstains) reportLostEntries(raft, heartbeat.from);
+  else {
     // A leader announces only commit indexes that it knows to match. So either the sender is not the leader, or this
     // log has lost its end.
     raft.logger.error(
@@ -64,7 +69,6 @@ export function receiveHeartbeat(raft: Raft, heartbeat: Message): void {
     );
     return;
   }
-  raft.log.commitTo(heartbeat.commit);
   const answer = newMessage(messageType.heartbeatResp, heartbeat.from);
   answer.context = heartbeat.context;
   raft.send(answer);

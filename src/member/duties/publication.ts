@@ -31,7 +31,7 @@ export class Publication implements RestoringFollower {
   #asks = 0;
   #askedTerm = 0;
   #isRestoring = false;
-  #onDone: () => void = () => {};
+  readonly #onDone: (() => void)[] = [];
 
   constructor(options: Pick<MemberOptions, 'name' | 'clientUrls'>, member: PublishingMember, log: Logger) {
     this.#options = options;
@@ -45,7 +45,7 @@ export class Publication implements RestoringFollower {
 
   /** Registers a callback that runs once, when the cluster knows this member and it can serve. */
   whenDone(listener: () => void): void {
-    this.#onDone = listener;
+    this.#onDone.push(listener);
   }
 
   began(): void {
@@ -84,7 +84,7 @@ export class Publication implements RestoringFollower {
       }
       const cluster = { 'cluster-id': idToHex(this.#member.clusterId) };
       this.#log.info('published local member to cluster through raft', { ...fields, ...cluster });
-      this.#onDone();
+      for (const listener of this.#onDone) listener();
     });
   }
 

@@ -49,6 +49,10 @@ export class SnapshotSends {
     return Math.min(...this.#underWay.values(), ...this.#arrived.map(({ index }) => index));
   }
 
+  isSending(to: MemberId): boolean {
+    return this.#underWay.has(to);
+  }
+
   /** Sends a current snapshot instead of the one in raft's `message`. */
   send(message: Message): void {
     const { world, applier, log, beginDump, report } = this.#parts;

@@ -1,0 +1,36 @@
+/** The records in the small files of a repair: a CRC-32C in hex, a space, JSON and a newline. */
+import { type Bytes, text, utf8 } from '../../base/bytes.js';
+import { crc32c } from '../../base/crc32c.js';
+import { type JsonOut, jsonText, parseJson } from '../../base/json.js';
+import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
+
+const sumLength = 8;
+const newline = 0x0a;
+
+const sumOf = (bytes: Bytes): string => crc32c(bytes).toString(16).padStart(sumLength, '0');
+
+export function encodeLine(value: JsonOut): Bytes {
+  const json = jsonText(value);
+  return utf8(`${sumOf(utf8(json))} ${json}\n`);
+}
+
+/** Ignores what follows the line. Returns undefined if the line is damaged. */
+export function decodeLine(bytes: Bytes): unknown {
+  const end = bytes.indexOf(newline);
+  if (end <= sumLength) return undefined;
+  const json = bytes.subarray(sumLength + 1, end);
+  return text(bytes.subarray(0, sumLength)) === sumOf(json) ? parseJson(text(json)) : undefined;
+}
+
+/** Returns undefined if the file does not exist, and no bytes if the disk cannot read it. */
+export function readSmallFile(disk: Disk, path: string): Bytes | undefined {
+  try {
+    const { bytes, length } = disk.read(path);
+    return bytes.subarray(0, length);
+  } catch (cause) {
+    if (!(cause instanceof DiskFailure)) throw cause;
+    if (cause.code === 'ENOENT') return undefined;
+    if (cause.code === 'EIO') return new Uint8Array(0);
+    throw cause;
+  }
+}

@@ -1,0 +1,241 @@
+/**
+ * A data directory as repairs see it: the second copy of term and vote, and the marker of an unfinished repair. One
+ * object lasts for the whole process, while the member is stopped and started again. `docs/decisions/repair.md` has the
+ * argument for the rules.
+ *
+ * Rule: a term or a vote is in `member/identity` before it is given to the log.
+ * Rule: that the member abstains is durable before its log is replaced with one that lacks entries.
+ */
+import { check } from '../../base/check.js';
+import { type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { Unservable } from '../../base/unservable.js';
+import { encodeMember, type Member } from '../../cluster/member.js';
+import type { HardState } from '../../wire/raftpb/types.js';
+import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
+import { walExists } from '../../wire/wal/open.js';
+import type { WalMetadata } from '../../wire/wal/records.js';
+import { isFromBackup, type RecoveredLog } from '../recovered-log.js';
+import { readIdentity, removeIdentity, type StoredIdentity, writeIdentity } from './identity-file.js';
+import { type Marker, readMarker, removeMarker, writeMarker } from './marker.js';
+import { type Clocks, RepairProgress } from './progress.js';
+import { asideFolderIn, clearAside, type MemberFiles, type NewLog, replaceFiles } from './replacement.js';
+import type { Damage } from './status.js';
+
+export interface RepairDirectoryOptions extends MemberFiles, Clocks {
+  /** `--auto-repair`. Without it, votes are still recorded, and a member that abstains still catches up first. */
+  readonly isEnabled: boolean;
+  /** `--wal-dir`, or empty. */
+  readonly walDir: string;
+  readonly log: Logger;
+  /** Makes the directory unusable for etcd, which would vote with a log that lacks entries. */
+  keepEtcdOut(): void;
+}
+
+type Vote = Pick<HardState, 'term' | 'vote'>;
+
+export class RepairDirectory {
+  readonly options: RepairDirectoryOptions;
+  readonly progress: RepairProgress;
+  #identity: StoredIdentity | undefined;
+  /** Whether the file exists. It is created when the member first has a peer. */
+  #isStored: boolean;
+  #marker: Marker | undefined;
+
+  constructor(options: RepairDirectoryOptions) {
+    const { disk, memberFolder, log } = options;
+    this.options = options;
+    this.progress = new RepairProgress(log, options);
+    this.#identity = readIdentity(disk, memberFolder);
+    this.#isStored = this.#identity !== undefined;
+    this.#marker = unfinishedRepair(disk, memberFolder, this.#identity);
+  }
+
+  /** Undefined until the member has run. */
+  get identity(): StoredIdentity | undefined {
+    return this.#identity;
+  }
+
+  /** Whether repairs are on, and the member knows another one to ask. */
+  get canRepair(): boolean {
+    return this.options.isEnabled && (this.#identity?.members.length ?? 0) > 1;
+  }
+
+  get abstains(): boolean {
+    return this.#marker?.abstains === true;
+  }
+
+  /** The damage that must be repaired before the files are opened, if any. */
+  damageAtStart(): Damage | undefined {
+    const { disk, logFolder, walDir } = this.options;
+    if (!this.canRepair) return undefined;
+    // With another `--wal-dir` than before, the log is not lost but elsewhere.
+    if (walDir !== this.#identity?.walDir && !walExists(disk, logFolder)) return undefined;
+    if (this.#marker?.isPending === true) return this.#marker;
+    return walExists(disk, logFolder) ? undefined : { cause: 'log', path: logFolder, error: 'there is no log' };
+  }
+
+  /** Called when the log has been read. Returns it with the latest term and vote that the member is known to have had. */
+  opened(own: WalMetadata, recovered: RecoveredLog): RecoveredLog {
+    const stored = this.#identity;
+    const isAnother = stored !== undefined && (stored.memberId !== own.memberId || stored.clusterId !== own.clusterId);
+    const isFresh = recovered.hardState === undefined && !this.abstains;
+    if (isAnother || isFresh || isFromBackup(recovered)) this.#forget();
+    const logged = recovered.hardState ?? { term: this.abstains ? 1 : 0, vote: noMember, commit: 0 };
+    const hardState = { ...logged, ...later(logged, this.#identity) };
+    const { term, vote } = hardState;
+    this.#store({ members: [], ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
+    const marker = this.#marker;
+    if (marker !== undefined && !this.progress.isActive) this.progress.begin(marker, marker.beganAtMs, !this.abstains);
+    if (marker !== undefined && marker.aside !== 'none') this.progress.update({ setAside: this.#aside });
+    return term === 0 ? recovered : { ...recovered, hardState };
+  }
+
+  /** `--force-new-cluster`: the member goes on with what it has, unless that is only what it has caught up with so far. */
+  forceAlone(): void {
+    refuseIncomplete(this.options.disk, this.options.memberFolder);
+    this.#end();
+  }
+
+  recordVote(term: number, vote: MemberId): void {
+    const identity = this.#identity;
+    if (identity !== undefined && (identity.term !== term || identity.vote !== vote))
+      this.#store({ ...identity, term, vote });
+  }
+
+  recordMembers(members: readonly Member[]): void {
+    if (this.#identity !== undefined) this.#store({ ...this.#identity, members });
+  }
+
+  /** Writes `member/identity` again, for example because it is damaged. */
+  rewriteIdentity(): void {
+    if (this.#identity !== undefined && this.#identity.members.length > 1) this.#write(this.#identity);
+  }
+
+  /** Begins a repair. Nothing is written, because the next start would find the same damage. */
+  begin({ cause, path, error }: Damage): void {
+    const { abstains = false, aside = 'none', beganAtMs = 0 } = this.#marker ?? {};
+    this.#marker = {
+      cause,
+      path,
+      error,
+      beganAtMs: beganAtMs || this.options.wallMs(),
+      isPending: true,
+      abstains,
+      aside,
+    };
+    this.progress.begin(this.#marker, this.#marker.beganAtMs, !abstains && cause !== 'log');
+  }
+
+  /** Begins a repair of damage that a start may not notice. */
+  beginDurably(damage: Damage): void {
+    this.begin(damage);
+    try {
+      this.#mark({ abstains: this.abstains || damage.cause === 'log' });
+    } catch (cause) {
+      if (!(cause instanceof DiskFailure)) throw cause;
+      this.options.log.warn('failed to record the repair; a restart would have to find the damage again', {
+        error: cause.message,
+      });
+    }
+  }
+
+  /** Frees the space of an earlier repair. Called once a peer can help. */
+  makeRoom(): void {
+    if (this.#marker?.aside === 'none') clearAside(this.options);
+  }
+
+  /** Replaces the values, and the log too if one is given. `losesEntries`: it may lack entries that were acknowledged. */
+  replace(log: NewLog | undefined, losesEntries: boolean): void {
+    const identity = this.#identity;
+    check(identity !== undefined && this.#marker !== undefined, 'files are replaced only during a repair');
+    // Only the first files of a repair are worth keeping. Later ones have nothing but what the peers have sent.
+    const keepsOld = this.#marker.aside !== 'done';
+    this.makeRoom();
+    this.#mark({ abstains: this.abstains || losesEntries, aside: keepsOld ? 'begun' : 'done' });
+    if (this.abstains) this.options.keepEtcdOut();
+    const hardState = log && { ...log.hardState, ...later(log.hardState, identity) };
+    replaceFiles(this.options, identity, log && hardState && { ...log, hardState }, keepsOld);
+    this.#mark({ isPending: false, aside: 'done' });
+    this.progress.update({ setAside: this.#aside, votes: !this.abstains });
+  }
+
+  /** The member has caught up with a leader. */
+  finish(): void {
+    this.#end();
+    this.progress.end();
+  }
+
+  get #aside(): string {
+    return asideFolderIn(this.options.memberFolder);
+  }
+
+  #end(): void {
+    if (this.#marker === undefined) return;
+    this.#marker = undefined;
+    if (this.#identity !== undefined) this.#store(this.#identity);
+    removeMarker(this.options.disk, this.options.memberFolder);
+  }
+
+  /** The log is a new one, so what the files say of an earlier one is void. */
+  #forget(): void {
+    if (this.#isStored) removeIdentity(this.options.disk, this.options.memberFolder);
+    this.#identity = undefined;
+    this.#isStored = false;
+    this.#end();
+  }
+
+  #mark(change: Partial<Marker>): void {
+    check(this.#marker !== undefined, 'a repair has begun');
+    this.#marker = { ...this.#marker, ...change };
+    writeMarker(this.options.disk, this.options.memberFolder, this.#marker);
+    if (this.#identity !== undefined) this.#store(this.#identity);
+  }
+
+  #store(given: Omit<StoredIdentity, 'abstains'>): void {
+    const before = this.#identity;
+    const identity = { ...given, abstains: this.abstains };
+    this.#identity = identity;
+    if (this.#isStored ? before === undefined || differs(before, identity) : identity.members.length > 1)
+      this.#write(identity);
+  }
+
+  #write(identity: StoredIdentity): void {
+    const { disk, memberFolder, log } = this.options;
+    const failure = writeIdentity(disk, memberFolder, identity);
+    this.#isStored = failure === undefined;
+    if (failure !== undefined) log.warn('failed to write the second copy of term and vote', { error: failure.message });
+  }
+}
+
+/** Throws if the directory has only what a repair has fetched so far, so that no tool takes it for the member's data. */
+export function refuseIncomplete(disk: Disk, memberFolder: string): void {
+  const marker = unfinishedRepair(disk, memberFolder, readIdentity(disk, memberFolder));
+  if (marker === undefined || !marker.abstains || marker.aside === 'none') return;
+  throw new Unservable(
+    `${memberFolder} is in the middle of a repair, and lacks data that the member had`,
+    `start the member among the others, or use another member; the files from before the repair are in ${asideFolderIn(memberFolder)}, see docs/repair.md`,
+  );
+}
+
+/** In doubt, the member abstains. */
+function unfinishedRepair(disk: Disk, memberFolder: string, identity: StoredIdentity | undefined): Marker | undefined {
+  const marker = readMarker(disk, memberFolder);
+  const abstains = identity?.abstains === true;
+  if (typeof marker === 'object') return { ...marker, abstains: marker.abstains || abstains };
+  if (marker === undefined && !abstains) return undefined;
+  const damage = { cause: 'values', path: `${memberFolder}/repair`, error: 'the record of a repair is lost' } as const;
+  return { ...damage, beganAtMs: 0, isPending: true, abstains: abstains || identity === undefined, aside: 'done' };
+}
+
+function later(one: Vote, other: Vote | undefined): Vote {
+  const isOther = other !== undefined && (other.term > one.term || (other.term === one.term && one.vote === noMember));
+  const { term, vote } = isOther ? other : one;
+  return { term, vote };
+}
+
+function differs(one: StoredIdentity, other: StoredIdentity): boolean {
+  if (one.term !== other.term || one.vote !== other.vote || one.abstains !== other.abstains) return true;
+  const listed = ({ members }: StoredIdentity) => members.map(encodeMember).join();
+  return one.walDir !== other.walDir || listed(one) !== listed(other);
+}

@@ -1,0 +1,90 @@
+/**
+ * `member/identity`: what a member must still know when its log or its values are damaged. A member that was always
+ * alone has no such file.
+ *
+ *     first sector    member, cluster, term, vote, and whether the member abstains
+ *     the rest        the members of the cluster, and `--wal-dir`
+ *
+ * Both parts are overwritten in place. A disk writes a sector completely or not at all, so the first part is never
+ * torn. The second only says whom to ask for help, and the next start writes it again if it is.
+ *
+ * Rule: if the file can be read, no message has left this member with a later term or vote than it has.
+ */
+import { type Bytes, concatBytes } from '../../base/bytes.js';
+import { type ClusterId, idFromHex, idToHex, type MemberId } from '../../base/ids.js';
+import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
+import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
+import { sectorBytes } from '../../wire/wal/format.js';
+import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
+import { countOf, fieldOf, textOf } from './status.js';
+
+export interface StoredIdentity {
+  readonly memberId: MemberId;
+  readonly clusterId: ClusterId;
+  readonly term: number;
+  readonly vote: MemberId;
+  readonly abstains: boolean;
+  /** Empty if that part of the file is damaged. */
+  readonly members: readonly Member[];
+  readonly walDir: string;
+}
+
+export const identityFileIn = (memberFolder: string): string => `${memberFolder}/identity`;
+
+/** Returns undefined if the file is missing or its first sector is damaged. */
+export function readIdentity(disk: Disk, memberFolder: string): StoredIdentity | undefined {
+  const bytes = readSmallFile(disk, identityFileIn(memberFolder));
+  return bytes && decodeIdentity(bytes);
+}
+
+export function decodeIdentity(bytes: Bytes): StoredIdentity | undefined {
+  const head = decodeLine(bytes.subarray(0, sectorBytes));
+  const [memberId, clusterId, vote] = ['member', 'cluster', 'vote'].map((name) => idFromHex(textOf(head, name)));
+  if (memberId === undefined || clusterId === undefined || vote === undefined) return undefined;
+  const rest = decodeLine(bytes.subarray(sectorBytes));
+  return {
+    memberId: memberId as MemberId,
+    clusterId: clusterId as ClusterId,
+    term: countOf(head, 'term'),
+    vote: vote as MemberId,
+    abstains: fieldOf(head, 'abstains') === true,
+    members: membersOfJson(fieldOf(rest, 'members')) ?? [],
+    walDir: textOf(rest, 'walDir'),
+  };
+}
+
+export function encodeIdentity(identity: StoredIdentity): Bytes {
+  const { memberId, clusterId, term, vote, abstains, members, walDir } = identity;
+  const head = new Uint8Array(sectorBytes).fill(0x0a);
+  head.set(encodeLine({ member: idToHex(memberId), cluster: idToHex(clusterId), term, vote: idToHex(vote), abstains }));
+  return concatBytes([head, encodeLine({ members: members.map(memberJson), walDir })]);
+}
+
+/**
+ * Returns when the file is durable. If it cannot be written, for example on a full disk, it is removed instead, because
+ * a stale vote is worse than none. The result is then the failure.
+ */
+export function writeIdentity(disk: Disk, memberFolder: string, identity: StoredIdentity): DiskFailure | undefined {
+  const path = identityFileIn(memberFolder);
+  const bytes = encodeIdentity(identity);
+  try {
+    const file = disk.open(path);
+    const isNew = file.sizeBytes === 0;
+    try {
+      file.writeNow(bytes, bytes.length, 0);
+    } finally {
+      file.close();
+    }
+    if (isNew) disk.syncDirectoryNow(memberFolder);
+    return undefined;
+  } catch (cause) {
+    if (!(cause instanceof DiskFailure)) throw cause;
+    removeIdentity(disk, memberFolder);
+    return cause;
+  }
+}
+
+export function removeIdentity(disk: Disk, memberFolder: string): void {
+  disk.removeNow(identityFileIn(memberFolder));
+  disk.syncDirectoryNow(memberFolder);
+}

@@ -1,0 +1,67 @@
+/** `member/repair`: exists while a repair is unfinished, so that a start after a crash continues it. */
+import type { Disk } from '../../wire/wal/disk.js';
+import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
+import { countOf, type Damage, damageOf, fieldOf } from './status.js';
+
+const asideStages = ['none', 'begun', 'done'] as const;
+
+export type Marker = Damage & {
+  readonly beganAtMs: number;
+  /** The damaged files have not been replaced yet. */
+  readonly isPending: boolean;
+  /** `member/identity` says this too, so that the loss of one file does not let the member vote. */
+  readonly abstains: boolean;
+  /** How far this repair has set files aside. With `none`, whatever is set aside belongs to an earlier repair. */
+  readonly aside: (typeof asideStages)[number];
+};
+
+const nameIn = (memberFolder: string): string => `${memberFolder}/repair`;
+
+export function readMarker(disk: Disk, memberFolder: string): Marker | 'damaged' | undefined {
+  const bytes = readSmallFile(disk, nameIn(memberFolder));
+  if (bytes === undefined) return undefined;
+  const json = decodeLine(bytes);
+  const damage = damageOf(json);
+  const aside = asideStages.find((each) => each === fieldOf(json, 'aside'));
+  if (damage === undefined || aside === undefined) return 'damaged';
+  const isPending = fieldOf(json, 'isPending') === true;
+  return {
+    ...damage,
+    beganAtMs: countOf(json, 'beganAtMs'),
+    isPending,
+    abstains: fieldOf(json, 'abstains') !== false,
+    aside,
+  };
+}
+
+export function writeMarker(disk: Disk, memberFolder: string, marker: Marker): void {
+  const path = nameIn(memberFolder);
+  writeFileNow(disk, { path, unfinished: `${path}.tmp` }, encodeLine(marker));
+  disk.syncDirectoryNow(memberFolder);
+}
+
+export function removeMarker(disk: Disk, memberFolder: string): void {
+  disk.removeNow(nameIn(memberFolder));
+  disk.syncDirectoryNow(memberFolder);
+}
+
+interface NewFile {
+  readonly path: string;
+  readonly unfinished: string;
+  /** The file is filled with zeroes up to this length. */
+  readonly sizeBytes?: number;
+}
+
+/** The file gets its name when its content is durable. The caller syncs the folder. */
+export function writeFileNow(disk: Disk, { path, unfinished, sizeBytes = 0 }: NewFile, bytes: Uint8Array): void {
+  disk.removeNow(unfinished);
+  const file = disk.open(unfinished);
+  try {
+    if (sizeBytes > bytes.length) file.truncateNow(sizeBytes);
+    file.writeNow(bytes, bytes.length, 0);
+    file.syncNow();
+  } finally {
+    file.close();
+  }
+  disk.renameNow(unfinished, path);
+}

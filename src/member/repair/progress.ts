@@ -1,0 +1,74 @@
+/** The repairs of one process, for its log, its metrics and whoever asks. It also slows down repairs on a bad disk. */
+import { printDuration } from '../../base/go-text.js';
+import type { Logger } from '../../base/logger.js';
+import type { Damage, RepairCause, RepairPhase, RepairStatus } from './status.js';
+
+/** A repair counts as a relapse if the member has served for less than this since the last one. */
+const relapseMs = 60_000;
+/** After this many relapses in a row, each repair waits twice as long as the one before. */
+const promptRelapses = 3;
+const delayMsMax = 600_000;
+
+export interface Clocks {
+  nowMs(): number;
+  wallMs(): number;
+}
+
+export class RepairProgress {
+  /** The current repair, or the last one. */
+  status: RepairStatus | undefined;
+  readonly counts: Record<RepairCause, number> = { values: 0, log: 0, hash: 0 };
+  /** The repair must not go on before this time, by `nowMs`. */
+  notBeforeMs = 0;
+  readonly #log: Logger;
+  readonly #clocks: Clocks;
+  #relapses = 0;
+  #endedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(log: Logger, clocks: Clocks) {
+    this.#log = log;
+    this.#clocks = clocks;
+  }
+
+  get isActive(): boolean {
+    return this.status !== undefined && this.status.phase !== 'done';
+  }
+
+  begin({ cause, path, error }: Damage, beganAtMs: number, votes: boolean): void {
+    const nowMs = this.#clocks.nowMs();
+    this.#relapses = this.isActive || nowMs - this.#endedMs < relapseMs ? this.#relapses + 1 : 0;
+    this.counts[cause]++;
+    const rest = { detail: '', receivedBytes: 0, endedAtMs: 0, setAside: '' };
+    this.status = { cause, path, error, phase: 'waiting', votes, beganAtMs, ...rest };
+    this.#log.warn('repairing this member', { cause, path, error });
+    if (this.#relapses < promptRelapses) return;
+    const delayMs = Math.min(1000 * 2 ** (this.#relapses - promptRelapses), delayMsMax);
+    this.notBeforeMs = nowMs + delayMs;
+    this.#log.warn('this member is damaged again and again; delaying its repair', {
+      'repairs-in-a-row': this.#relapses + 1,
+      delay: printDuration(delayMs),
+      'what-to-do': 'check the disk and the memory of this machine, and replace the member',
+    });
+  }
+
+  /** Logs the step, unless it is the same as before. */
+  advance(phase: RepairPhase, detail: string): void {
+    if (this.status === undefined || (this.status.phase === phase && this.status.detail === detail)) return;
+    this.update({ phase, detail });
+    this.#log.info('repair in progress', { phase, detail });
+  }
+
+  update(change: Partial<RepairStatus>): void {
+    if (this.status !== undefined) this.status = { ...this.status, ...change };
+  }
+
+  end(): void {
+    const { status } = this;
+    if (status === undefined || !this.isActive) return;
+    const endedAtMs = this.#clocks.wallMs();
+    this.#endedMs = this.#clocks.nowMs();
+    this.update({ phase: 'done', detail: 'the member serves again', votes: true, endedAtMs });
+    const took = printDuration(Math.max(0, endedAtMs - status.beganAtMs));
+    this.#log.info('repaired this member', { cause: status.cause, took, 'damaged-files': status.setAside });
+  }
+}

@@ -1,0 +1,121 @@
+/**
+ * Sets a member's damaged files aside, and writes the log with which it starts again.
+ *
+ *     member/damaged/member/{snap,wal}    a data directory of its own, which `quorateutl` can read
+ *
+ * Rule: the old log counts until the new one is complete. The new segment skips a sequence number, and a start reads
+ * only the segments after the last gap. So one rename replaces the log, and the old segments are moved afterwards.
+ */
+import { Writer } from '../../wire/proto/writer.js';
+import type { Entry, HardState, Snapshot } from '../../wire/raftpb/types.js';
+import { listSegments, temporaryNames } from '../../wire/wal/directory.js';
+import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
+import { WalEncoder } from '../../wire/wal/encoder.js';
+import { type Checksum, parentOf, segmentBytes, segmentName } from '../../wire/wal/format.js';
+import { metadataBytes, type WalMetadata } from '../../wire/wal/records.js';
+import { encodeSnapFile, snapDbName, snapName } from '../../wire/wal/snap-file.js';
+import { writeFileNow } from './marker.js';
+
+/** Where a member's files are. */
+export interface MemberFiles {
+  readonly disk: Disk;
+  readonly checksum: Checksum;
+  /** `<data-dir>/member` */
+  readonly memberFolder: string;
+  readonly logFolder: string;
+  /** Tests use smaller segments. */
+  readonly segmentBytes?: number;
+}
+
+export interface NewLog {
+  /** Its database has been received. Without a snapshot, the log is empty, and so are the values. */
+  readonly snapshot: Snapshot | undefined;
+  readonly entries: readonly Entry[];
+  readonly hardState: HardState;
+}
+
+const asideName = 'damaged';
+/** The text that keeps etcd out, and what a file system keeps at its root. */
+const staying = [asideName, 'db', 'lost+found'];
+
+export const snapFolderIn = ({ memberFolder }: MemberFiles): string => `${memberFolder}/snap`;
+export const asideFolderIn = (memberFolder: string): string => `${memberFolder}/${asideName}`;
+
+/** Deletes what an earlier repair has set aside. */
+export function clearAside(files: MemberFiles): void {
+  for (const folder of [files.memberFolder, snapFolderIn(files), files.logFolder]) {
+    if (files.disk.list(folder)?.includes(asideName) !== true) continue;
+    files.disk.removeNow(`${folder}/${asideName}`);
+    files.disk.syncDirectoryNow(folder);
+  }
+}
+
+/** Replaces the files. With `keepsOld` false, the old ones are deleted. Without `log`, only the values go. */
+export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: NewLog | undefined, keepsOld: boolean) {
+  const { disk, logFolder } = files;
+  const snapFolder = snapFolderIn(files);
+  const takeAway = (folder: string, names: readonly string[], kind: string) => {
+    for (const name of names) {
+      if (keepsOld) moveAside(files, folder, name, kind);
+      else disk.removeNow(`${folder}/${name}`);
+    }
+    disk.syncDirectoryNow(folder);
+  };
+  for (const folder of [snapFolder, logFolder]) {
+    disk.makeDirectoryNow(folder);
+    disk.syncDirectoryNow(parentOf(folder));
+  }
+  const received = log?.snapshot && snapDbName(log.snapshot.metadata.index);
+  const isOld = (name: string) => name !== received && !staying.includes(name) && !name.startsWith('tmp');
+  takeAway(snapFolder, (disk.list(snapFolder) ?? []).filter(isOld), 'snap');
+  if (log === undefined) return;
+  if (log.snapshot !== undefined) writeSnapFile(files, log.snapshot);
+  const { segments } = listSegments(disk.list(logFolder) ?? []);
+  writeSegment(files, (segments.at(-1)?.sequence ?? -2) + 2, encodeLog(files.checksum, identity, log), log);
+  const names = segments.map(({ name }) => name);
+  takeAway(logFolder, names, 'wal');
+}
+
+function moveAside({ disk, memberFolder }: MemberFiles, folder: string, name: string, kind: string): void {
+  const moveTo = (aside: string) => {
+    disk.makeDirectoryNow(aside);
+    // A repair that was interrupted has already moved the original.
+    if (disk.list(aside)?.includes(name) === true) return disk.removeNow(`${folder}/${name}`);
+    disk.renameNow(`${folder}/${name}`, `${aside}/${name}`);
+    disk.syncDirectoryNow(aside);
+  };
+  try {
+    moveTo(`${asideFolderIn(memberFolder)}/member/${kind}`);
+  } catch (cause) {
+    if (!(cause instanceof DiskFailure && cause.code === 'EXDEV')) throw cause;
+    // The folder is on another file system.
+    moveTo(`${folder}/${asideName}`);
+  }
+}
+
+function writeSnapFile(files: MemberFiles, snapshot: Snapshot): void {
+  const folder = snapFolderIn(files);
+  const name = snapName(snapshot.metadata.term, snapshot.metadata.index);
+  const file = { path: `${folder}/${name}`, unfinished: `${folder}/tmp-${name}` };
+  writeFileNow(files.disk, file, encodeSnapFile(snapshot, files.checksum));
+  files.disk.syncDirectoryNow(folder);
+}
+
+function encodeLog(checksum: Checksum, identity: WalMetadata, { snapshot, entries, hardState }: NewLog): Uint8Array {
+  const writer = new Writer();
+  const encoder = new WalEncoder(checksum, 0);
+  encoder.chain(writer);
+  encoder.metadata(writer, metadataBytes(identity));
+  encoder.snapshot(writer, snapshot?.metadata ?? { index: 0, term: 0, confState: undefined });
+  for (const entry of entries) encoder.entry(writer, entry);
+  encoder.hardState(writer, hardState);
+  return writer.bytes.subarray(0, writer.at);
+}
+
+function writeSegment(files: MemberFiles, sequence: number, bytes: Uint8Array, { snapshot }: NewLog): void {
+  const { disk, logFolder } = files;
+  const path = `${logFolder}/${segmentName(sequence, snapshot?.metadata.index ?? 0)}`;
+  const sizeBytes = files.segmentBytes ?? segmentBytes;
+  writeFileNow(disk, { path, unfinished: `${logFolder}/${temporaryNames[0]}`, sizeBytes }, bytes);
+  disk.syncDirectoryNow(logFolder);
+}

@@ -1,0 +1,70 @@
+/** What was damaged, and how far its repair has come. `docs/repair.md` describes the phases. */
+
+/**
+ * `values`: a value file or the catalog. `log`: a segment of the log, or entries that the member has acknowledged are
+ * missing. `hash`: the files are intact, but the data differs from that of a majority.
+ */
+export const repairCauses = ['values', 'log', 'hash'] as const;
+export type RepairCause = (typeof repairCauses)[number];
+
+export type Damage = {
+  readonly cause: RepairCause;
+  /** Empty if no single file is at fault. */
+  readonly path: string;
+  /** What is wrong and where, in one line. */
+  readonly error: string;
+};
+
+export const repairPhases = ['waiting', 'receiving', 'loading', 'catching-up', 'done'] as const;
+export type RepairPhase = (typeof repairPhases)[number];
+
+export type RepairStatus = Damage & {
+  readonly phase: RepairPhase;
+  /** What the member does or waits for, in one sentence. */
+  readonly detail: string;
+  /** False if entries that the member has acknowledged may be missing. It then takes no part in elections. */
+  readonly votes: boolean;
+  /** How much of a peer's database has arrived. */
+  readonly receivedBytes: number;
+  /** Milliseconds since 1970. `endedAtMs` is 0 until the repair is done. */
+  readonly beganAtMs: number;
+  readonly endedAtMs: number;
+  /** The folder with the damaged files. Empty while they are still in place. */
+  readonly setAside: string;
+};
+
+export const fieldOf = (json: unknown, name: string): unknown =>
+  typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;
+
+export function textOf(json: unknown, name: string): string {
+  const value = fieldOf(json, name);
+  return typeof value === 'string' ? value : '';
+}
+
+export function countOf(json: unknown, name: string): number {
+  const value = fieldOf(json, name);
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : 0;
+}
+
+export function damageOf(json: unknown): Damage | undefined {
+  const cause = repairCauses.find((each) => each === fieldOf(json, 'cause'));
+  return cause && { cause, path: textOf(json, 'path'), error: textOf(json, 'error') };
+}
+
+/** Reads the repair from a member's answer to `GET /quorate/repair`. Returns undefined if there is none. */
+export function repairOf(answer: unknown): RepairStatus | undefined {
+  const json = fieldOf(answer, 'repair');
+  const damage = damageOf(json);
+  const phase = repairPhases.find((each) => each === fieldOf(json, 'phase'));
+  if (damage === undefined || phase === undefined) return undefined;
+  return {
+    ...damage,
+    phase,
+    detail: textOf(json, 'detail'),
+    votes: fieldOf(json, 'votes') === true,
+    receivedBytes: countOf(json, 'receivedBytes'),
+    beganAtMs: countOf(json, 'beganAtMs'),
+    endedAtMs: countOf(json, 'endedAtMs'),
+    setAside: textOf(json, 'setAside'),
+  };
+}

@@ -38,7 +38,7 @@ export class ChunkedBody {
     let at = start;
     while (at < end && this.#expects !== 'content' && !this.isComplete && this.fault === '')
       this.#take(bytes[at++] as number);
-    if (this.#expects !== 'content' || at === end) return at;
+    if (this.#expects !== 'content' || at === end || this.fault !== '') return at;
     const until = Math.min(end, at + this.#left);
     this.#left -= until - at;
     if (this.#left === 0) this.#expects = 'contentReturn';

@@ -136,9 +136,9 @@ export class AppendDecoder implements StreamDecoder {
     if (this.#totalBytes > messageBytesMax) this.#fail('tooLarge');
   }
 
-  /** The sender counts entries one by one, so an entry that does not directly follow the last one is an error. */
+  /** The sender counts entries one by one, and uses this form only within a term. Any other entry is an error. */
   #takeEntry(entry: Entry | number): undefined {
-    if (typeof entry === 'number' || entry.index !== this.#index + 1 || entry.term > this.#term) {
+    if (typeof entry === 'number' || entry.index !== this.#index + 1 || entry.term !== this.#term) {
       return this.#fail('malformed');
     }
     this.#index++;
@@ -147,7 +147,7 @@ export class AppendDecoder implements StreamDecoder {
   }
 
   #complete(commit: number): Message | undefined {
-    if (commit > indexMax) return this.#fail('malformed');
+    if (Math.max(commit, this.#index) > indexMax) return this.#fail('malformed');
     const entries = this.#entries;
     this.#entries = [];
     this.#state = 'kind';

@@ -71,8 +71,8 @@ export class ResponseReader {
     }
     const length = headers.get('content-length');
     this.#left = length === undefined ? Number.POSITIVE_INFINITY : Number(length);
-    if (this.#left === 0) this.#state = 'done';
-    else if (!(this.#left > 0)) this.#state = 'bad';
+    if (length !== undefined && !/^\d+$/.test(length)) this.#state = 'bad';
+    else if (this.#left === 0) this.#state = 'done';
   }
 
   /** Finds the next piece of the body. Returns false when the chunk is used up. */

@@ -6,7 +6,7 @@
  *
  * The file is only a copy. After a crash, after a compaction, or in doubt, the index is rebuilt from the values.
  */
-import { closeSync, openSync, readSync, rmSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Bytes, equalBytes } from '../base/bytes.js';
 import { buckets, savedIndexKey } from '../mvcc/buckets.js';
@@ -71,7 +71,7 @@ function readIndex(path: string, sum: Bytes): SavedIndex | undefined {
     }
     return true;
   };
-  const loaded = readSavedIndex(fill);
+  const loaded = readSavedIndex(fill, {}, fstatSync(file).size);
   closeSync(file);
   if (loaded !== undefined && equalBytes(last, sum)) return loaded;
   rmSync(path, { force: true });

@@ -99,10 +99,13 @@ export class Block {
     return this.hasRow && this.main === main && this.sub === sub;
   }
 
-  /** Whether the block's checksum and length match its bytes. */
+  /** Whether the block's checksum and length match its bytes, and its rows fill it exactly. */
   isWhole(): boolean {
     if (this.end - this.start < blockHeaderBytes) return false;
     if (this.#view.getUint32(this.start + 4, true) !== this.end - this.start - blockHeaderBytes) return false;
+    let row = this.start + blockHeaderBytes;
+    while (row + rowHeaderBytes <= this.end) row += rowHeaderBytes + this.#view.getUint32(row + 12, true);
+    if (row !== this.end) return false;
     return checksum(this.bytes, this.start + 4, this.end, 0) === this.#view.getUint32(this.start, true);
   }
 }

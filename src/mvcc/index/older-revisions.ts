@@ -30,7 +30,7 @@ import { type LeaseId, noLease } from '../../base/ids.js';
 import type { PoolMarks } from './pages.js';
 import { highBits, highMask, highWord, joinLease, lowWord, splitLease, wide } from './wide-numbers.js';
 
-const recordWords = 7;
+export const recordWords = 7;
 export const noRecord = 0;
 /** Records between two milestones; a power of two. */
 export const milestoneEvery = 16;

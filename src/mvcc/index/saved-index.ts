@@ -14,12 +14,15 @@ import { type Bytes, noBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
 import { readCompactions } from '../compaction.js';
 import type { ValueStore } from '../value-store.js';
+import { recordWords } from './older-revisions.js';
 import { PagedKeyIndex, type PagedKeyIndexOptions } from './paged-key-index.js';
+import { pageBytes } from './pages.js';
 
 const magic = 0x71_69_64_78;
 /** Version 2 added milestones to long histories. */
 const version = 2;
 const headerBytes = 128;
+const recordBytes = recordWords * 4;
 /** Far more than any index that fits into memory. Protects from allocating memory for a corrupt count. */
 const takenMax = 0x4000_0000;
 
@@ -55,17 +58,20 @@ export function* writeSavedIndex(index: PagedKeyIndex, marks: IndexedRevisions):
 
 /**
  * Loads an index. Returns undefined when the file cannot be used. `fill` fills the given bytes with the next ones of
- * the file, and returns false at its end.
+ * the file, and returns false at its end. With `fileBytes`, a damaged count is noticed before memory is allocated for it.
  */
 export function readSavedIndex(
   fill: (bytes: Bytes) => boolean,
   options?: PagedKeyIndexOptions,
+  fileBytes = Number.POSITIVE_INFINITY,
 ): SavedIndex | undefined {
   const header = new Float64Array(headerBytes / 8);
   const headerRead = new Uint8Array(header.buffer);
   if (!fill(headerRead) || header[0] !== magic || header[1] !== version) return undefined;
   const at = (field: number) => header[field] as number;
   if (!isCount(at(9)) || !isCount(at(12))) return undefined;
+  // Record 0 is never used, and may be left out.
+  if (at(9) * pageBytes + (at(12) - 1) * recordBytes > fileBytes) return undefined;
   const index = new PagedKeyIndex(options);
   index.tree.pool.resize({ taken: at(9), freeHead: at(10), freeCount: at(11) });
   index.history.resize({ taken: at(12), freeHead: at(13), freeCount: at(14) });

@@ -172,9 +172,12 @@ export class LmdbFile {
     const found = new DataView(head.buffer, head.byteOffset, pageHeaderBytes).getUint32(20, true);
     // A value that is written twice in a transaction keeps its pages, even if it has become shorter.
     if (found < pages || first + found - 1 > lastPage) throw new LmdbFault(first, `spans ${found} pages, not ${pages}`);
+    const start = first * pageBytes + pageHeaderBytes;
+    if (start + number > this.#source.sizeBytes)
+      throw new LmdbFault(first, 'its value ends beyond the end of the file');
     this.#overflowPages += found;
     for (let page = first; page < first + found; page++) this.#used.add(page);
-    return this.#source.read(first * pageBytes + pageHeaderBytes, number).slice();
+    return this.#source.read(start, number).slice();
   }
 
   /** Returns a copy, because the walk returns to it. */

@@ -47,7 +47,9 @@ function jsonString(text: string): string {
 
 const digitsUnsafe = 16;
 const quoteOrNumber = /"|-?\d[\d.eE+-]*/g;
-const longInteger = new RegExp(`^-?\\d{${digitsUnsafe}}\\d*$`);
+const longInteger = new RegExp(`^-?[1-9]\\d{${digitsUnsafe - 1}}\\d*$`);
+/** Quotes would turn a number before it into a valid name. */
+const colon = /\s*:/y;
 
 /** Parses JSON. Integers of 16 digits or more become decimal text. Returns undefined if the text is not JSON. */
 export function parseJson(text: string): unknown {
@@ -69,6 +71,8 @@ function withQuotedIntegers(text: string): string {
       while (at < text.length && text[at] !== '"') at += text[at] === '\\' ? 2 : 1;
       quoteOrNumber.lastIndex = at + 1;
     } else if (longInteger.test(found[0])) {
+      colon.lastIndex = at;
+      if (colon.test(text)) continue;
       quoted += `${text.slice(copied, found.index)}"${found[0]}"`;
       copied = at;
     }

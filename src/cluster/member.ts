@@ -41,18 +41,24 @@ export function encodeContext({ member, isPromote }: ChangeContext): Bytes {
 
 type Table = Readonly<Record<string, unknown>>;
 const isTable = (value: unknown): value is Table => typeof value === 'object' && value !== null;
-const texts = (value: unknown): readonly string[] => (Array.isArray(value) ? value.map(String) : []);
+
+/** The strings of a JSON list. Anything else in it counts as an empty string. */
+export const textsOfJson = (value: unknown): readonly string[] =>
+  Array.isArray(value) ? value.map((each) => (typeof each === 'string' ? each : '')) : [];
+
+const idMax = 2n ** 64n - 1n;
 
 function memberOf(value: unknown): Member | undefined {
   if (!isTable(value)) return undefined;
   const { id } = value;
-  if (!(typeof id === 'string' && /^\d+$/.test(id)) && typeof id !== 'number') return undefined;
+  if (typeof id !== 'string' && typeof id !== 'number') return undefined;
+  if (!/^\d{1,20}$/.test(String(id)) || BigInt(id) > idMax) return undefined;
   return {
     id: BigInt(id) as MemberId,
-    peerUrls: texts(value.peerURLs),
+    peerUrls: textsOfJson(value.peerURLs),
     isLearner: value.isLearner === true,
     name: typeof value.name === 'string' ? value.name : '',
-    clientUrls: texts(value.clientURLs),
+    clientUrls: textsOfJson(value.clientURLs),
   };
 }
 

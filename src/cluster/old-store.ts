@@ -3,12 +3,13 @@
  * This reads both into the membership book. Clients' keys are below `/1`, and their users below `/2`.
  */
 import { type Bytes, text, utf8 } from '../base/bytes.js';
+import { check } from '../base/check.js';
 import type { MemberId } from '../base/ids.js';
 import { parseJson } from '../base/json.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
 import { MembershipBook, type MembershipRecord } from './book.js';
-import { decodeMember, encodeMember } from './member.js';
+import { decodeMember, encodeMember, textsOfJson } from './member.js';
 
 export interface OldNode {
   readonly Path: string;
@@ -36,9 +37,11 @@ export function readOldStore(data: Bytes): OldStore | undefined {
   const store = parseJson(text(data)) as { readonly Root?: OldNode; readonly CurrentIndex?: number } | null | undefined;
   const root = store?.Root;
   if (root === undefined) return undefined;
+  checkNodes(root);
   const cluster = childrenOf(childrenOf(root)['0']);
   const members = new MembershipBook(Number.POSITIVE_INFINITY);
   for (const [hex, node] of Object.entries(childrenOf(cluster.members))) {
+    check(/^[0-9a-f]{1,16}$/.test(hex), `a member of the v2 store is stored under its id: ${hex}`);
     const { raftAttributes, attributes } = childrenOf(node);
     const fields = { ...tableIn(raftAttributes?.Value), ...tableIn(attributes?.Value), id: String(BigInt(`0x${hex}`)) };
     members.load(buckets.members, hex, encodeMember(decodeMember(utf8(JSON.stringify(fields)))));
@@ -49,7 +52,18 @@ export function readOldStore(data: Bytes): OldStore | undefined {
   const { 1: keys, 2: users } = childrenOf(root);
   const hasClientData = Object.keys(childrenOf(keys)).length > 0 || hasFile(users);
   const clientNodes = [keys, users].filter((node) => node !== undefined);
-  return { members, hasClientData, clientNodes, index: Number(store?.CurrentIndex ?? 0) };
+  const index = store?.CurrentIndex ?? 0;
+  check(typeof index !== 'object', 'the index of the v2 store is a number');
+  return { members, hasClientData, clientNodes, index: Number(index) };
+}
+
+function checkNodes(root: OldNode): void {
+  const left = [root];
+  for (let node = left.pop(); node !== undefined; node = left.pop()) {
+    const isNode = typeof node === 'object' && node !== null && typeof (node.Value ?? '') === 'string';
+    check(isNode && typeof (node.Children ?? {}) === 'object', 'the v2 store of a snapshot is a tree of nodes');
+    for (const child of Object.values(childrenOf(node))) left.push(child);
+  }
 }
 
 const childrenOf = (node: OldNode | undefined): Readonly<Record<string, OldNode>> => node?.Children ?? {};
@@ -77,6 +91,5 @@ export function applyOldRequest(
   const id = hex === undefined ? undefined : (BigInt(`0x${hex}`) as MemberId);
   if (id === undefined || members.member(id) === undefined) return [];
   const { name, clientURLs } = tableIn(text(value));
-  const urls = Array.isArray(clientURLs) ? clientURLs.map(String) : [];
-  return members.setAttributes(id, typeof name === 'string' ? name : '', urls);
+  return members.setAttributes(id, typeof name === 'string' ? name : '', textsOfJson(clientURLs));
 }

@@ -27,7 +27,7 @@ export function comparisonOf(line: string): Init<Compare> {
     const got = `${target}(${quote(key ?? '')}) ${operator} ${quote(value ?? '')}`;
     throw invalidInput(`malformed comparison: ${line}; got ${got}`);
   }
-  const result = results[operator];
+  const result = Object.hasOwn(results, operator) ? results[operator] : undefined;
   if (result === undefined) throw invalidInput(`malformed comparison: ${line} (unknown operator ${operator})`);
   return { key: argumentBytes(key), result, ...operandOf(line, target, value) };
 }

@@ -32,12 +32,17 @@ export function wordsOf(line: string): string[] {
 export function unquote(text: string): string | undefined {
   let isValid = true;
   const read = text.slice(1, -1).replace(escapeForm, (_whole, hex, octal, short, long, letter) => {
-    if (hex !== undefined || octal !== undefined) return byteMark(Number.parseInt(hex ?? octal, hex ? 16 : 8));
-    if (letter === undefined) return String.fromCodePoint(Number.parseInt(short ?? long, 16));
-    isValid &&= Object.hasOwn(letters, letter);
-    return letters[letter] ?? '';
+    const code = Number.parseInt(hex ?? octal ?? short ?? long, octal === undefined ? 16 : 8);
+    const char = letter !== undefined ? letters[letter] : (hex ?? octal) ? byteMark(code) : characterOf(code);
+    isValid &&= char !== undefined;
+    return char ?? '';
   });
   return isValid ? read : undefined;
 }
 
-const byteMark = (byte: number): string => String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte);
+const byteMark = (byte: number): string | undefined =>
+  byte > 0xff ? undefined : String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte);
+
+/** Half of a surrogate pair is no character. */
+const characterOf = (code: number): string | undefined =>
+  code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff) ? undefined : String.fromCodePoint(code);

@@ -7,7 +7,10 @@ export function nearest(name: string, candidates: Iterable<string>): string | un
   // Longer names may have more typing errors.
   let errorsMax = Math.floor(wanted.length / 4) + 1;
   for (const candidate of candidates) {
-    const errors = typingErrors(wanted, plain(candidate));
+    const other = plain(candidate);
+    // Each letter that one name has more is an error. Counting them all would take seconds for a very long name.
+    if (Math.abs(wanted.length - other.length) >= errorsMax) continue;
+    const errors = typingErrors(wanted, other);
     if (errors >= errorsMax) continue;
     best = candidate;
     errorsMax = errors;

@@ -115,11 +115,12 @@ export interface Sources {
 }
 
 export function parseNsswitch(text: string): Sources {
-  const line = /^\s*hosts\s*:([^#\n]*)/m.exec(text)?.[1] ?? '';
-  const sources: readonly string[] = line.replace(/\[[^\]]*\]/g, ' ').match(/\S+/g) ?? ['files', 'dns'];
+  const line = /^[ \t\ufeff]*hosts[ \t]*:([^#\n]*)/m.exec(text)?.[1] ?? '';
+  const sources: readonly string[] = line.replace(/\[[^[\]]*\]/g, ' ').match(/\S+/g) ?? ['files', 'dns'];
   // As in Go, an unknown source such as `resolve` stands for DNS, unless DNS is listed itself.
+  const listsDns = sources.includes('dns');
   const known = sources
-    .filter((source) => source === 'files' || source === 'dns' || !sources.includes('dns'))
+    .filter((source) => source === 'files' || source === 'dns' || !listsDns)
     .map((source) => (source === 'files' ? 'files' : 'dns'));
   return { order: [...new Set(known)], others: sources.filter((source) => source !== 'files' && source !== 'dns') };
 }

@@ -42,17 +42,20 @@ export class Workload {
   #endpoints;
   #load;
   #watchers;
+  #compacts;
 
   /**
    * @param {Scope} scope
    * @param {Cluster} cluster
-   * @param {{ random?: Random, rates?: { puts: number, gets: number } }} [options] Rates are per second.
+   * @param {{ random?: Random, rates?: { puts: number, gets: number }, compacts?: boolean }} [options] Rates are
+   *   per second. Each round ends with a compaction, unless `compacts` is false.
    */
-  constructor(scope, cluster, { random = new Random(1), rates = { puts: 2000, gets: 500 } } = {}) {
+  constructor(scope, cluster, { random = new Random(1), rates = { puts: 2000, gets: 500 }, compacts = true } = {}) {
     const dialer = new Dialer();
     const endpoints = cluster.members.map(({ port }, i) => new Endpoint(dialer, i, port, connectionsEach));
     const { revision } = this.#base;
     this.#cluster = cluster;
+    this.#compacts = compacts;
     this.#random = random;
     this.#endpoints = endpoints;
     this.#load = new Load({ endpoints, history: this.history, random, rates });
@@ -87,7 +90,7 @@ export class Workload {
     this.#base = judge.nextBase();
     this.history.nextRound(judge.came);
     for (const watcher of this.#watchers) watcher.nextRound(judge.final);
-    await this.#compact(judge.final);
+    if (this.#compacts) await this.#compact(judge.final);
     return result;
   }
 

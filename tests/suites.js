@@ -60,6 +60,31 @@ export const suites = [
     proves: 'each damage to each file ends in the right data, or in a refusal that names the file',
   },
   {
+    name: 'failpoints',
+    args: nodeTest('tests/failpoints/under-load.test.js'),
+    needs: [],
+    proves: 'a crash, an error or a sleep at each failpoint under load loses no write, read or event',
+  },
+  {
+    name: 'robustness',
+    args: ['tests/failpoints/robustness.js'],
+    needs: ['go'],
+    proves: "the regression scenarios of etcd's own robustness suite pass",
+  },
+  {
+    name: 'fuzzer',
+    args: nodeTest('tests/fuzz/engine.test.js'),
+    needs: [],
+    proves: 'the fuzzer finds planted errors, hangs and allocations',
+  },
+  {
+    name: 'fuzz',
+    args: ['tests/fuzz/run.js', '--inputs', '1000000'],
+    needs: [],
+    parallel: true,
+    proves: 'each parser accepts or refuses a million broken inputs, in bounded time and memory',
+  },
+  {
     name: 'directories',
     args: nodeTest('tests/e2e/directories.test.js'),
     needs: ['go'],

@@ -49,6 +49,8 @@ export class Member {
   process;
   /** True from `start` until `stop`, even if the process has ended by itself. */
   shouldRun = false;
+  /** @type {NodeJS.ProcessEnv} Further variables for the next start. */
+  env = {};
   #scope;
   #certificates;
 
@@ -95,7 +97,7 @@ export class Member {
   start() {
     if (this.process?.isRunning) throw new Error(`${this.name} is running already`);
     const command = commandOf(this.program, ...this.#ownFlags(), ...this.flags);
-    this.process = new TestProcess(command, { logFile: this.logFile });
+    this.process = new TestProcess(command, { logFile: this.logFile, env: this.env });
     this.shouldRun = true;
     return this;
   }

@@ -102,6 +102,8 @@ const singleOf = (letter: string): Single => ({ code: letter.codePointAt(0) ?? 0
 
 /** Groups are read by recursion, so their depth must be limited. */
 const groupDepthMax = 100;
+/** A pattern is read in one turn. One as long as a URL may be would stall the member for half a second. */
+const charactersMax = 4096;
 /** Source: Go. */
 const countMax = 1000;
 
@@ -150,6 +152,7 @@ class PatternReader {
   }
 
   #take(wanted: string): string {
+    if (this.#at > charactersMax) throw new Fault('it is too long');
     const letter = this.#tookAll(/./suy)?.[0];
     if (letter === undefined) throw new Fault(`it ends where ${wanted} should follow`);
     return letter;

@@ -31,6 +31,7 @@ const upstream = {
   'etcdutl-3.5': { source: 'go.etcd.io/etcd/etcdutl/v3', modfile: 'old/etcd-3.5.mod' },
   'etcd-3.4': { source: 'go.etcd.io/etcd', modfile: 'old/etcd-3.4.mod' },
   'etcdctl-3.4': { source: 'go.etcd.io/etcd/etcdctl', modfile: 'old/etcd-3.4.mod' },
+  benchmark: { source: 'go.etcd.io/etcd/v3/tools/benchmark' },
   h2spec: { source: 'github.com/summerwind/h2spec/cmd/h2spec' },
 };
 const ours = ['quorate', 'quoratectl', 'quorateutl'];

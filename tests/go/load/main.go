@@ -23,7 +23,8 @@ import (
 
 var (
 	endpoint  = flag.String("endpoint", "127.0.0.1:2379", "endpoint, or several separated by commas: connections are spread over them")
-	work      = flag.String("work", "put", "put | get | txn | range | watch | fill")
+	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | kubernetes")
+	system    = flag.String("system", "etcd", "etcd, or consul with its own client, which can only put, fill and get")
 	clients   = flag.Int("clients", 100, "concurrent callers")
 	conns     = flag.Int("connections", 10, "connections they share")
 	seconds   = flag.Float64("seconds", 5, "how long")
@@ -33,6 +34,8 @@ var (
 	rangeKeys = flag.Int("range-keys", 1000, "number of keys that a range returns")
 	warmup    = flag.Float64("warmup", 1, "seconds before counting starts")
 	ca        = flag.String("ca", "", "certificate of the authority that signed the server's certificate: connect over TLS")
+	user      = flag.String("user", "", "name:password")
+	writeRate = flag.Int("writes-per-second", 0, "puts of other keys that run beside the measured work")
 	pid       = flag.String("pid", "", "server process whose CPU time and memory are measured, or several separated by commas: they are summed")
 )
 
@@ -50,6 +53,7 @@ type result struct {
 	CPUMicros  float64 `json:"serverCpuMicrosPerOperation"`
 	OwnMicros  float64 `json:"clientCpuMicrosPerOperation"`
 	RSSMiB     float64 `json:"serverRssMiB"`
+	DiskBytes  float64 `json:"diskBytesPerOperation"`
 	Errors     int64   `json:"errors"`
 }
 
@@ -57,11 +61,16 @@ func main() {
 	flag.Parse()
 	servers = pids(*pid)
 	endpoints := strings.Split(*endpoint, ",")
+	if *system == "consul" {
+		print(drive(consulOperation(endpoints)))
+		return
+	}
 	secure := trusting(*ca)
+	name, password, _ := strings.Cut(*user, ":")
 	pool := make([]*clientv3.Client, *conns)
 	for i := range pool {
 		one := endpoints[i%len(endpoints)]
-		c, err := clientv3.New(clientv3.Config{Endpoints: []string{one}, DialTimeout: 10 * time.Second, TLS: secure})
+		c, err := clientv3.New(clientv3.Config{Endpoints: []string{one}, DialTimeout: 10 * time.Second, TLS: secure, Username: name, Password: password})
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -70,6 +79,13 @@ func main() {
 			log.Fatal(err)
 		}
 	}
+	if *writeRate > 0 {
+		go writeBeside(pool[0])
+	}
+	if *work == "kubernetes" {
+		print(drive(kubernetesOperation(pool)))
+		return
+	}
 	if *work == "watch" {
 		print(watch(pool))
 		return
@@ -77,7 +93,26 @@ func main() {
 	if *work == "range" {
 		fillRange(pool[0])
 	}
-	print(drive(pool, operation()))
+	op := operation()
+	print(drive(func(client int, r *rand.Rand, n int64) error { return op(pool[client%len(pool)], r, n) }))
+}
+
+// call is one measured operation. `client` is the caller's number, and `n` counts the calls of all callers.
+type call func(client int, r *rand.Rand, n int64) error
+
+// writeBeside puts at a fixed rate, whether or not earlier puts have been answered.
+func writeBeside(c *clientv3.Client) {
+	const perSecond = 100
+	value := randomValue(3 * 1024)
+	for range time.Tick(time.Second / perSecond) {
+		for range *writeRate / perSecond {
+			go func() {
+				if _, err := c.Put(context.Background(), fmt.Sprintf("beside/%d", rand.Intn(*keys)), value); err != nil {
+					log.Fatal(err)
+				}
+			}()
+		}
+	}
 }
 
 // trusting returns the configuration for connections over TLS, or nil if there is no authority.
@@ -156,7 +191,7 @@ func fillRange(c *clientv3.Client) {
 	}
 }
 
-func drive(pool []*clientv3.Client, op func(c *clientv3.Client, r *rand.Rand, n int64) error) result {
+func drive(op call) result {
 	var sequence, failed atomic.Int64
 	var counting, stop atomic.Bool
 	lists := make([][]time.Duration, *clients)
@@ -166,14 +201,13 @@ func drive(pool []*clientv3.Client, op func(c *clientv3.Client, r *rand.Rand, n 
 		go func() {
 			defer wait.Done()
 			random := rand.New(rand.NewSource(int64(i)))
-			c := pool[i%len(pool)]
 			for !stop.Load() {
 				n := sequence.Add(1) - 1
 				if *total > 0 && n >= *total {
 					return
 				}
 				began := time.Now()
-				if err := op(c, random, n); err != nil {
+				if err := op(i, random, n); err != nil {
 					if failed.Add(1) < 5 {
 						fmt.Fprintln(os.Stderr, err)
 					}
@@ -187,6 +221,7 @@ func drive(pool []*clientv3.Client, op func(c *clientv3.Client, r *rand.Rand, n 
 		time.Sleep(time.Duration(*warmup * float64(time.Second)))
 	}
 	began, cpu, own := time.Now(), cpuSeconds(servers...), cpuSeconds(os.Getpid())
+	written := writtenBytes(servers...)
 	counting.Store(true)
 	if *total == 0 {
 		time.Sleep(time.Duration(*seconds * float64(time.Second)))
@@ -195,13 +230,16 @@ func drive(pool []*clientv3.Client, op func(c *clientv3.Client, r *rand.Rand, n 
 		wait.Wait()
 	}
 	elapsed, cpu, own := time.Since(began).Seconds(), cpuSeconds(servers...)-cpu, cpuSeconds(os.Getpid())-own
+	written = writtenBytes(servers...) - written
 	stop.Store(true)
 	wait.Wait()
 	var all []time.Duration
 	for _, list := range lists {
 		all = append(all, list...)
 	}
-	return summary(all, elapsed, cpu, own, failed.Load())
+	r := summary(all, elapsed, cpu, own, failed.Load())
+	r.DiskBytes = written / float64(max(len(all), 1))
+	return r
 }
 
 func summary(all []time.Duration, elapsed, cpu, own float64, failed int64) result {

@@ -36,22 +36,31 @@ func cpuSecondsOf(pid int) float64 {
 	return (user + system) / 100
 }
 
-func rssMiB(pids ...int) (sum float64) {
+// writtenBytes returns how many bytes the processes have caused to be written to disks.
+func writtenBytes(pids ...int) (sum float64) {
 	for _, pid := range pids {
-		sum += rssMiBOf(pid)
+		sum += field(pid, "io", "write_bytes:")
 	}
 	return sum
 }
 
-func rssMiBOf(pid int) float64 {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+func rssMiB(pids ...int) (sum float64) {
+	for _, pid := range pids {
+		sum += field(pid, "status", "VmRSS:") / 1024
+	}
+	return sum
+}
+
+// field returns the number after `label` in a file of /proc.
+func field(pid int, file, label string) float64 {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
 	if err != nil {
 		return 0
 	}
 	for _, line := range strings.Split(string(status), "\n") {
-		if strings.HasPrefix(line, "VmRSS:") {
-			kib, _ := strconv.ParseFloat(strings.Fields(line)[1], 64)
-			return kib / 1024
+		if strings.HasPrefix(line, label) {
+			number, _ := strconv.ParseFloat(strings.Fields(line)[1], 64)
+			return number
 		}
 	}
 	return 0

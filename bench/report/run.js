@@ -1,0 +1,144 @@
+// @ts-check
+/**
+ * `npm run bench:report [-- --only ID,ID --systems NAME,NAME --before DIR --node MAJOR --rounds N --seconds S --write]`
+ *
+ * Runs the scenarios on etcd, Quorate, ZooKeeper and Consul in turn, and prints the medians. It needs Linux.
+ *
+ * `--before` adds the build of Quorate in another clone, as the system `before`.
+ * `--node` runs Quorate on another version of Node.
+ * `--write` records the run in `docs/`, and generates the performance page, its chart and the README's figures from it.
+ */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpus, totalmem } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { outputOf } from '../../tests/harness/processes.js';
+import { commandOf, goProgram, nodeProgram, root } from '../../tests/harness/programs.js';
+import { median } from '../measure.js';
+import { etcdLike } from './etcd.js';
+import { measure } from './measure.js';
+import { consul, zooKeeper } from './rivals.js';
+import { scenarios } from './scenarios.js';
+
+/** @import { Figures, System } from './measure.js' */
+
+/**
+ * @typedef {object} Run
+ * @property {string} hardware
+ * @property {Record<string, string>} versions
+ * @property {{ rounds: number, seconds: number, warmup: number }} timing
+ * @property {Record<string, Record<string, Figures>>} figures By scenario and system.
+ */
+
+const { values: options } = parseArgs({
+  options: {
+    only: { type: 'string', default: scenarios.map(({ id }) => id).join() },
+    systems: { type: 'string', default: 'etcd,quorate,before,zookeeper,consul' },
+    before: { type: 'string' },
+    node: { type: 'string' },
+    rounds: { type: 'string', default: '3' },
+    seconds: { type: 'string', default: '4' },
+    warmup: { type: 'string', default: '4' },
+    write: { type: 'boolean', default: false },
+  },
+});
+const timing = { rounds: Number(options.rounds), seconds: Number(options.seconds), warmup: Number(options.warmup) };
+const node = options.node === undefined ? process.execPath : nodeProgram(Number(options.node));
+const chosen = options.only.split(',').map((wanted) => {
+  const scenario = scenarios.find(({ id }) => id === wanted);
+  if (scenario === undefined) throw new Error(`no scenario ${wanted}: use ${scenarios.map(({ id }) => id).join(', ')}`);
+  return scenario;
+});
+
+const run = await measureAll(await chosenSystems());
+mkdirSync(join(root, 'bench', 'out'), { recursive: true });
+writeFileSync(join(root, 'bench', 'out', 'report.json'), JSON.stringify(run));
+
+/** @returns {Promise<System[]>} */
+async function chosenSystems() {
+  /** @type {(name: string, clone: string) => System} */
+  const build = (name, clone) => etcdLike(name, [node, join(clone, 'bin', 'quorate.js')]);
+  const hasRivals = chosen.some(({ rivals }) => rivals);
+  /** @type {Record<string, () => System | Promise<System> | undefined>} */
+  const known = {
+    etcd: () => etcdLike('etcd', commandOf('etcd')),
+    quorate: () => build('quorate', root),
+    before: () => (options.before === undefined ? undefined : build('before', resolve(options.before))),
+    zookeeper: () => (hasRivals ? zooKeeper() : undefined),
+    consul: () => (hasRivals ? consul() : undefined),
+  };
+  const systems = [];
+  for (const name of options.systems.split(',')) {
+    const make = known[name];
+    if (make === undefined) throw new Error(`no system ${name}: use ${Object.keys(known).join(', ')}`);
+    systems.push(await make());
+  }
+  // A build must not run during a measurement.
+  goProgram('load');
+  if (chosen.some(({ tool }) => tool)) goProgram('benchmark');
+  return systems.filter((system) => system !== undefined);
+}
+
+/**
+ * Each round has all scenarios, so a machine that becomes busier affects all systems alike.
+ *
+ * @param {readonly System[]} systems
+ * @returns {Promise<Run>}
+ */
+async function measureAll(systems) {
+  /** @type {Record<string, Record<string, Figures[]>>} */
+  const samples = {};
+  for (let round = 0; round < timing.rounds; round++) {
+    for (const scenario of chosen) {
+      for (const system of round % 2 === 0 ? systems : [...systems].reverse()) {
+        if (['zookeeper', 'consul'].includes(system.name) && !scenario.rivals) continue;
+        const label = `${scenario.id.padEnd(15)} ${system.name.padEnd(10)}`;
+        try {
+          const figures = await measure(system, scenario, timing);
+          const earlier = samples[scenario.id] ?? {};
+          samples[scenario.id] = { ...earlier, [system.name]: [...(earlier[system.name] ?? []), figures] };
+          console.log(label, ...Object.entries(figures).map(([name, value]) => `${name}=${rounded(value)}`));
+        } catch (error) {
+          console.error(label, 'FAILED:', error instanceof Error ? error.message : error);
+          process.exitCode = 1;
+        }
+      }
+    }
+  }
+  const { model = 'unknown' } = cpus()[0] ?? {};
+  return {
+    hardware: `${cpus().length} cores (${model.trim()}), ${Math.ceil(totalmem() / 2 ** 30)} GiB`,
+    versions: {
+      etcd: /\d+\.\d+\.\d+/.exec(await outputOf(commandOf('etcd', '--version')))?.[0] ?? 'unknown',
+      node: (await outputOf([node, '--version'])).trim().slice(1),
+      ...Object.fromEntries(systems.flatMap(({ name, version }) => (version ? [[name, version]] : []))),
+    },
+    timing,
+    figures: mapValues(samples, (bySystem) => mapValues(bySystem, medianOf)),
+  };
+}
+
+/**
+ * @param {readonly Figures[]} samples
+ * @returns {Figures}
+ */
+function medianOf(samples) {
+  const columns = /** @type {readonly Record<string, number>[]} */ (/** @type {unknown} */ (samples));
+  const middle = mapValues(columns[0] ?? {}, (_, name) => rounded(median(columns.map((sample) => sample[name]))));
+  return /** @type {Figures} */ (/** @type {unknown} */ (middle));
+}
+
+/**
+ * @template From, To
+ * @param {Record<string, From>} record
+ * @param {(value: From, name: string) => To} change
+ * @returns {Record<string, To>}
+ */
+function mapValues(record, change) {
+  return Object.fromEntries(Object.entries(record).map(([name, value]) => [name, change(value, name)]));
+}
+
+/** @param {number} value */
+function rounded(value) {
+  return value >= 1000 ? Math.round(value) : Number(value.toPrecision(3));
+}

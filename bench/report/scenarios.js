@@ -1,0 +1,84 @@
+// @ts-check
+/**
+ * What the report measures. Every scenario runs on etcd and on Quorate, with Go's client.
+ *
+ * @typedef {object} Load The flags of `tests/go/load`.
+ * @property {'put' | 'get' | 'range' | 'watch' | 'fill' | 'kubernetes'} work
+ * @property {number} clients
+ * @property {number} connections
+ * @property {number} [valueBytes]
+ * @property {number} [keys]
+ * @property {number} [total] Operations on a server that has not been warmed up.
+ * @property {number} [writesPerSecond] Puts of 3 KB beside the measured work.
+ *
+ * @typedef {object} Scenario
+ * @property {string} id
+ * @property {string} title
+ * @property {1 | 3} members
+ * @property {Load} [load] Without one, and without `tool`, the members are idle.
+ * @property {readonly string[]} [tool] The arguments of etcd's own `benchmark` program, which makes the load instead.
+ * @property {true} [atFollower] The first connection goes to a follower instead of the leader.
+ * @property {true} [busy] Four busy loops share the cores.
+ * @property {true} [secured] Clients use TLS and log in as a user, and peers use mutual TLS.
+ * @property {true} [cloud] A sync takes 1 ms, and so does a round trip between any two processes.
+ * @property {true} [rivals] ZooKeeper and Consul run it too.
+ */
+
+/** @type {Load} */
+const put3k = { work: 'put', clients: 50, connections: 5, valueBytes: 3072 };
+/** @type {Load} */
+const onePut = { work: 'put', clients: 1, connections: 1 };
+/** @type {Load} */
+const manyPuts = { work: 'put', clients: 1000, connections: 100 };
+/** @type {Load} */
+const gets = { work: 'get', clients: 100, connections: 10, keys: 10_000 };
+/** @type {Load} */
+const watches = { work: 'watch', clients: 1000, connections: 10 };
+/** @type {Load} */
+const kubernetes = { work: 'kubernetes', clients: 50, connections: 5, valueBytes: 3072, keys: 5000 };
+const beside = { writesPerSecond: 500 };
+const crowd = ['--conns=100', '--clients=1000'];
+
+/** @type {readonly Scenario[]} */
+export const scenarios = [
+  { id: '3-put-3k', members: 3, title: 'put 3 KB, 50 clients', load: put3k, rivals: true },
+  { id: '3-put-3k-busy', members: 3, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
+  { id: '3-put-one', members: 3, title: 'put 256 B, one client at the leader', load: onePut, rivals: true },
+  { id: '3-put-follower', members: 3, title: 'put 256 B, one client at a follower', load: onePut, atFollower: true },
+  { id: '3-put-many', members: 3, title: 'put 256 B, 1,000 clients', load: manyPuts },
+  { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, rivals: true },
+  { id: '3-get-writes', members: 3, title: 'linearizable get beside writes', load: { ...gets, ...beside } },
+  { id: '3-kubernetes', members: 3, title: 'Kubernetes mix', load: kubernetes },
+  { id: '3-secured', members: 3, title: 'put 3 KB, with TLS and a user', load: put3k, secured: true },
+  { id: '3-cloud', members: 3, title: 'put 3 KB, 1 ms disk and network', load: put3k, cloud: true },
+  { id: '3-cloud-one', members: 3, title: 'put 256 B, one client, 1 ms disk and network', load: onePut, cloud: true },
+  {
+    id: '3-tool-put',
+    members: 3,
+    title: "etcd's `benchmark put`, fresh",
+    tool: [...crowd, 'put', '--key-size=8', '--sequential-keys', '--val-size=256', '--total=50000'],
+  },
+  {
+    id: '3-tool-range',
+    members: 3,
+    title: "etcd's `benchmark range`, fresh",
+    tool: [...crowd, 'range', 'key', '--consistency=l', '--total=80000'],
+  },
+  { id: '3-idle', members: 3, title: 'idle' },
+  { id: '1-put-3k', members: 1, title: 'put 3 KB, 50 clients', load: put3k, rivals: true },
+  { id: '1-put-3k-busy', members: 1, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
+  { id: '1-put-3k-fresh', members: 1, title: 'the first 20,000 puts of 3 KB', load: { ...put3k, total: 20_000 } },
+  { id: '1-put-100k', members: 1, title: 'put 100 KB, 50 clients', load: { ...put3k, valueBytes: 102_400 } },
+  { id: '1-put-one', members: 1, title: 'put 256 B, one client', load: onePut, rivals: true },
+  { id: '1-put-many', members: 1, title: 'put 256 B, 1,000 clients', load: manyPuts },
+  { id: '1-get', members: 1, title: 'linearizable get, 100 clients', load: gets, rivals: true },
+  {
+    id: '1-range-writes',
+    members: 1,
+    title: 'range of 1,000 keys beside writes',
+    load: { work: 'range', clients: 50, connections: 10, ...beside },
+  },
+  { id: '1-watch', members: 1, title: '1,000 watchers: put to event', load: watches },
+  { id: '1-watch-writes', members: 1, title: '1,000 watchers beside writes', load: { ...watches, ...beside } },
+  { id: '1-idle', members: 1, title: 'idle' },
+];

@@ -80,6 +80,36 @@ test('storage agrees with a list', () => {
   });
 });
 
+test('packing changes no answer, and no entry that was read before', () => {
+  const noise = Uint8Array.from({ length: 100_000 }, (_, at) => at % 251);
+  forSeeds(40, (random) => {
+    const [packed, plain] = [new MemoryStorage(), new MemoryStorage()];
+    const anyIndex = () => plain.firstIndex() + random.below(plain.lastIndex() - plain.firstIndex() + 1);
+    const read = [];
+    for (let term = 1; term < 30; term++) {
+      const from = Math.max(plain.firstIndex(), plain.lastIndex() + 1 - random.below(2));
+      const added = [0, 1, 2].map((at): Entry => {
+        const start = random.below(200);
+        const data = noise.subarray(start, start + random.pick([0, 7, 3000, 90_000]));
+        return { type: random.pick([0, 1]), term, index: from + at, data };
+      });
+      for (const storage of [packed, plain]) storage.append(added);
+      packed.pack(anyIndex() + 1);
+      const compacted = random.oneIn(3) ? anyIndex() - 1 : 0;
+      equal(packed.compact(compacted), plain.compact(compacted));
+      const [low, high, bytesMax] = [anyIndex(), plain.lastIndex() + 1, random.below(200_000)];
+      read.push([packed, plain].map((storage) => storage.entries(low, high, bytesMax)));
+      const [ours, wanted] = [packed, plain].map((each) => [
+        each.term(low - 1),
+        each.dataBytes,
+        each.indexBefore(bytesMax),
+      ]);
+      deepEqual(ours, wanted);
+    }
+    for (const [ours, wanted] of read) deepEqual(ours, wanted);
+  });
+});
+
 test('calls that raft never makes throw', () => {
   const storage = new MemoryStorage();
   equal(storage.entries(1, 1, noLimit), 'unavailable');

@@ -1,13 +1,15 @@
 /**
  * Raft storage in memory: for tests, for the simulator, and for the part of a write-ahead log that raft still needs.
  *
- * Invariant: `#entries[i]` has the index `#offset + 1 + i`. `#offset` is the index of the last compacted entry and
- * `#offsetTerm` is its term.
+ * Invariant: the log is `#packed` followed by `#entries`, and begins at the index `#offset + 1`. `#offset` is the index
+ * of the last compacted entry and `#offsetTerm` is its term.
  */
 import { noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
+import { entrySize } from '../wire/raftpb/codec.js';
 import type { ConfState, Entry, HardState, Snapshot } from '../wire/raftpb/types.js';
 import { countWithin } from './entry-size.js';
+import { PackedEntries } from './packed-entries.js';
 import type { Storage, Unreadable } from './storage.js';
 
 export const emptyConfState: ConfState = {
@@ -23,6 +25,7 @@ export const emptySnapshot: Snapshot = { data: noBytes, metadata: { confState: e
 export class MemoryStorage implements Storage {
   #hardState: HardState | undefined = undefined;
   #snapshot: Snapshot = emptySnapshot;
+  #packed = new PackedEntries();
   #entries: Entry[] = [];
   #offset = 0;
   #offsetTerm = 0;
@@ -39,16 +42,49 @@ export class MemoryStorage implements Storage {
   entries(low: number, high: number, maxBytes: number): readonly Entry[] | Unreadable {
     if (low <= this.#offset) return 'compacted';
     check(high <= this.lastIndex() + 1, 'entries are read only up to the last index');
-    if (this.#entries.length === 0) return 'unavailable';
-    const from = low - this.#offset - 1;
-    const count = countWithin(this.#entries, from, high - this.#offset - 1, maxBytes);
+    if (this.lastIndex() === this.#offset) return 'unavailable';
+    const from = low - this.#lastPacked - 1;
+    if (from < 0) return this.#unpack(low, high, maxBytes);
+    const count = countWithin(this.#entries, from, high - this.#lastPacked - 1, maxBytes);
     return this.#entries.slice(from, from + count);
+  }
+
+  get #lastPacked(): number {
+    return this.#offset + this.#packed.count;
+  }
+
+  #unpack(low: number, high: number, maxBytes: number): Entry[] {
+    const entries: Entry[] = [];
+    for (let index = low, bytes = 0; index < high; index++) {
+      const entry =
+        index <= this.#lastPacked
+          ? this.#packed.entryAt(index - this.#offset - 1, index)
+          : (this.#entries[index - this.#lastPacked - 1] as Entry);
+      bytes += entrySize(entry);
+      if (bytes > maxBytes && index > low) break;
+      entries.push(entry);
+    }
+    return entries;
+  }
+
+  /** Moves the entries up to `index` to memory that is cheaper to keep and slower to read. The log stays the same. */
+  pack(index: number): void {
+    const count = Math.min(index - this.#lastPacked, this.#entries.length);
+    if (count <= 0) return;
+    for (let i = 0; i < count; i++) this.#packed.push(this.#entries[i] as Entry);
+    this.#entries = this.#entries.slice(count);
+  }
+
+  #dataBytesOf(index: number): number {
+    if (index <= this.#lastPacked) return this.#packed.dataBytesAt(index - this.#offset - 1);
+    return (this.#entries[index - this.#lastPacked - 1] as Entry).data.length;
   }
 
   term(index: number): number | Unreadable {
     if (index < this.#offset) return 'compacted';
     if (index === this.#offset) return this.#offsetTerm;
-    const entry = this.#entries[index - this.#offset - 1];
+    if (index <= this.#lastPacked) return this.#packed.termAt(index - this.#offset - 1);
+    const entry = this.#entries[index - this.#lastPacked - 1];
     return entry === undefined ? 'unavailable' : entry.term;
   }
 
@@ -57,7 +93,7 @@ export class MemoryStorage implements Storage {
   }
 
   lastIndex(): number {
-    return this.#offset + this.#entries.length;
+    return this.#lastPacked + this.#entries.length;
   }
 
   snapshot(): Snapshot {
@@ -72,9 +108,9 @@ export class MemoryStorage implements Storage {
   /** Returns the last index to compact so that the remaining entries hold at most `bytesMax` payload bytes. */
   indexBefore(bytesMax: number): number {
     let bytes = 0;
-    for (let i = this.#entries.length - 1; i >= 0; i--) {
-      bytes += (this.#entries[i] as Entry).data.length;
-      if (bytes > bytesMax) return this.#offset + 1 + i;
+    for (let index = this.lastIndex(); index > this.#offset; index--) {
+      bytes += this.#dataBytesOf(index);
+      if (bytes > bytesMax) return index;
     }
     return this.#offset;
   }
@@ -85,6 +121,7 @@ export class MemoryStorage implements Storage {
     // The first start may have stored only the members, as a snapshot at index 0. Any snapshot replaces that one.
     if (held !== 0 && held >= snapshot.metadata.index) return false;
     this.#snapshot = snapshot;
+    this.#packed = new PackedEntries();
     this.#entries = [];
     this.#dataBytes = 0;
     this.#offset = snapshot.metadata.index;
@@ -112,10 +149,13 @@ export class MemoryStorage implements Storage {
   compact(index: number): boolean {
     if (index <= this.#offset) return false;
     check(index <= this.lastIndex(), 'compaction stays within the log');
-    this.#offsetTerm = (this.#entries[index - this.#offset - 1] as Entry).term;
-    const count = index - this.#offset;
-    for (let i = 0; i < count; i++) this.#dataBytes -= (this.#entries[i] as Entry).data.length;
-    this.#entries = this.#entries.slice(count);
+    const term = this.term(index);
+    check(typeof term === 'number', 'an entry of the log has a term');
+    this.#offsetTerm = term;
+    for (let each = this.#offset + 1; each <= index; each++) this.#dataBytes -= this.#dataBytesOf(each);
+    const { count } = this.#packed;
+    this.#entries = this.#entries.slice(Math.max(0, index - this.#lastPacked));
+    this.#packed.keep(Math.min(count, index - this.#offset), count);
     this.#offset = index;
     return true;
   }
@@ -129,14 +169,19 @@ export class MemoryStorage implements Storage {
       skip = this.#offset + 1 - first.index;
       if (skip >= entries.length) return; // All of these entries are compacted already.
     }
-    const at = first.index + skip - this.#offset - 1;
-    check(at <= this.#entries.length, 'the log has no gap');
-    for (let i = at; i < this.#entries.length; i++) this.#dataBytes -= (this.#entries[i] as Entry).data.length;
-    if (at < this.#entries.length) this.#entries.length = at;
+    const from = first.index + skip;
+    check(from <= this.lastIndex() + 1, 'the log has no gap');
+    if (from <= this.lastIndex()) this.#truncate(from);
     for (let i = skip; i < entries.length; i++) {
       const entry = entries[i] as Entry;
       this.#entries.push(entry);
       this.#dataBytes += entry.data.length;
     }
+  }
+
+  #truncate(from: number): void {
+    for (let index = from; index <= this.lastIndex(); index++) this.#dataBytes -= this.#dataBytesOf(index);
+    this.#entries.length = Math.max(0, from - this.#lastPacked - 1);
+    if (from <= this.#lastPacked) this.#packed.keep(0, from - this.#offset - 1);
   }
 }

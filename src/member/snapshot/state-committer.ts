@@ -146,6 +146,7 @@ export class StateCommitter {
   /** Called after entries were applied. A large number of them is committed without waiting for the interval. */
   applied(): void {
     const { applied } = this.#state;
+    this.#storage.pack(applied);
     if (applied - this.#recorded >= this.#limits.commitEntries || this.#holdsTooMuch) this.commit();
   }
 

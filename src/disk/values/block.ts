@@ -128,6 +128,7 @@ export class BlockWriter {
    */
   isDense = true;
   readonly #slabBytes: number;
+  #spare: ArrayBufferLike[] = [];
 
   constructor(slabBytes: number) {
     this.#slabBytes = slabBytes;
@@ -153,10 +154,19 @@ export class BlockWriter {
   begin(valueLength: number): void {
     check(this.isEmpty, 'a block lies within one slab');
     if (this.fits(valueLength)) return;
-    this.slab = new Uint8Array(Math.max(this.#slabBytes, blockHeaderBytes + rowHeaderBytes + valueLength));
+    const sizeBytes = Math.max(this.#slabBytes, blockHeaderBytes + rowHeaderBytes + valueLength);
+    const spare = sizeBytes === this.#slabBytes ? this.#spare.pop() : undefined;
+    // Spare memory gets a new array, because `Block.reopen` recognizes a block by its array.
+    this.slab = new Uint8Array(spare ?? new ArrayBuffer(sizeBytes));
     this.view = new DataView(this.slab.buffer);
     this.start = 0;
     this.end = blockHeaderBytes;
+  }
+
+  /** Offers slabs whose blocks are all in their files. Most of those that were offered before are given up. */
+  reuse(slabs: readonly Bytes[]): void {
+    const usable = slabs.filter((slab) => slab !== this.slab && slab.length === this.#slabBytes);
+    this.#spare = [...this.#spare.slice(this.#spare.length >> 1), ...usable.map(({ buffer }) => buffer)];
   }
 
   add(main: number, sub: number, tombstone: boolean, value: Bytes): void {

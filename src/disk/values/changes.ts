@@ -3,6 +3,7 @@
  *
  * Rule: a finished block stays readable here until its file contains it.
  */
+import type { Bytes } from '../../base/bytes.js';
 import type { BlockWriter } from './block.js';
 import type { ValueFile } from './value-file.js';
 import type { UnwrittenBlock } from './write-blocks.js';
@@ -27,6 +28,7 @@ export class Changes {
   readonly #blocks: UnwrittenBlock[] = [];
   /** Blocks from this position on belong to no commit yet. */
   #sealedBlocks = 0;
+  #writer: BlockWriter | undefined;
   #byValueFile = new Map<ValueFile, Change>();
 
   /** Blocks that are not in their files yet, in order. This is always the same array, so a view may keep it. */
@@ -37,6 +39,7 @@ export class Changes {
   /** Adds the block that `writer` has filled to the end of the file. */
   addBlock(valueFile: ValueFile, writer: BlockWriter): void {
     this.#of(valueFile);
+    this.#writer = writer;
     this.#blocks.push(valueFile.addBlock(writer));
   }
 
@@ -66,9 +69,12 @@ export class Changes {
 
   /** Called when the files contain the oldest `count` blocks. */
   written(count: number): void {
-    for (const { valueFile, offset, start, end } of this.#blocks.splice(0, count)) {
+    const slabs: Bytes[] = [];
+    for (const { valueFile, offset, slab, start, end } of this.#blocks.splice(0, count)) {
       valueFile.writtenBytes = offset + end - start;
+      if (slab !== slabs.at(-1) && slab !== this.#blocks[0]?.slab) slabs.push(slab);
     }
+    this.#writer?.reuse(slabs);
     this.#sealedBlocks -= count;
   }
 

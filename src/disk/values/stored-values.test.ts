@@ -45,6 +45,25 @@ function contents(store: ValueStore, main = 0, sub = 0, endMain = Number.MAX_SAF
   return seen;
 }
 
+test('values stay intact while the memory of written ones is used again', async () => {
+  const store = openStoredValues(newFolder(), { onFatal });
+  const contentOf = (main: number) => new Uint8Array(150_000 + main).fill(main);
+  const memories = new Set<ArrayBufferLike | undefined>();
+  let main = 0;
+  for (let round = 0; round < 8; round++) {
+    const written = committed(store);
+    for (let i = 0; i < 15; i++) {
+      store.append(++main, 0, false, contentOf(main));
+      memories.add(store.get(main, 0)?.buffer);
+    }
+    await written;
+    for (let each = Math.max(1, main - 35); each <= main; each++)
+      ok(Buffer.from(contentOf(each).buffer).equals(store.get(each, 0) ?? utf8('')));
+  }
+  ok(memories.size < 12, `${memories.size} slabs for 20 slabs of values`);
+  await store.close();
+});
+
 /** Makes the same changes to both stores. */
 class Pair {
   main = 1;

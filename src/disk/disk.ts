@@ -161,7 +161,6 @@ class NodeFile implements DiskFile {
   #done: Done = () => {};
   readonly #wrote = (error: Error | null, count: number) => this.#onWritten(error, count);
   readonly #synced = (error: Error | null) => this.#onSynced(error);
-  readonly #finishWaited = () => this.#onSynced(null);
 
   constructor(
     readonly path: string,
@@ -193,24 +192,26 @@ class NodeFile implements DiskFile {
     this.#done = done;
     this.#startedMs = performance.now();
     if (length > waitedBytesMax) this.#pooled = Math.max(this.#pooled, pooledAfterLong);
-    if (length <= waitedBytesMax && this.#pooled-- <= 0) this.#writeWaiting();
+    if (length <= waitedBytesMax && this.#pooled-- <= 0) queueMicrotask(this.#writeWaiting);
     else write(this.#descriptor, bytes, 0, length, offset, this.#wrote);
   }
 
-  /** Writes on this thread. `done` is still called asynchronously, as after a write in the thread pool. */
-  #writeWaiting(): void {
+  /**
+   * Writes on this thread, after the turn has written to its sockets. A leader's followers then write the same entries
+   * at the same time.
+   */
+  readonly #writeWaiting = (): void => {
+    this.#startedMs = performance.now();
     try {
       this.#writeAll(this.#bytes, this.#length, this.#offset);
     } catch (error) {
-      const failure = failureOf(error, this.path);
-      queueMicrotask(() => this.#finish(failure));
-      return;
+      return this.#finish(failureOf(error, this.path));
     }
     const slow = performance.now() - this.#startedMs > quickMs;
     this.#pooledLast = slow ? Math.min(this.#pooledLast * 2, pooledMax) : 1;
     this.#pooled = slow ? this.#pooledLast : 0;
-    queueMicrotask(this.#finishWaited);
-  }
+    this.#onSynced(null);
+  };
 
   truncate(sizeBytes: number, done: Done): void {
     this.#sizeBytes = sizeBytes;

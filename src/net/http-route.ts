@@ -4,7 +4,7 @@
  * As in Go, a request without TLS is handed to an HTTP proxy with its whole URL. All others use a tunnel.
  */
 import { Agent, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
-import type { Socket } from 'node:net';
+import type { OnReadOpts, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { dial } from './dial.js';
 import type { ListenPlace } from './listen-place.js';
@@ -57,13 +57,14 @@ export class HttpRoute {
     return { Host: this.server.authority, ...(this.#proxy && this.#isForwarded && loginHeader(this.#proxy)) };
   }
 
-  async dial(signal: AbortSignal): Promise<Socket> {
+  async dial(signal: AbortSignal, onread?: OnReadOpts): Promise<Socket> {
     if (this.#refusal !== undefined) throw this.#refusal;
     const { host, port, path, secure } = this.server;
     const { dialing, serverName = path === '' ? host : 'localhost' } = this.#options;
     const proxy = this.#proxy;
     return dial({
       ...{ host, port, path, proxy, signal, isForwarded: this.#isForwarded, ...dialing.from },
+      ...(onread && { onread }),
       tls: secure ? dialing.to(serverName) : undefined,
       proxyTls: proxy?.protocol === 'https' ? dialing.to(proxy.host) : undefined,
     });

@@ -27,6 +27,7 @@ import type { Connections } from './connections.js';
 import { FirstBytes, type FirstProtocol } from './first-bytes.js';
 import { Handshakes } from './handshakes.js';
 import type { Http1Server } from './http1/server.js';
+import { IdleTicker } from './idle-ticker.js';
 import { isSecure, type ListenPlace, listenPlace, placeKey, placeText, resolvePlace } from './listen-place.js';
 import { factsOf } from './socket-facts.js';
 import { MachineSocket } from './sockets.js';
@@ -74,6 +75,8 @@ interface Door {
 
 const alpn = { http2: 'h2', http1: 'http/1.1' } as const;
 const tickMs = 25;
+/** For timeouts of seconds, while no call has a deadline and no client sends anything. */
+const idleTickMs = 500;
 /** With more connections than this, a tick is only for a part of them, and each has its turn a few times a second. */
 const tickedAtOnce = 500;
 const ticksMax = 8;
@@ -94,7 +97,9 @@ export class Listener {
   #nextTicked: IterableIterator<MachineSocket<ServerCall>> = this.#sockets.values();
   readonly #http1Sockets = new Set<Socket>();
   #serving: Serving | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #ticker = new IdleTicker({ busyMs: tickMs, idleMs: idleTickMs }, () => this.#tick());
+  /** Whether a connection has received something since the last tick. */
+  #hasReceived = false;
 
   constructor(options: ListenerOptions = {}) {
     this.#options = options;
@@ -153,7 +158,6 @@ export class Listener {
     const bound = await bind(place, accepted, this.#options);
     this.#doors.set(placeKey(bound.place), door);
     this.#servers.add(bound.server);
-    this.#timer ??= setInterval(() => this.#tick(), tickMs).unref();
     return bound.place;
   }
 
@@ -176,6 +180,7 @@ export class Listener {
   #arrived(socket: Socket, door: Door): void {
     this.#options.connections?.admit(socket);
     if (socket.destroyed) return;
+    this.#ticker.wake();
     if (this.#serving !== undefined) return this.#begin(socket, door);
     this.#held.set(socket, door);
     socket.on('error', () => socket.destroy());
@@ -226,12 +231,21 @@ export class Listener {
       nowMs: acceptedMs,
       wake: () => this.#turn.markDirty(held),
     });
+    held.onReceived = this.#received;
     this.#sockets.add(held);
     held.attach(machine);
   }
 
-  #tick(): void {
+  readonly #received = (): void => {
+    this.#hasReceived = true;
+    this.#ticker.wake();
+  };
+
+  /** Returns whether the next tick is needed soon. */
+  #tick(): boolean {
     const nowMs = this.nowMs();
+    let isBusy = this.#hasReceived || this.#firstBytes.size > 0 || this.#sockets.size >= tickedAtOnce;
+    this.#hasReceived = false;
     const count = Math.max(tickedAtOnce, Math.ceil(this.#sockets.size / ticksMax));
     for (let i = 0; i < count; i++) {
       const { value: socket, done } = this.#nextTicked.next();
@@ -240,8 +254,10 @@ export class Listener {
         break;
       }
       socket.tick(nowMs);
+      isBusy ||= socket.machine?.hasDeadline === true;
     }
     this.#firstBytes.expire(nowMs, this.#handshakeTimeoutMs);
+    return isBusy;
   }
 
   /**
@@ -255,13 +271,13 @@ export class Listener {
     for (const { handshakes } of this.#doors.values()) handshakes?.close();
     this.#firstBytes.close();
     for (const { machine } of this.#sockets) machine?.drain();
+    this.#ticker.wake();
     this.#serving?.http1?.close();
     const untilMs = this.nowMs() + graceMs;
     while (this.connections > 0 && this.nowMs() < untilMs) await new Promise((resolve) => setTimeout(resolve, 5));
     for (const { socket } of this.#sockets) socket.destroy();
     for (const socket of this.#http1Sockets) socket.destroy();
-    clearInterval(this.#timer);
-    this.#timer = undefined;
+    this.#ticker.stop();
   }
 }
 

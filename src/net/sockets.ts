@@ -37,6 +37,8 @@ const cutMs = 300;
 /** The state machine behind a socket: `ServerConnection` or `ClientConnection`. */
 export interface Machine<S extends Stream> {
   readonly http2: Connection<S>;
+  /** Whether something is due so soon that ticks must be frequent. */
+  readonly hasDeadline?: boolean;
   receive(chunk: Bytes, nowMs: number): void;
   takeOutput(): Bytes[];
   tick(nowMs: number): void;
@@ -46,6 +48,7 @@ export interface Machine<S extends Stream> {
 }
 
 export class MachineSocket<S extends Stream> implements Flushable {
+  onReceived: (() => void) | undefined;
   #machine: Machine<S> | undefined;
   /** When the number of bytes in the socket's queue last changed, and that number. */
   #movedMs = 0;
@@ -88,6 +91,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
     if (machine === undefined) return;
     const nowMs = this.nowMs();
     machine.receive(chunk, nowMs);
+    this.onReceived?.();
     this.turn.begin();
     if (this.nowMs() - nowMs > chunkMsMax) this.#yieldToOthers(machine);
     if (machine.http2.finished) this.turn.markDirty(this);

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { type Bytes, plainBytes } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
+import { Slab } from '../../base/slab.js';
 import { AppendOrder } from '../../wire/peer/append-order.js';
 import type { StreamDecoder } from '../../wire/peer/message-stream.js';
 import { type ResponseHead, ResponseReader } from '../../wire/peer/response-reader.js';
@@ -24,6 +25,8 @@ const silenceMs = 20;
 const gapMsMax = 200;
 /** How much of a refusal's body is kept. */
 const refusalBytesMax = 4096;
+/** Connections without TLS or a proxy are read into this, which saves a stream and an allocation for each chunk. */
+const input = new Uint8Array(256 * 1024);
 
 export interface IncomingOptions {
   readonly carrier: Carrier;
@@ -115,6 +118,7 @@ class Attempt {
   readonly #timer: NodeJS.Timeout;
   readonly #order: AppendOrder;
   readonly #dialing = new AbortController();
+  readonly #chunks = new Slab(16 * 1024);
   #socket: Socket | undefined;
   #gapTimer: NodeJS.Timeout | undefined;
   #gapSinceMs = 0;
@@ -131,7 +135,12 @@ class Attempt {
     this.#order = new AppendOrder((message) => setup.events.received(message));
     this.#timer = setTimeout(() => this.#end(`dial tcp ${place.authority}: i/o timeout`), setup.dialTimeoutMs);
     const route = new HttpRoute(place, { dialing: setup.dialing });
-    route.dial(this.#dialing.signal).then(
+    const callback = (length: number) => {
+      // Entries keep referring to their chunk.
+      if (this.#socket !== undefined) this.#receive(this.#chunks.copy(input, 0, length));
+      return true;
+    };
+    route.dial(this.#dialing.signal, { buffer: input, callback }).then(
       (socket) => this.#connected(socket, route, options.path),
       (error: Error) => this.#end(dialErrorText(error)),
     );

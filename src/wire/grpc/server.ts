@@ -171,6 +171,11 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (this.#deadlines.isDue(nowMs)) this.#passDeadlines(nowMs);
   }
 
+  /** Whether a call's deadline or the end of a shutdown may come within a second. */
+  get hasDeadline(): boolean {
+    return this.#draining || this.#deadlines.isDue(this.http2.nowMs + 1000);
+  }
+
   /** Bytes of incomplete messages, and of data that no method has taken yet. */
   get heldBytes(): number {
     return this.#intake.heldBytes;

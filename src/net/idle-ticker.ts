@@ -1,0 +1,31 @@
+/** A timer that is frequent only while there is something to watch, so that an idle process seldom wakes up. */
+export class IdleTicker {
+  readonly #busyMs: number;
+  readonly #idleMs: number;
+  readonly #tick: () => boolean;
+  #timer: NodeJS.Timeout | undefined;
+  #isBusy = false;
+
+  /** `tick` returns whether it must be called again after `busyMs`. The timer does not keep the process running. */
+  constructor(intervals: { readonly busyMs: number; readonly idleMs: number }, tick: () => boolean) {
+    this.#busyMs = intervals.busyMs;
+    this.#idleMs = intervals.idleMs;
+    this.#tick = tick;
+  }
+
+  /** Makes the next tick come within `busyMs`. */
+  wake(): void {
+    if (!this.#isBusy) this.#schedule(true);
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+    this.#isBusy = false;
+  }
+
+  #schedule(isBusy: boolean): void {
+    clearTimeout(this.#timer);
+    this.#isBusy = isBusy;
+    this.#timer = setTimeout(() => this.#schedule(this.#tick()), isBusy ? this.#busyMs : this.#idleMs).unref();
+  }
+}

@@ -219,6 +219,12 @@ export const suites = [
     proves: "kubeadm's control plane moves from etcd 3.5 and back as its page says, and no watcher misses an event",
   },
   {
+    name: 'overload',
+    args: nodeTest('tests/limits/overload.test.js'),
+    needs: ['go', 'mkfs.ext4', 'mount'],
+    proves: 'with 256 MiB each, members refuse ten times their load clearly, keep their leases, and recover',
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],

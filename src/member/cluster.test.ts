@@ -305,6 +305,17 @@ test('a removed leader stops after the others have learned of its removal', () =
   deepEqual(put, ['put']);
 });
 
+test('writes count against the limit of bytes in flight only until they are answered', () => {
+  const few = new FewMembers(1, { bufferScale: 1 / 64 });
+  const leader = few.untilLed();
+  few.settle();
+  for (let round = 0; round < 2; round++) {
+    const told = Array.from({ length: 12 }, () => leader.put('k', 'v'.repeat(250_000)));
+    few.settle();
+    deepEqual(told.flat(), [...Array(9).fill('put'), ...Array(3).fill('tooManyRequests')]);
+  }
+});
+
 test('a member that lags too far behind in applying refuses new requests', () => {
   const few = new FewMembers(3);
   const leader = few.untilLed();

@@ -43,8 +43,6 @@ export interface MemberOptions {
   readonly autoCompaction: AutoCompaction | undefined;
   /** Gate FastLeaseKeepAlive: a known lease is renewed without first applying all committed entries. */
   readonly fastLeaseKeepAlive: boolean;
-  /** Gate PriorityRequest: leases are revoked even while applying lags so far behind that clients are refused. */
-  readonly priorityRequests: boolean;
   /** Gate LeaseCheckpoint: interval at which the remaining time of each lease is recorded; 0 for never. */
   readonly leaseCheckpointMs: number;
   /** Gate LeaseCheckpointPersist: the remaining time of leases is stored on disk, whatever the cluster's version. */
@@ -90,7 +88,7 @@ export const memberDefaults = {
   quotaBytes: 2 * 1024 ** 3,
   snapshotCount: 10_000,
   catchUpEntries: 5000,
-  logBytesMax: 64 * 1024 ** 2,
+  logBytesMax: 32 * 1024 ** 2,
   bufferScale: 1,
   commitIntervalMs: 100,
   commitEntries: 10_000,
@@ -98,7 +96,6 @@ export const memberDefaults = {
   compactionSleepMs: 10,
   autoCompaction: undefined,
   fastLeaseKeepAlive: true,
-  priorityRequests: false,
   leaseCheckpointMs: 0,
   leaseCheckpointPersist: false,
   corruptCheckMs: 0,

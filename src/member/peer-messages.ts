@@ -1,7 +1,7 @@
 /**
  * Raft's messages to the other members and from them. On their way they are checked, merged, counted and timed.
  *
- *     raft -> add() -> Outbox -> flush() once per turn -> World.send, or a snapshot
+ *     raft -> add() -> Outbox -> flush() once per turn -> CommitNotices -> World.send, or a snapshot
  *     peer -> accepts() -> raft
  */
 import type { ServerCounters } from '../base/counters.js';
@@ -10,6 +10,7 @@ import type { Logger } from '../base/logger.js';
 import type { MembershipBook } from '../cluster/book.js';
 import { type Message, messageType } from '../wire/raftpb/types.js';
 import { AppendTimes } from './append-times.js';
+import { CommitNotices } from './commit-notices.js';
 import { HeartbeatTimes } from './heartbeat-times.js';
 import { faultOf } from './incoming.js';
 import { Outbox } from './outbox.js';
@@ -30,7 +31,11 @@ export class PeerMessages {
   readonly appendTimes: AppendTimes;
   readonly #parts: PeerMessagesParts;
   readonly #heartbeats: HeartbeatTimes;
-  readonly #outbox = new Outbox((message) => this.#send(message));
+  readonly #notices = new CommitNotices(
+    (message) => this.#send(message),
+    () => this.#parts.world.nowMs(),
+  );
+  readonly #outbox = new Outbox((message) => this.#notices.add(message));
   #ended = false;
 
   constructor(parts: PeerMessagesParts) {
@@ -47,6 +52,7 @@ export class PeerMessages {
       log.warn(fault, { 'local-member-id': idToHex(memberId), from: idToHex(message.from), to: idToHex(message.to) });
       return false;
     }
+    this.#notices.received(message);
     if (message.type === messageType.app) counters.appendsReceived++;
     else if (message.type === messageType.appResp && !message.reject)
       this.appendTimes.answered(message.from, message.index);
@@ -61,10 +67,17 @@ export class PeerMessages {
   /** Sends the messages that were held back. */
   flush(): void {
     this.#outbox.flush();
+    this.#notices.release();
+  }
+
+  /** When `flush` must be called even if nothing else happens, or `Infinity`. */
+  get dueMs(): number {
+    return this.#ended ? Number.POSITIVE_INFINITY : this.#notices.dueMs;
   }
 
   /** Called when the leader has changed. Messages of the previous one are no longer timed. */
   leaderChanged(): void {
+    this.#notices.leaderChanged();
     this.#heartbeats.reset();
     this.appendTimes.reset();
   }

@@ -6,6 +6,7 @@
 import type { Outcome } from '../apply/outcome.js';
 import { SerialMap } from '../base/serial-map.js';
 import type { ErrorName } from '../wire/errors.js';
+import type { InFlight } from './admission.js';
 import type { ProposalWaiter } from './front.js';
 
 class Pending {
@@ -13,6 +14,8 @@ class Pending {
     readonly id: number,
     readonly waiter: ProposalWaiter,
     readonly startedMs: number,
+    readonly inFlight: InFlight | undefined,
+    readonly bytes: number,
   ) {}
 }
 
@@ -29,8 +32,16 @@ export class Proposals {
     return this.#pending.size;
   }
 
-  wait(id: number, waiter: ProposalWaiter, nowMs: number): void {
-    this.#pending.add(id, new Pending(id, waiter, nowMs));
+  /** The request's `bytes` count in `inFlight` until it has ended. */
+  wait(id: number, waiter: ProposalWaiter, nowMs: number, inFlight?: InFlight, bytes = 0): void {
+    inFlight?.add(bytes);
+    this.#pending.add(id, new Pending(id, waiter, nowMs, inFlight, bytes));
+  }
+
+  #take(id: number, isApplied = false): Pending | undefined {
+    const pending = this.#pending.take(id);
+    pending?.inFlight?.remove(pending.bytes, isApplied);
+    return pending;
   }
 
   /**
@@ -44,14 +55,14 @@ export class Proposals {
 
   /** Delivers the outcome. Returns when the proposal began, or -1 if it has no waiter. */
   applied(id: number, outcome: Outcome): number {
-    const pending = this.#pending.take(id);
+    const pending = this.#take(id, true);
     if (pending === undefined) return -1;
     pending.waiter.applied(outcome);
     return pending.startedMs;
   }
 
   failed(id: number, error: ErrorName): void {
-    const pending = this.#pending.take(id);
+    const pending = this.#take(id);
     if (pending === undefined) return;
     this.failedTotal++;
     pending.waiter.failed(error);
@@ -71,7 +82,7 @@ export class Proposals {
   /** Drops the proposals whose clients have gone. Returns how many there were. */
   dropGone(): number {
     const before = this.#pending.size;
-    for (const { id, waiter } of this.#pending.values()) if (waiter.gone?.() === true) this.#pending.take(id);
+    for (const { id, waiter } of this.#pending.values()) if (waiter.gone?.() === true) this.#take(id);
     return before - this.#pending.size;
   }
 

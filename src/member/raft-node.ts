@@ -6,6 +6,7 @@ import { defaults } from '../raft/config.js';
 import type { RaftLogger } from '../raft/logger.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
 import { RawNode } from '../raft/raw-node.js';
+import { inFlightBytesMax } from './admission.js';
 import type { MemberOptions } from './options.js';
 import type { World } from './world.js';
 
@@ -15,9 +16,10 @@ import type { World } from './world.js';
  */
 const inflightBytesMax = 64 << 20;
 /**
- * Limit on the payload bytes of uncommitted entries. Proposals beyond it wait, and fail when their request times out.
+ * Limit on the payload bytes of uncommitted entries. It leaves room for all that five members admit, because raft drops
+ * a forwarded proposal beyond it, and its client would wait for a timeout.
  */
-const uncommittedBytesMax = 256 << 20;
+const uncommittedBytesMax = 5 * inFlightBytesMax;
 
 export interface RaftNodeParts {
   readonly storage: MemoryStorage;

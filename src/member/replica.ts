@@ -17,9 +17,9 @@ import type { MembershipBook } from '../cluster/book.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
 import { localAppendThread, localApplyThread } from '../raft/message.js';
 import type { RawNode } from '../raft/raw-node.js';
-import type { ErrorName } from '../wire/errors.js';
 import type { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { type ConfChange, type HardState, type Message, messageType, type Snapshot } from '../wire/raftpb/types.js';
+import { Admission } from './admission.js';
 import type { AppendTimes } from './append-times.js';
 import { AppliedWaits } from './applied-waits.js';
 import type { Applier } from './applier.js';
@@ -27,7 +27,7 @@ import { ApplyTimes } from './apply-times.js';
 import { CommittedEntries } from './committed-entries.js';
 import { ConfChangeProposals } from './conf-change-proposals.js';
 import type { Departure } from './departure.js';
-import { type MemberFront, type ProposalWaiter, type ReadWaiter, type RequestField, requestField } from './front.js';
+import type { MemberFront, ProposalWaiter, ReadWaiter, RequestField } from './front.js';
 import { KnownLeader } from './known-leader.js';
 import { LogWriter } from './log-writer.js';
 import { requestTimeoutMsOf } from './options.js';
@@ -43,10 +43,6 @@ import { timeoutCause } from './timeout-cause.js';
 import { TracedProposal } from './traced-proposal.js';
 import type { World } from './world.js';
 
-/** Committed entries that may wait to be applied before new requests are refused. Source: etcd `maxGapBetweenApplyAndCommitIndex`. */
-const applyGapMax = 5000;
-/** The same limit for urgent requests, if the feature gate PriorityRequest is on. Source: etcd `maxPriorityGap`. */
-const urgentApplyGapMax = 10_000;
 /** No request has this id. */
 const noRequest = -1;
 
@@ -58,7 +54,7 @@ export interface ReplicaConfig {
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly maxRequestBytes: number;
-  readonly priorityRequests: boolean;
+  readonly bufferScale: number;
 }
 
 export interface ReplicaParts {
@@ -98,6 +94,7 @@ export class Replica implements MemberFront {
   readonly #node: RawNode;
   readonly #reads: ReadIndexing;
   readonly #appliedWaits: AppliedWaits = new AppliedWaits(this);
+  readonly #admission: Admission;
   readonly #proposals: Proposals;
   readonly #confChanges: ConfChangeProposals;
   readonly #requestTimeoutMs: number;
@@ -125,6 +122,7 @@ export class Replica implements MemberFront {
     this.#world = parts.world;
     this.#node = parts.node;
     this.#requestTimeoutMs = requestTimeoutMsOf(config.electionMs);
+    this.#admission = new Admission({ bufferScale: config.bufferScale, requestTimeoutMs: this.#requestTimeoutMs });
     this.#proposals = new Proposals(this.#requestTimeoutMs);
     const { log, counters, ids, node } = parts;
     const nowMs = () => parts.world.nowMs();
@@ -219,6 +217,11 @@ export class Replica implements MemberFront {
     return this.#entries.deliveringMs;
   }
 
+  /** When a turn must end, so that messages that were held back are sent. `Infinity` if there are none. */
+  get messagesDueMs(): number {
+    return this.#peerMessages.dueMs;
+  }
+
   /** How long entries take to reach the followers and a quorum. */
   get appendTimes(): AppendTimes {
     return this.#peerMessages.appendTimes;
@@ -257,9 +260,9 @@ export class Replica implements MemberFront {
       if (id !== noRequest) traced.sent();
       return id;
     }
-    const refusal = this.#refusal(field);
-    if (refusal !== undefined) {
-      waiter.failed(refusal);
+    const inFlight = this.#admission.admit(field, this.#committed - this.applied);
+    if (this.#stopped || inFlight === undefined) {
+      waiter.failed(this.#stopped ? 'stopped' : 'tooManyRequests');
       return noRequest;
     }
     const id = this.#parts.ids.next();
@@ -268,7 +271,7 @@ export class Replica implements MemberFront {
       waiter.failed('requestTooLarge');
       return noRequest;
     }
-    this.#proposals.wait(id, waiter, this.#world.nowMs());
+    this.#proposals.wait(id, waiter, this.#world.nowMs(), inFlight, end - start);
     return id;
   }
 
@@ -280,14 +283,6 @@ export class Replica implements MemberFront {
     if (!this.isLeader) return waiter.failed('notLeader');
     const id = this.propose(field, bytes, 0, bytes.length, waiter);
     if (id !== noRequest) this.#batch.forLeader(id);
-  }
-
-  #refusal(field: RequestField): ErrorName | undefined {
-    if (this.#stopped) return 'stopped';
-    const gap = this.#committed - this.applied;
-    if (gap <= applyGapMax) return undefined;
-    const isUrgent = this.#config.priorityRequests && field === requestField.leaseRevoke;
-    return isUrgent && gap <= urgentApplyGapMax ? undefined : 'tooManyRequests';
   }
 
   /** Confirms once everything that is known to be committed now is applied. Fails after one second, as in etcd. */
@@ -370,6 +365,7 @@ export class Replica implements MemberFront {
     this.#node.tick();
     const now = this.#world.nowMs();
     this.#expire(now);
+    this.#admission.tick(now);
     this.#reads.tick(now, this.leader !== noMember);
     this.endTurn();
     this.#parts.committer.tick(now);

@@ -136,7 +136,7 @@ export class Server {
     member.endTurn();
     if (hub.isBehind) this.#chores.wake(this.#catchUp);
     if (this.#compaction.isDue) this.#chores.wake(this.#compaction);
-    return this.#chores.busy || member.isApplying || restoring.wantsStep;
+    return this.#chores.busy || member.isApplying || restoring.wantsStep || member.messagesDueMs < Infinity;
   }
 
   /**
@@ -147,7 +147,8 @@ export class Server {
     const { member, restoring } = this.assembled;
     // All writes wait for applying, so it does not queue with the other tasks.
     const isApplying = member.applyMore();
-    const restMs = this.#chores.run(member.nowMs());
+    const nowMs = member.nowMs();
+    const restMs = Math.min(this.#chores.run(nowMs), Math.max(0, member.messagesDueMs - nowMs));
     return isApplying || restoring.wantsStep ? 0 : restMs;
   }
 

@@ -8,12 +8,13 @@ import type { Session } from './session.js';
 
 export type Identity = Pick<ChannelOptions, 'user' | 'password' | 'authToken'>;
 
-export async function openChannel(session: Session): Promise<Channel> {
+/** `identity` takes the place of the user that the flags name. */
+export async function openChannel(session: Session, identity?: Identity): Promise<Channel> {
   const options: ChannelOptions = {
     endpoints: await endpointsOf(session),
     order: 'given',
     ...securityOf(session),
-    ...(await session.identity()),
+    ...(identity ?? (await session.identity())),
     // An unreachable cluster is reported when the command has no time left, because it may only be restarting.
     dialTimeoutMs: Math.max(session.durationMs('dial-timeout'), session.durationMs('command-timeout')),
     keepaliveTimeMs: session.durationMs('keepalive-time'),

@@ -6,11 +6,10 @@ import type { DataDirLock } from '../disk/data-dir-lock.js';
 import { diskStorage } from '../disk/disk-storage.js';
 import { memoryStorage, type Storage } from '../disk/storage.js';
 import { memberDefaults, requestDefaults, requestTimeoutMsOf } from '../member/options.js';
-import type { SecureDialing } from '../net/secure-dialing.js';
 import type { Server } from '../server/server.js';
 import { tokensOf } from './auth-token.js';
 import { bcryptCosts } from './bcrypt-passwords.js';
-import { bootstrapCluster } from './bootstrap.js';
+import { type BootstrapContext, bootstrapCluster } from './bootstrap.js';
 import type { EmbeddedMember } from './embed.js';
 import { defaultClientUrls, type EmbedOptions, readOptions } from './embed-options.js';
 import { type Host, startHost } from './host.js';
@@ -34,7 +33,7 @@ export async function startEmbedded(
   const urls = listenClientUrls.split(',');
   const peerUrls = advertisePeerUrls.split(',');
   const { electionMs, learnersMax } = { ...memberDefaults, ...options.member };
-  const bootstrap = (dialing: SecureDialing) =>
+  const bootstrap = (context: BootstrapContext) =>
     bootstrapCluster({
       name,
       initialCluster: options.initialCluster ?? peerUrls.map((url) => `${name}=${url}`).join(),
@@ -45,7 +44,7 @@ export async function startEmbedded(
       learnersMax,
       requestTimeoutMs: requestTimeoutMsOf(electionMs),
       log,
-      dialing,
+      ...context,
     });
   let lock: DataDirLock | undefined;
   const open = async (identity: () => Promise<Storage['identity']>): Promise<Storage> => {

@@ -46,6 +46,8 @@ export class Ports {
   readonly #client: Listener;
   readonly #clientHttp: Listener;
   readonly #metrics: Listener;
+  #servePeers: Http1Serve | undefined;
+  #serveMetrics: Serve | undefined;
   readonly peerPlaces: ListenPlace[] = [];
   readonly clientPlaces: ListenPlace[] = [];
   readonly clientHttpPlaces: ListenPlace[] = [];
@@ -90,13 +92,21 @@ export class Ports {
     for (const url of listenMetricsUrls) await this.#metrics.listen({ url, tls: isSecure(url) ? client : undefined });
   }
 
+  /** A later call replaces `serve`, because a member without data answers before there is a server. */
   servePeers(serve: Http1Serve): void {
+    const isFirst = this.#servePeers === undefined;
+    this.#servePeers = serve;
+    if (!isFirst) return;
     const limits = { ...this.#limits, requestTimeoutMs: peerSilenceMs, renewsTimeout: true, idleMs: peerSilenceMs };
-    this.#peer.serve({ http1: new Http1Server(serve, limits, this.#turn) });
+    const latest: Http1Serve = (exchange) => (this.#servePeers ?? serve)(exchange);
+    this.#peer.serve({ http1: new Http1Server(latest, limits, this.#turn) });
   }
 
+  /** See `servePeers`. */
   serveMetrics(serve: Serve): void {
-    this.#metrics.serve({ http1: this.#http1(serve) });
+    const isFirst = this.#serveMetrics === undefined;
+    this.#serveMetrics = serve;
+    if (isFirst) this.#metrics.serve({ http1: this.#http1((exchange) => (this.#serveMetrics ?? serve)(exchange)) });
   }
 
   serveClients({ grpc, http }: Server): void {

@@ -6,7 +6,7 @@ import { parseJson } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
 import type { RunningCluster } from '../cluster/joining.js';
 import { membersOfJson } from '../cluster/member.js';
-import { type AskOptions, get } from './ask.js';
+import { type Answer, type AskOptions, get } from './ask.js';
 
 /** etcd's timeout for a request for the list of members. */
 export const membersTimeoutMs = 10_000;
@@ -32,7 +32,11 @@ export async function askForMembers(
 
 /** Rejects if the member does not answer. */
 export async function clusterAt(url: string, ask: AskOptions): Promise<Parsed<RunningCluster>> {
-  const { headers, body } = await get(url, '/members', ask);
+  return clusterIn(await get(url, '/members', ask));
+}
+
+/** Reads an answer to `GET /members`. */
+export function clusterIn({ headers, body }: Answer): Parsed<RunningCluster> {
   const members = membersOfJson(parseJson(body));
   const id = idFromHex(String(headers['x-etcd-cluster-id'] ?? ''));
   if (members === undefined) return refused('failed to unmarshal cluster response');

@@ -1,0 +1,44 @@
+/** Options for a member that replaces itself after it has lost its data. */
+import { boolean, text } from './kinds.js';
+import { option } from './option.js';
+
+type Chosen = { readonly [Name in keyof typeof replacement]: (typeof replacement)[Name]['fallback'] };
+
+export const replacement = {
+  replaceLostMember: option(
+    'replace-lost-member',
+    false,
+    boolean,
+    'If this member has no data but its cluster runs, remove the old member, join as a learner, and become a voter.',
+  ),
+  rejoinAfterRemoval: option(
+    'rejoin-after-removal',
+    false,
+    boolean,
+    'If this member starts with the data of a removed member, set that aside and join again. Needs --replace-lost-member.',
+  ),
+  replaceUser: option('replace-user', 'root', text, 'User with the role root as whom this member replaces itself.'),
+  replacePasswordFile: option('replace-password-file', '', text, 'File with the password of that user.'),
+  replaceCertFile: option(
+    'replace-cert-file',
+    '',
+    text,
+    'Client certificate with which this member replaces itself. By default --client-cert-file, or else --cert-file.',
+  ),
+  replaceKeyFile: option('replace-key-file', '', text, 'Private key of that certificate.'),
+  replaceTrustedCaFile: option(
+    'replace-trusted-ca-file',
+    '',
+    text,
+    "CA certificates for verifying the other members' client ports. By default --trusted-ca-file.",
+  ),
+};
+
+export function* replacementFaults(config: Chosen): Generator<string, undefined> {
+  if (config.rejoinAfterRemoval && !config.replaceLostMember)
+    yield '--rejoin-after-removal needs --replace-lost-member';
+  if ((config.replaceCertFile === '') !== (config.replaceKeyFile === ''))
+    yield '--replace-cert-file and --replace-key-file must be given together';
+  if (config.replacePasswordFile !== '' && config.replaceUser === '')
+    yield '--replace-password-file needs a name in --replace-user';
+}

@@ -1,0 +1,82 @@
+// Proves: a member without data founds a cluster only on what the others have said, never on their silence.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ClusterId, MemberId } from '../base/ids.js';
+import { foundedBy, judgeFirstStart, lostMajority, type PeerState } from './first-start.js';
+import { joiningMembers } from './initial.js';
+import type { Member } from './member.js';
+
+function namedAs(names: string) {
+  const initialCluster = [...names].map((name) => `${name}=http://${name}:2380`).join();
+  const named = joiningMembers({ name: 'a', initialCluster, token: 't' });
+  ok(named.ok);
+  return named.value;
+}
+
+const three = namedAs('abc');
+const empty: PeerState = { kind: 'empty', founds: foundedBy(three) };
+const started = (member: Member): Member => ({ ...member, clientUrls: [`http://${member.name}:2379`] });
+
+/** A member of the cluster of three, which has seen `names` run. */
+function knowing(names: string, isCurrent = false, change = (member: Member) => member): PeerState {
+  const members = three.members.map((member) => change(names.includes(member.name) ? started(member) : member));
+  return { kind: 'running', cluster: { id: foundedBy(three), members }, isCurrent };
+}
+
+/** The verdicts for member `a`, without and with `--replace-lost-member`. */
+function verdicts(said: Record<string, PeerState>, named = three, mayFound = true): string[] {
+  const answers = new Map<Member, PeerState>();
+  for (const member of named.members) {
+    const state = said[member.name];
+    if (state !== undefined) answers.set(member, state);
+  }
+  return [false, true].map((replaces) => judgeFirstStart({ ...named, mayFound, replaces }, answers).kind);
+}
+
+const changeA = (fields: Partial<Member>) => (member: Member) =>
+  member.name === 'a' ? { ...member, ...fields } : member;
+const otherId = 7n as MemberId;
+
+const cases: readonly (readonly [string, Record<string, PeerState>, string, string])[] = [
+  ['nobody answers', {}, 'wait', 'wait'],
+  ['all are empty', { b: empty, c: empty }, 'found', 'found'],
+  ['a majority is empty', { b: empty }, 'found', 'wait'],
+  ['a majority has seen nobody run', { b: knowing('') }, 'found', 'wait'],
+  ['one knows it', { b: empty, c: knowing('abc') }, 'lost', 'lost'],
+  ['one knows it, and a stale one does not', { b: knowing('bc'), c: knowing('abc') }, 'lost', 'lost'],
+  ['only a list that may be stale lacks it', { b: knowing('bc') }, 'wait', 'wait'],
+  ['a current list lacks it', { b: knowing('bc', true) }, 'found', 'found'],
+  ['all lists lack it', { b: knowing('b'), c: empty }, 'found', 'found'],
+  ['it has run under a later id', { b: knowing('abc', false, changeA({ id: otherId })) }, 'lost', 'lost'],
+  ['it was added as a voter', { b: knowing('bc', true, changeA({ id: otherId })) }, 'found', 'join'],
+  ['it is a learner', { b: knowing('bc', true, changeA({ id: otherId, isLearner: true })) }, 'found', 'outside'],
+  ['it has run at another URL', { b: knowing('abc', true, changeA({ id: otherId, peerUrls: [] })) }, 'found', 'lost'],
+  ['one would found another cluster', { b: empty, c: { kind: 'empty', founds: 1n as ClusterId } }, 'found', 'wait'],
+];
+
+for (const [name, said, ...expected] of cases) test(name, () => deepEqual(verdicts(said), expected));
+
+test('a member that is alone founds its cluster, and two of five do not', () => {
+  deepEqual(verdicts({}, namedAs('a')), ['found', 'found']);
+  deepEqual(verdicts({ b: empty }, namedAs('abcde')), ['wait', 'wait']);
+});
+
+test('a founder whose flags have grown since joins under its id', () => {
+  equal(verdicts({ b: knowing('bc', true) }, namedAs('abcde'))[1], 'join');
+});
+
+test('a member that only joins never founds', () => {
+  equal(verdicts({ b: empty, c: empty }, three, false)[1], 'wait');
+});
+
+test('lost data is hopeless only if the rest is no quorum', () => {
+  const lostOf = (names: string, lost: string) => {
+    const members = namedAs(names).members.map(started);
+    return lostMajority(
+      members,
+      members.filter(({ name }) => lost.includes(name)),
+    )?.length;
+  };
+  deepEqual([lostOf('abc', 'a'), lostOf('abc', 'ab'), lostOf('ab', 'a')], [undefined, 2, 1]);
+  deepEqual([lostOf('abcde', 'ab'), lostOf('abcde', 'abc')], [undefined, 3]);
+});

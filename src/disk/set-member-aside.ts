@@ -1,0 +1,56 @@
+/**
+ * Moves a member's log and values to `member/replaced`, so that its next start finds no data. Only the latest such
+ * folder is kept.
+ *
+ * The folder is filled under the name `member/replacing`. A start that finds that name finishes the move first, so a
+ * kill never leaves half of the data in use.
+ */
+import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { makeDurableFolders } from './make-folders.js';
+import { logFolderOf, snapFolderOf } from './member-folders.js';
+import { codeOf, renameNow, syncFolderNow } from './platform.js';
+
+export interface MemberFolders {
+  readonly dataDir: string;
+  /** Empty: inside the data directory. */
+  readonly walDir: string;
+}
+
+/** What belongs to the directory and not to the member. `wal` and `snap` may be mount points, so they are only emptied. */
+const staying = new Set(['pid', 'lock', 'format', 'reserve', 'wal', 'snap', 'replaced', 'replacing', 'lost+found']);
+
+/** The directory must be locked, and its storage closed. Returns where the data is now. */
+export function setMemberAside(folders: MemberFolders): string {
+  const member = join(folders.dataDir, 'member');
+  const [unfinished, finished] = [join(member, 'replacing'), join(member, 'replaced')];
+  makeDurableFolders(unfinished);
+  // The log goes first, and from its start, because a server refuses what is left after each of these steps.
+  move(logFolderOf(folders), join(unfinished, 'wal'), (name) => name.endsWith('.wal'));
+  move(snapFolderOf(folders.dataDir), join(unfinished, 'snap'), (name) => name !== 'lost+found');
+  move(member, unfinished, (name) => !staying.has(name));
+  rmSync(finished, { recursive: true, force: true });
+  renameNow(unfinished, finished);
+  syncFolderNow(member);
+  return finished;
+}
+
+export function finishSettingAside(folders: MemberFolders): void {
+  if (existsSync(join(folders.dataDir, 'member', 'replacing'))) setMemberAside(folders);
+}
+
+function move(from: string, to: string, isMoved: (name: string) => boolean): void {
+  if (!existsSync(from)) return;
+  makeDurableFolders(to);
+  for (const name of readdirSync(from).filter(isMoved).sort()) {
+    try {
+      renameNow(join(from, name), join(to, name));
+    } catch (cause) {
+      if (codeOf(cause) !== 'EXDEV') throw cause;
+      cpSync(join(from, name), join(to, name), { recursive: true });
+      rmSync(join(from, name), { recursive: true });
+    }
+  }
+  syncFolderNow(to);
+  syncFolderNow(from);
+}

@@ -1,0 +1,212 @@
+// @ts-check
+// Proves: a member that has lost its disk never votes under its old id. With --replace-lost-member it replaces itself,
+// also when it is killed on the way, with users and TLS, and among Go members. New clusters start in any order.
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
+import { existsSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Certificates } from '../harness/certificates.js';
+import { startCluster } from '../harness/cluster.js';
+import { Member } from '../harness/member.js';
+import { pageOf } from '../harness/page.js';
+import { tempDir } from '../harness/scope.js';
+import { waitFor } from '../harness/wait.js';
+
+/** @import { Etcd } from '../../dist/client/index.js' */
+/** @import { Scope } from '../harness/scope.js' */
+/** @typedef {[Member, Member, Member]} Three */
+
+const replacing = ['--replace-lost-member'];
+const waiting = 'waits for the others to say whether it has run before';
+const promoted = 'promoted this member';
+
+/** @param {Member} member */
+async function loseDisk(member) {
+  await member.stop('SIGKILL');
+  rmSync(member.dataDir, { recursive: true });
+}
+
+/**
+ * @param {Member} member
+ * @param {string} text
+ */
+const untilSaid = ({ process }, text) =>
+  waitFor(`the line "${text}"`, () => {
+    if (process?.stderr.includes(text)) return true;
+    if (!process?.isRunning) throw new Error(`the member ended before "${text}":\n${process?.tail}`);
+    return false;
+  });
+
+/**
+ * @param {Member} member
+ * @param {RegExp} text
+ */
+async function checkRefused({ process }, text) {
+  equal(await process?.exited, 1);
+  match(process?.stderr ?? '', text);
+}
+
+/** @param {Etcd} etcd */
+async function idsOf(etcd) {
+  const members = await etcd.cluster.members({ serializable: true });
+  return Object.fromEntries(members.map(({ name, id, isLearner }) => [name, isLearner ? 'learner' : id]));
+}
+
+/**
+ * Waits until `member` votes under another id than before, and checks that the others have kept theirs.
+ *
+ * @param {Member} member
+ * @param {Etcd} etcd A client of that member.
+ * @param {Record<string, unknown>} before
+ */
+async function checkReplaced(member, etcd, before) {
+  await untilSaid(member, 'ready to serve client requests');
+  await waitFor('a vote', () => pageOf(member.metricsPort, '/readyz', 60_000));
+  const now = await idsOf(etcd);
+  notEqual(now[member.name], before[member.name]);
+  deepEqual({ ...now, [member.name]: 0 }, { ...before, [member.name]: 0 });
+  ok(await etcd.get('kept'));
+}
+
+/**
+ * @param {Scope} scope
+ * @param {Parameters<typeof startCluster>[1]} [options]
+ */
+async function startWithData(scope, options) {
+  const members = /** @type {Three} */ ((await startCluster(scope, options)).members);
+  const etcd = members[0].connect();
+  await etcd.put('kept', 'yes');
+  // Afterwards, each member knows that all have run.
+  for (const member of members) await member.connect().get('kept');
+  return { members, etcd, before: await idsOf(etcd) };
+}
+
+/**
+ * @param {Scope} scope
+ * @param {string[]} flags
+ */
+async function notStarted(scope, flags) {
+  const members = [];
+  for (const name of ['a', 'b', 'c']) members.push(await Member.create(scope, { name, flags }));
+  const initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
+  for (const member of members) member.initialCluster = initialCluster;
+  return /** @type {Three} */ (members);
+}
+
+test('two of three found a cluster, and the third joins later', async (t) => {
+  const [a, b, c] = await notStarted(t, []);
+  await untilSaid(a.start(), waiting);
+  ok(await pageOf(a.metricsPort, '/livez', 60_000));
+  equal(await pageOf(a.metricsPort, '/readyz', 60_000), undefined);
+  await Promise.all([b.start().ready(), a.ready()]);
+  await c.start().ready();
+});
+
+test('with the flag, a new cluster waits for all its members', async (t) => {
+  const members = await notStarted(t, replacing);
+  const [a, b, c] = members;
+  await Promise.all([a, b].map((member) => untilSaid(member.start(), waiting)));
+  c.start();
+  await Promise.all(members.map((member) => member.ready()));
+  for (const { process } of members) ok(!process?.stderr.includes('as a learner'));
+});
+
+test('while the others are silent, a lost member waits, and is refused when one answers', async (t) => {
+  const { members } = await startWithData(t);
+  const [a, b, c] = members;
+  await a.stop();
+  b.pause();
+  await loseDisk(c);
+  await untilSaid(c.start(), waiting);
+  ok(!c.process?.stderr.includes('starting local member'));
+  b.resume();
+  await checkRefused(c, /has already been bootstrapped/);
+  c.flags = ['--initial-cluster-state=existing'];
+  await checkRefused(c.start(), /has already been bootstrapped/);
+});
+
+test('a replacement survives a kill at each step, and a second loss of the disk', async (t) => {
+  const { members, etcd } = await startWithData(t, { flags: replacing });
+  const [, , lost] = members;
+  const steps = ['replaces itself', 'removed the member', 'as a learner', 'starting local member', 'published local'];
+  for (const [step, losesAgain] of [...steps.map((step) => [step, false]), ['published local', true]]) {
+    const before = await idsOf(etcd);
+    await loseDisk(lost);
+    await untilSaid(lost.start(), String(step));
+    await (losesAgain ? loseDisk(lost) : lost.stop('SIGKILL'));
+    await checkReplaced(lost.start(), lost.connect(), before);
+    await waitFor('the others to know it', async () => typeof (await idsOf(etcd))[lost.name] === 'bigint');
+  }
+});
+
+test('two lost members of three wait while the third is down, and are refused when it is back', async (t) => {
+  const { members, before } = await startWithData(t, { flags: replacing });
+  const [kept, ...lost] = members;
+  await kept.stop('SIGKILL');
+  for (const member of lost) await loseDisk(member);
+  await Promise.all(lost.map((member) => untilSaid(member.start(), waiting)));
+  kept.start();
+  for (const member of lost) await checkRefused(member, /without m\d and m\d, whose data is lost/);
+  const listed = await pageOf(kept.peerPort, '/members', 60_000);
+  for (const id of Object.values(before)) ok(listed?.includes(`"id":${id},`));
+});
+
+test('two lost members of five replace themselves at once', async (t) => {
+  const { members, etcd } = await startWithData(t, { programs: Array(5).fill('quorate'), flags: replacing });
+  const lost = members.slice(3);
+  for (const member of lost) await loseDisk(member);
+  await Promise.all(lost.map((member) => untilSaid(member.start(), promoted)));
+  await etcd.get('kept');
+  equal(Object.values(await idsOf(etcd)).filter((id) => id !== 'learner').length, 5);
+});
+
+for (const program of ['quorate', 'etcd']) {
+  test(`among members of ${program} with TLS and users, it needs a password or a certificate of root`, async (t) => {
+    const certificates = new Certificates(tempDir(t));
+    const { members, etcd } = await startWithData(t, { programs: [program, program, 'quorate'], certificates });
+    const [first, , lost] = members;
+    await etcd.auth.addUser('root', 'secret');
+    await etcd.auth.grantRole('root', 'root');
+    await etcd.auth.enable();
+    const asRoot = { auth: { user: 'root', password: 'secret' } };
+    const passwordFile = join(tempDir(t), 'password');
+    const withPassword = [...replacing, `--replace-password-file=${passwordFile}`];
+    const root = certificates.issue('root');
+    const withCertificate = [...replacing, `--replace-cert-file=${root}.crt`, `--replace-key-file=${root}.key`];
+
+    const before = await idsOf(first.connect(asRoot));
+    await loseDisk(lost);
+    writeFileSync(passwordFile, 'wrong');
+    for (const flags of [replacing, withPassword]) {
+      lost.flags = flags;
+      await checkRefused(lost.start(), /may not change the members of its cluster \(etcdserver: /);
+    }
+    deepEqual(await idsOf(first.connect(asRoot)), before);
+
+    writeFileSync(passwordFile, '\ufeffsecret\r\n');
+    await checkReplaced(lost.start(), lost.connect(asRoot), before);
+    ok(!lost.process?.stderr.includes('secret'));
+
+    const between = await idsOf(lost.connect(asRoot));
+    await loseDisk(lost);
+    lost.flags = withCertificate;
+    await checkReplaced(lost.start(), lost.connect(asRoot), between);
+  });
+}
+
+test('a removed member stays out, unless it is told to join again', async (t) => {
+  const { members, etcd, before } = await startWithData(t, { flags: replacing });
+  const [, , removed] = members;
+  await removed.stop();
+  const id = /** @type {bigint} */ (before[removed.name]);
+  await waitFor('the removal', () =>
+    etcd.cluster.remove(id).then(
+      () => true,
+      () => false,
+    ),
+  );
+  equal(await removed.start().process?.exited, 0);
+  removed.flags = [...replacing, '--rejoin-after-removal'];
+  await checkReplaced(removed.start(), removed.connect(), before);
+  ok(existsSync(join(removed.dataDir, 'member', 'replaced', 'wal')));
+});

@@ -91,6 +91,12 @@ export const suites = [
     proves: 'mount points, links, shared volumes and full disks lose nothing',
   },
   {
+    name: 'replacement',
+    args: nodeTest('tests/e2e/replacement.test.js'),
+    needs: ['go'],
+    proves: 'a member that has lost its disk replaces itself or is refused, and new clusters start in any order',
+  },
+  {
     name: 'in-place',
     args: nodeTest('tests/e2e/in-place.test.js'),
     needs: ['go'],

@@ -26,7 +26,7 @@ import { Turn } from '../net/turn.js';
 import { Server, type ServerOptions } from '../server/server.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import { type Beginnings, beginningsOf, isEmpty } from './beginnings.js';
-import type { Bootstrap } from './bootstrap.js';
+import type { Bootstrap, BootstrapContext } from './bootstrap.js';
 import { warnOfCopy } from './copied-directory.js';
 import { Loop } from './loop.js';
 import { type MemberUrls, Milestones } from './milestones.js';
@@ -61,7 +61,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   /** Continue as a cluster of one, whatever members the log names. */
   readonly forceNewCluster?: boolean;
   /** Finds out who this member and the others are. Called only if the log does not say. */
-  bootstrap(dialing: SecureDialing): Promise<Bootstrap>;
+  bootstrap(context: BootstrapContext): Promise<Bootstrap>;
   /** Opens the log and the values. `identity` is called only if they have to be created. */
   openStorage(identity: () => Promise<Identity>): Promise<Storage>;
 }
@@ -104,7 +104,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   });
   try {
     await ports.bind(options.urls, options.tls);
-    const bootstrap = once(() => options.bootstrap(dialing));
+    const bootstrap = once(() => options.bootstrap({ dialing, ports, logged: storage?.identity }));
     storage = await options.openStorage(async () => (await bootstrap()).identity);
     const { forceNewCluster = false, urls } = options;
     const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir };

@@ -7,12 +7,14 @@ import { clustering } from './options-clustering.js';
 import { member } from './options-member.js';
 import { features, logging, monitoring, recovery, tracing, unsafe } from './options-operation.js';
 import { proxy } from './options-proxy.js';
+import { replacement } from './options-replacement.js';
 import { auth, security } from './options-security.js';
 
 /** Groups for `--help` and `docs/flags.md`. */
 export const optionGroups = {
   Member: member,
   Clustering: clustering,
+  'Replacing a lost member': replacement,
   Proxy: proxy,
   Security: security,
   Auth: auth,
@@ -27,6 +29,7 @@ export const optionGroups = {
 export const options = {
   ...member,
   ...clustering,
+  ...replacement,
   ...proxy,
   ...security,
   ...auth,

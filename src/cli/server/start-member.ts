@@ -10,12 +10,10 @@ import { logFolderOf } from '../../disk/member-folders.js';
 import { logExists } from '../../disk/wal.js';
 import { tokensOf } from '../../host/auth-token.js';
 import { bcryptCosts } from '../../host/bcrypt-passwords.js';
-import { bootstrapCluster } from '../../host/bootstrap.js';
-import { startHost } from '../../host/host.js';
+import { type BootstrapContext, bootstrapCluster } from '../../host/bootstrap.js';
 import { memoryLimitBytes } from '../../host/memory-limit.js';
 import { builtPage } from '../../host/page-files.js';
 import { memberDefaults, requestDefaults, requestTimeoutMsOf } from '../../member/options.js';
-import type { SecureDialing } from '../../net/secure-dialing.js';
 import { keepaliveDefaults } from '../../wire/http2/pings.js';
 import { sourceLine } from '../bundle-lines.js';
 import { autoCompactionOf } from './auto-compaction.js';
@@ -27,6 +25,7 @@ import type { RunningMember } from './launch.js';
 import { localAddressOf } from './local-address.js';
 import { logMemorySizes, memorySizes } from './memory-sizes.js';
 import type { Config } from './options.js';
+import { startConfiguredHost } from './replacement.js';
 import { startFaults } from './start-fault.js';
 import { startFields } from './start-fields.js';
 import { logTls, tlsOf } from './tls.js';
@@ -47,12 +46,13 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   logTls('client', tls.client, log);
   const localAddress = localAddressOf(config, log);
   const tracing = tracingOf(config, log);
-  const host = await startHost(
+  const host = await startConfiguredHost(
+    config,
     {
       member: { ...memberOptions(config), ...sizes.member },
       tokens: tokensOf(config.authToken, log),
       bcryptCost: bcryptCostOf(config.bcryptCost, log),
-      bootstrap: (dialing) => bootstrapOf(config, dialing, log),
+      bootstrap: (context) => bootstrapOf(config, context, log),
       forceNewCluster: config.forceNewCluster,
       localAddress,
       peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
@@ -224,7 +224,7 @@ function memberOptions(config: Config) {
   };
 }
 
-function bootstrapOf(config: Config, dialing: SecureDialing, log: Logger) {
+function bootstrapOf(config: Config, context: BootstrapContext, log: Logger) {
   return bootstrapCluster({
     name: config.name,
     initialCluster: config.initialCluster,
@@ -235,6 +235,6 @@ function bootstrapOf(config: Config, dialing: SecureDialing, log: Logger) {
     learnersMax: config.maxLearners,
     requestTimeoutMs: requestTimeoutMsOf(config.electionTimeoutMs),
     log,
-    dialing,
+    ...context,
   });
 }

@@ -9,6 +9,7 @@ import { parseMemberUrl, splitHostPort } from '../../base/urls.js';
 import { featureEnabled } from './feature-gates.js';
 import type { Note } from './note.js';
 import type { Config } from './options.js';
+import { replacementFaults } from './options-replacement.js';
 
 const electionTimeoutMsMax = 50000;
 const heartbeatsPerElectionMin = 5;
@@ -35,6 +36,7 @@ export function* faultsOf(config: Config, notes: Note[]): Faults {
   yield* featureFaults(config, notes);
   if (config.name === 'default') notes.push({ level: 'warn', msg: defaultName, fields: { name: config.name } });
   yield* tlsFaults(config);
+  yield* replacementFaults(config);
 }
 
 function* bindFaults(config: Config, notes: Note[]): Faults {

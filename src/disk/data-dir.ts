@@ -16,6 +16,7 @@ import { checkFormat } from './data-format.js';
 import { makeDurableFolders, privateMode } from './make-folders.js';
 import { refuseUnfinished } from './new-directory.js';
 import { whyNoLocks } from './platform.js';
+import { isDiskFull } from './space/room.js';
 
 const retryMs = 200;
 const waitMsMax = 10_000;
@@ -71,13 +72,21 @@ function removeFolders(dir: string): void {
 function touch(dir: string): void {
   try {
     makeDurableFolders(dir);
-    const probe = join(dir, '.touch');
-    if (existsSync(probe)) return;
-    writeFileSync(probe, '', { mode: 0o600 });
-    rmSync(probe, { force: true });
+    checkWritable(join(dir, '.touch'));
   } catch (cause) {
     throw new Error(`cannot access data directory: ${faultText(cause)}`, { cause });
   }
+}
+
+function checkWritable(probe: string): void {
+  if (existsSync(probe)) return;
+  try {
+    writeFileSync(probe, '', { mode: 0o600 });
+  } catch (cause) {
+    // A member starts on a full disk, with its reserve.
+    if (!isDiskFull(cause)) throw cause;
+  }
+  rmSync(probe, { force: true });
 }
 
 function warnAboutMode(dir: string, log: Logger): void {

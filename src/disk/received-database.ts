@@ -12,18 +12,24 @@ import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
 import { faultText } from '../base/fault.js';
+import { printBytes } from '../base/go-text.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
 import { DatabaseJudge } from '../member/snapshot/database-judge.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
 import { rename, syncFile, syncFolder } from './platform.js';
+import { noSpaceError, type Room, writeFullyNow } from './space/room.js';
 import type { DatabaseIntake } from './storage.js';
+import { writeFully } from './values/write-blocks.js';
 
 type Callback = (failed: string | undefined) => void;
 
 /** Bytes to check per turn, which takes a few milliseconds. */
 const judgeBytes = 1 << 20;
+
+/** The free space is checked after this many bytes. */
+const checkBytes = 1 << 20;
 
 let databaseCount = 0;
 
@@ -37,8 +43,12 @@ export class ReceivedDatabase implements DatabaseIntake {
   /** Opened by the first step. Undefined again once it is closed. */
   #file: FileHandle | undefined;
   #busy = false;
+  readonly #room: Room | undefined;
+  #sizeBytes = 0;
+  #checkedBytes = 0;
 
-  constructor(directory: string, index: number, counters: DiskCounters) {
+  constructor(directory: string, index: number, counters: DiskCounters, room?: Room) {
+    this.#room = room;
     this.#directory = directory;
     this.#index = index;
     this.#path = join(directory, snapDbName(index));
@@ -50,13 +60,32 @@ export class ReceivedDatabase implements DatabaseIntake {
   write(piece: Bytes, written: Callback): void {
     this.#step(async () => {
       this.#file ??= await open(this.#unfinished, 'w', 0o600);
-      await this.#file.writeFile(piece);
+      await this.#append(this.#file.fd, piece);
+      if (this.#sizeBytes - this.#checkedBytes >= checkBytes) this.#checkRoom();
     }, written);
+  }
+
+  async #append(file: number, piece: Bytes): Promise<void> {
+    try {
+      await writeFully(file, piece, this.#sizeBytes);
+    } catch (cause) {
+      if (this.#room === undefined) throw cause;
+      this.#room.repeatOptional(cause, piece.length, () => writeFullyNow(file, piece, this.#sizeBytes));
+    }
+    this.#sizeBytes += piece.length;
+  }
+
+  /** The import needs as much space again, and cannot be given up once the log begins at the snapshot. */
+  #checkRoom(): void {
+    this.#checkedBytes = this.#sizeBytes;
+    if (this.#room === undefined || this.#room.spareBytes() >= this.#sizeBytes) return;
+    throw noSpaceError(`the snapshot needs more than ${printBytes(2 * this.#sizeBytes)} in ${this.#directory}`);
   }
 
   finish(kept: Callback): void {
     this.#step(async () => {
       this.#file ??= await open(this.#unfinished, 'w', 0o600);
+      this.#checkRoom();
       const syncedMs = performance.now();
       await syncFile(this.#file.fd);
       this.#counters.snapDbFsyncSeconds.observe((performance.now() - syncedMs) / 1000);

@@ -66,6 +66,7 @@ export async function restoreValues({ values, folder, options, path, index }: Re
       'remove this member again, and move the cluster as docs/v2.md describes',
     );
   }
+  await options.room?.secure();
   await replaceValues(values, folder, options, async (next) => {
     await importDatabase(path, next);
     const recorded = readRecordedNumber(next, appliedKey);

@@ -11,6 +11,7 @@
  * - The store is never ahead of the synced log. The member ensures that.
  */
 import type { Bytes } from '../base/bytes.js';
+import type { DiskSpace } from '../base/disk-space.js';
 
 /**
  * Called for each value of a scan, with the `tombstone` flag it was appended with. The bytes are valid only during the
@@ -39,6 +40,8 @@ export interface ValuesView {
 }
 
 export interface ValueStore {
+  /** The disks that the values and their log are on. A store in memory has none. */
+  readonly space?: DiskSpace | undefined;
   /**
    * Adds a revision. Revisions arrive in ascending order. The store keeps `value` without a copy, so the caller must
    * never write to it again.

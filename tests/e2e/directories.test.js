@@ -180,7 +180,7 @@ test('optional work fails on a full disk, cleans up, and the member serves on', 
   await outputOf(['mount', '-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', dir]);
   defer(t, () => run(['umount', '-l', dir]));
   const member = await startMember(t, {
-    flags: [`--data-dir=${dir}`, `--wal-dir=${tempDir(t)}`, '--snapshot-count=50'],
+    flags: [`--data-dir=${dir}`, `--wal-dir=${tempDir(t)}`, '--snapshot-count=50', '--disk-reserve-bytes=-1'],
   });
   const etcd = member.connect();
   for (let i = 0; i < 12; i++) await etcd.put(`large/${i}`, randomBytes(900_000));
@@ -206,7 +206,7 @@ test('optional work fails on a full disk, cleans up, and the member serves on', 
   const { raftIndex } = await call(member.url, 'status');
   for (let i = 1; i < 200; i++) mkdirSync(blocked(Number(raftIndex) + i));
   await waitFor('a snapshot to fail', async () => {
-    await etcd.put('mark', '');
+    await etcd.delete('none');
     return member.process.stderr.includes('failed to save snapshot');
   });
   for (let i = 1; i < 200; i++) rmSync(blocked(Number(raftIndex) + i), { recursive: true });

@@ -13,35 +13,27 @@
  * LMDB ends the process if its file is damaged, so a file from an earlier run must pass `checkCatalog` first.
  */
 import { chmodSync } from 'node:fs';
-import { join } from 'node:path';
 import { type Database, open, type RootDatabase } from 'lmdb';
 import { type Bytes, equalBytes, plainBytes } from '../../base/bytes.js';
 import { Slab } from '../../base/slab.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
+import type { Room } from '../space/room.js';
+import { eachRow, readStoredFile, type StoredFile } from './catalog-entries.js';
 import { sealCatalog } from './catalog-migration.js';
+import { type CatalogPages, CatalogRoom, type Writes } from './catalog-room.js';
 import { addSum, checkedValue, type Seal, sealKey, storedSumOf, sumBytes, withRoom } from './catalog-sums.js';
 import type { ValueFileMark } from './changes.js';
 import { type NamedRecord, nameOf, readRecord, recordBytes, storedKey } from './named-record.js';
 import { inOrder, RecordsView, visitRecords } from './records-view.js';
 import type { ValueFile } from './value-file.js';
 
-/** The catalog's file in a folder of values. */
-export const catalogIn = (folder: string): string => join(folder, 'book.lmdb');
+export { catalogIn } from './catalog-entries.js';
 
 export const blocksPerChunk = 256;
 /** The pages at the start of every LMDB file. */
 const metaPages = 2;
 
 export type SealedRecords = ReadonlyMap<string, NamedRecord>;
-
-/** What a start needs to know about a value file. */
-export interface StoredFile {
-  readonly number: number;
-  readonly length: number;
-  readonly droppedBytes: number;
-  readonly rows: number;
-  readonly dropLists: number;
-}
 
 export class Catalog {
   readonly #root: RootDatabase<Buffer, Buffer>;
@@ -55,10 +47,12 @@ export class Catalog {
   #open = new Map<string, NamedRecord>();
   #lastWritten: Promise<boolean> | undefined;
   readonly #sealed: SealedRecords[] = [];
-  /** Size of the pages in use at the last sync. Kept here because every put checks the quota. */
-  sizeBytes: number;
+  /** As of the last sync. Kept here because every put checks the quota. */
+  #pages: CatalogPages;
+  readonly #room: CatalogRoom | undefined;
 
-  constructor(path: string) {
+  constructor(path: string, room?: Room) {
+    this.#room = room && new CatalogRoom(path, room);
     const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
     this.#root = open<Buffer, Buffer>({ path, noSubdir: true, maxDbs: 2, ...encoding });
     // LMDB lets everybody read its file, and the records include the hashes of passwords.
@@ -67,18 +61,34 @@ export class Catalog {
     this.#valueFiles = this.#root.openDB('segments', encoding);
     this.#path = path;
     this.#seal = sealCatalog(path, this.#records, this.#valueFiles);
-    this.sizeBytes = this.#measure();
+    this.#pages = this.#measure();
   }
 
   /**
    * Size of the pages in use. The size of the file would be misleading: LMDB writes each change to a new page and never
    * shrinks the file, so a few kilobytes occupy many pages. It reuses free pages before the file grows.
    */
-  #measure(): number {
+  get sizeBytes(): number {
+    return this.#pages.usedBytes;
+  }
+
+  #measure(): CatalogPages {
     const records = this.#records.getStats() as Stats;
     const valueFiles = this.#valueFiles.getStats() as Stats;
     const trees = [records, valueFiles, valueFiles.root, valueFiles.free];
-    return trees.reduce((pages, tree) => pages + pagesOf(tree), metaPages) * valueFiles.pageSize;
+    const { pageSize: pageBytes, lastPageNumber } = valueFiles;
+    const used = trees.reduce((pages, tree) => pages + pagesOf(tree), metaPages);
+    return { pageBytes, usedBytes: used * pageBytes, endBytes: (lastPageNumber + 1) * pageBytes };
+  }
+
+  /** Gets the disk space for a transaction, before its first write. Waits if there is none. */
+  async makeRoom(writes: Writes): Promise<void> {
+    await this.#room?.provide(writes, this.#pages);
+  }
+
+  /** Like `makeRoom`, for a transaction that can be left undone. Throws if there is no space. */
+  makeRoomNow(writes: Writes): void {
+    this.#room?.provideNow(writes, this.#pages);
   }
 
   get(bucket: string, key: Bytes): Bytes | undefined {
@@ -214,7 +224,7 @@ export class Catalog {
       throw await causeOf(error);
     }
     this.#writtenSums.clear();
-    this.sizeBytes = this.#measure();
+    this.#pages = this.#measure();
   }
 
   /** `sync` reports a failure for all writes of its turn, so their own rejections can be ignored. */
@@ -227,21 +237,6 @@ export class Catalog {
   async close(): Promise<void> {
     await this.#root.close();
   }
-}
-
-export function readStoredFile(key: Buffer, value: Buffer): StoredFile {
-  return {
-    number: Number(key.readBigUInt64BE(1)),
-    length: value.readDoubleLE(0),
-    droppedBytes: value.readDoubleLE(8),
-    rows: value.readUInt32LE(16),
-    dropLists: value.readUInt32LE(20),
-  };
-}
-
-/** Visits the rows of a drop list. */
-export function eachRow(list: Buffer, visit: (row: number) => void): void {
-  for (let at = 0; at < list.length; at += 4) visit(list.readUInt32LE(at));
 }
 
 function committedSumOf(tree: Database<Buffer, Buffer>, name: Buffer): number | undefined {
@@ -259,6 +254,7 @@ interface Tree {
 /** LMDB's statistics of one tree, and of the two trees that every file has. */
 interface Stats extends Tree {
   readonly pageSize: number;
+  readonly lastPageNumber: number;
   /** The tree of names. */
   readonly root: Tree;
   /** The tree of free pages. */

@@ -11,7 +11,7 @@ import { syncFile, syncFolder } from '../platform.js';
 import { Block, BlockWriter } from './block.js';
 import { corrupt } from './block-cache.js';
 import { hasBit, type ValueFile } from './value-file.js';
-import { type UnwrittenBlock, writeBlocks } from './write-blocks.js';
+import { type Repeat, type UnwrittenBlock, writeBlocks } from './write-blocks.js';
 
 const readAt = promisify(read);
 const slabBytes = 1 << 20;
@@ -63,7 +63,7 @@ export async function collect(
   folder: string,
   sources: readonly Source[],
   into: ValueFile,
-  checkRoom: () => void,
+  { checkRoom, repeat }: { readonly checkRoom: () => void; readonly repeat: Repeat | undefined },
 ): Promise<void> {
   const writer = new BlockWriter(slabBytes);
   const blocks: UnwrittenBlock[] = [];
@@ -71,12 +71,12 @@ export async function collect(
     for (let from = 0; from < source.valueFile.index.count; ) {
       from = await copySome(source, from, writer, into, blocks);
       if (into.length - (blocks[0]?.offset ?? into.length) < slabBytes) continue;
-      await writeBlocks(blocks.splice(0));
+      await writeBlocks(blocks.splice(0), repeat);
       checkRoom();
     }
   }
   if (!writer.isEmpty) blocks.push(into.addBlock(writer));
-  await writeBlocks(blocks);
+  await writeBlocks(blocks, repeat);
   await syncFile(into.file);
   await syncFolder(folder);
   into.writtenBytes = into.length;

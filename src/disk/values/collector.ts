@@ -13,7 +13,10 @@ import { isBug } from '../../base/check.js';
 import type { DiskCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
-import type { Catalog } from './catalog.js';
+import type { Room } from '../space/room.js';
+import { packedEntryBytes } from './block-index.js';
+import { blocksPerChunk, type Catalog } from './catalog.js';
+import type { Writes } from './catalog-room.js';
 import { type Changes, markOf } from './changes.js';
 import { collect, eachDroppedSince, pickRun, type Source } from './collect.js';
 import type { HeldFiles } from './held-files.js';
@@ -30,6 +33,7 @@ export interface CollectorParts {
   readonly held: HeldFiles;
   readonly counters: DiskCounters;
   readonly freeBytes: () => number;
+  readonly room: Room | undefined;
   readonly nowMs: () => number;
   /** Called when a copy has ended, ready to be placed or not. */
   readonly copied: () => void;
@@ -40,7 +44,7 @@ export interface CollectorParts {
 /** Gets the reason of a failure, in one line. */
 export type Collected = (failed: string | undefined) => void;
 
-/** A copy leaves this much of the disk to the log and the commits, or its own size if that is less. */
+/** A copy leaves this much of the disk to the log and the commits, or its own size if that is less. A `Room` keeps its own. */
 const reserveBytes = 16 << 20;
 /** After a failure, only a request starts a copy for this long. */
 const pauseMs = 30_000;
@@ -49,6 +53,15 @@ interface Copy {
   readonly sources: readonly Source[];
   readonly into: ValueFile;
   isWhole: boolean;
+}
+
+/** What placing a copy changes in the catalog, at most. */
+function writesOf({ sources, into }: Copy): Writes {
+  const files = [into, ...sources.map(({ valueFile }) => valueFile)];
+  const entries = files.reduce((sum, { index, dropLists }) => sum + 2 + index.count / blocksPerChunk + dropLists, 0);
+  const liveRows = sources.reduce((sum, { valueFile }) => sum + valueFile.rows - valueFile.droppedRows, 0);
+  const dropped = Math.max(0, into.rows - liveRows);
+  return { entries: Math.ceil(entries), bytes: into.index.count * packedEntryBytes + 4 * dropped };
 }
 
 export class Collector {
@@ -94,6 +107,11 @@ export class Collector {
     const { catalog, valueFiles, held, counters } = this.#parts;
     const copy = this.#copy;
     if (copy === undefined || !copy.isWhole) return;
+    try {
+      catalog.makeRoomNow(writesOf(copy));
+    } catch (cause) {
+      return this.#giveUp(cause);
+    }
     const beganMs = performance.now();
     this.#copy = undefined;
     this.#replace(copy);
@@ -125,9 +143,9 @@ export class Collector {
   }
 
   #start(run: readonly ValueFile[]): void {
-    const { folder, valueFiles, changes, copied } = this.#parts;
+    const { folder, valueFiles, changes, copied, room } = this.#parts;
     const liveBytes = Math.round(run.reduce((bytes, { length, droppedBytes }) => bytes + length - droppedBytes, 0));
-    const reserve = Math.min(liveBytes, reserveBytes);
+    const reserve = room === undefined ? Math.min(liveBytes, reserveBytes) : 0;
     this.#checkRoom(liveBytes + reserve);
     const sources = run.map((valueFile) => ({
       valueFile,
@@ -138,7 +156,8 @@ export class Collector {
     const whole = () => {
       copy.isWhole = true;
     };
-    void collect(folder, sources, copy.into, () => this.#checkRoom(reserve))
+    const space = { checkRoom: () => this.#checkRoom(reserve), repeat: room?.repeatOptional.bind(room) };
+    void collect(folder, sources, copy.into, space)
       .then(whole, (cause: unknown) => this.#giveUp(cause))
       .finally(copied);
   }

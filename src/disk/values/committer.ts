@@ -9,7 +9,10 @@
  */
 import type { DiskCounters } from '../../base/counters.js';
 import { syncFolder } from '../platform.js';
-import type { Catalog, SealedRecords } from './catalog.js';
+import type { Room } from '../space/room.js';
+import { packedEntryBytes } from './block-index.js';
+import { blocksPerChunk, type Catalog, type SealedRecords } from './catalog.js';
+import type { Writes } from './catalog-room.js';
 import type { Changes, ValueFileMark } from './changes.js';
 import { type UnwrittenBlock, writeBlocks } from './write-blocks.js';
 
@@ -26,10 +29,26 @@ export interface CommitterParts {
   readonly catalog: Catalog;
   readonly changes: Changes;
   readonly counters: DiskCounters;
+  readonly room: Room | undefined;
   /** Called when a write or sync failed. There will be no more commits. */
   readonly onFatal: (error: unknown) => void;
   /** Does work that must not overlap with a commit. Called when none is running or requested. */
   readonly between: () => Promise<void>;
+}
+
+/** What the commits change in the catalog, at most. */
+function writesOf(commits: readonly Commit[]): Writes {
+  let entries = 0;
+  let bytes = 0;
+  for (const { records, marks } of commits) {
+    entries += records.size;
+    for (const { key, value } of records.values()) bytes += 2 * key.length + (value?.length ?? 0);
+    for (const { fromBlock, blocks, dropped } of marks) {
+      entries += 3 + Math.ceil((blocks - fromBlock) / blocksPerChunk);
+      bytes += (blocks - fromBlock + blocksPerChunk) * packedEntryBytes + 4 * dropped.length;
+    }
+  }
+  return { entries, bytes };
 }
 
 export class Committer {
@@ -102,14 +121,15 @@ export class Committer {
   }
 
   async #commit(commits: readonly Commit[]): Promise<void> {
-    const { folder, catalog, changes, counters } = this.#parts;
+    const { folder, catalog, changes, counters, room } = this.#parts;
     const beganMs = performance.now();
     const blocks = commits.flatMap((commit) => commit.blocks);
     if (blocks.length > 0) {
-      await writeBlocks(blocks);
+      await writeBlocks(blocks, room?.repeat.bind(room));
       if (blocks.some(({ offset }) => offset === 0)) await syncFolder(folder);
       changes.written(blocks.length);
     }
+    if (room !== undefined) await catalog.makeRoom(writesOf(commits));
     // LMDB puts all writes of one turn into one transaction.
     const spillMs = performance.now();
     for (const { records, marks } of commits) {

@@ -6,17 +6,20 @@
  */
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { isDiskFull, type Room } from '../space/room.js';
 import type { Catalog } from './catalog.js';
 import { ValueFile, valueFileName } from './value-file.js';
 
 export class ValueFiles {
   readonly #folder: string;
+  readonly #room: Room | undefined;
   readonly #all: ValueFile[] = [];
   #nextNumber = 1;
   /** Size of all files but the last, including those replaced since the last `measure`. */
   #fullBytes = 0;
 
-  constructor(folder: string, catalog: Catalog) {
+  constructor(folder: string, catalog: Catalog, room?: Room) {
+    this.#room = room;
     this.#folder = folder;
     for (const { number, length, droppedBytes, rows, dropLists } of catalog.valueFiles()) {
       const valueFile = new ValueFile(folder, number);
@@ -60,9 +63,20 @@ export class ValueFiles {
     this.measure();
   }
 
+  /** Like `begin`, but the last file goes on growing if the disk has no inode left. */
+  beginIfPossible(): void {
+    try {
+      this.begin();
+    } catch (cause) {
+      if (!isDiskFull(cause) || this.#all.length === 0) throw cause;
+    }
+  }
+
   /** Creates a file without adding it to the list. */
   create(): ValueFile {
-    return new ValueFile(this.#folder, this.#nextNumber++);
+    const number = this.#nextNumber++;
+    const create = () => new ValueFile(this.#folder, number);
+    return this.#room === undefined ? create() : this.#room.creating(create);
   }
 
   /**

@@ -4,6 +4,7 @@ import { promisify } from 'node:util';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { syncFile } from '../platform.js';
+import { type Room, writeFullyNow } from '../space/room.js';
 import type { ValueFile } from './value-file.js';
 
 export interface UnwrittenBlock {
@@ -18,7 +19,10 @@ export interface UnwrittenBlock {
 
 const writeAt = promisify(write);
 
-export async function writeBlocks(blocks: readonly UnwrittenBlock[]): Promise<void> {
+/** Handles a failed write: see `Room`. */
+export type Repeat = (...args: Parameters<Room['repeat']>) => Promise<void> | void;
+
+export async function writeBlocks(blocks: readonly UnwrittenBlock[], repeat?: Repeat): Promise<void> {
   const files = new Set<number>();
   for (let from = 0; from < blocks.length; ) {
     const first = blocks[from] as UnwrittenBlock;
@@ -29,8 +33,15 @@ export async function writeBlocks(blocks: readonly UnwrittenBlock[]): Promise<vo
       if (next.slab !== first.slab || next.valueFile !== first.valueFile) break;
       last = next;
     }
-    await writeFully(first.valueFile.file, first.slab.subarray(first.start, last.end), first.offset);
-    files.add(first.valueFile.file);
+    const { file } = first.valueFile;
+    const bytes = first.slab.subarray(first.start, last.end);
+    try {
+      await writeFully(file, bytes, first.offset);
+    } catch (cause) {
+      if (repeat === undefined) throw cause;
+      await repeat(cause, bytes.length, () => writeFullyNow(file, bytes, first.offset));
+    }
+    files.add(file);
   }
   for (const file of files) await syncFile(file);
 }

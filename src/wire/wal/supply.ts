@@ -23,6 +23,7 @@ export class SegmentSupply {
   #made = 0;
   #zeroedTo = 0;
   #zeroing = false;
+  #hasZeroes = false;
   #taker: ((file: DiskFile) => void) | undefined;
   #closed = false;
   readonly #zeroed = (failure: DiskFailure | undefined) => this.#onZeroed(failure);
@@ -38,11 +39,13 @@ export class SegmentSupply {
   keepAhead(offset: number): void {
     const size = this.#segmentBytes;
     if (this.#zeroing || this.#closed || offset < size * beginAtPart) return;
+    if (this.#disk.isTight?.() === true) return this.#makeRoom();
     const next = this.#next ?? this.#make();
     if (next === undefined) return;
     const length = Math.min(zeroes.length, size - this.#zeroedTo);
     if (length === 0 || this.#zeroedTo >= offset * 2) return;
     this.#zeroing = true;
+    this.#hasZeroes = true;
     next.write(zeroes, length, this.#zeroedTo, this.#zeroed);
     this.#zeroedTo += length;
   }
@@ -67,6 +70,7 @@ export class SegmentSupply {
     const file = this.#next ?? this.#make();
     this.#next = undefined;
     this.#zeroedTo = 0;
+    this.#hasZeroes = false;
     if (file !== undefined) taker(file);
   }
 
@@ -96,9 +100,15 @@ export class SegmentSupply {
     else if (taker !== undefined) this.#give(taker);
   }
 
+  #makeRoom(): void {
+    const failure = this.#hasZeroes ? this.#giveUpZeroes() : undefined;
+    if (failure !== undefined) this.#failed(failure);
+  }
+
   /** The zeroes only make later writes faster. On a full disk, their space is returned to the log itself. */
   #giveUpZeroes(): DiskFailure | undefined {
     this.#zeroedTo = this.#segmentBytes;
+    this.#hasZeroes = false;
     try {
       this.#next?.truncateNow(0);
       this.#next?.truncateNow(this.#segmentBytes);

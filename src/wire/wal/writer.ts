@@ -84,7 +84,6 @@ export class WalWriter {
   #file: DiskFile;
   #writing: Region | undefined;
   #segments: Segment[];
-  /** Segments with a lower sequence number have been released. */
   #neededSequence = 0;
   #purging = false;
   /** End of the last completed write in the current segment. */
@@ -125,6 +124,31 @@ export class WalWriter {
   /** All segments, oldest first. */
   get segments(): readonly Segment[] {
     return this.#segments;
+  }
+
+  /** The end of the last completed write in the last of `segments`. */
+  get writtenTo(): number {
+    return this.#writtenTo;
+  }
+
+  /** Segments with a lower sequence number have been released. */
+  get neededSequence(): number {
+    return this.#neededSequence;
+  }
+
+  /** What waits behind the write in flight. */
+  get unwrittenBytes(): number {
+    let bytes = this.#filling.writer.at;
+    for (const { writer } of this.#sealed) bytes += writer.at;
+    return bytes;
+  }
+
+  /** Ends the current segment before it is full, so that it can be released. Returns the next one's sequence number. */
+  startSegment(): number {
+    if (this.#state !== 'open') return this.#sequence;
+    this.#beginSegment();
+    this.#pump();
+    return this.#sequence;
   }
 
   append(batch: WalBatch): void {

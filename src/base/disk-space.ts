@@ -1,0 +1,15 @@
+/** What the core knows about the disks under a member. `disk/space/` implements it. */
+import type { Fields } from './logger.js';
+
+export interface DiskSpace {
+  /** Describes the disk that is too full for more data, for the log. Undefined while there is room. */
+  readonly shortage: Fields | undefined;
+  /** Whether a write waits for space, because the reserve is used up. */
+  readonly isWaiting: boolean;
+  /** Whether old segments of the log have to go, which takes snapshots that come after them. */
+  readonly wantsSnapshot: boolean;
+  /** Whether there is room for a request that adds `bytes`. If so, they count as used until they are written. */
+  admits(bytes: number): boolean;
+  /** From now on, a write that finds no space fails. Otherwise a member could not stop. */
+  stopWaiting(): void;
+}

@@ -1,0 +1,190 @@
+/**
+ * Watches the free space of a member's volumes, keeps their reserves filled, and says when the member must take no more
+ * data. The log has a volume of its own if `--wal-dir` is on another file system.
+ */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import type { DiskCounters } from '../../base/counters.js';
+import type { DiskSpace } from '../../base/disk-space.js';
+import type { Fields, Logger } from '../../base/logger.js';
+import type { LogShedding } from './log-shedding.js';
+import { mebibyte, reserveBytesMin, Volume, type VolumeOptions } from './volume.js';
+
+/** The reserve in a `--wal-dir`. A Go etcd ignores names with this end. */
+export const logReserveName = 'quorate-reserve.tmp';
+export const reserveFolderOf = (dataDir: string): string => join(dataDir, 'member', 'reserve');
+
+const calmTickMs = 1000;
+const busyTickMs = 100;
+/** With this much free space, the reserve is written slowly and after `graceMs`, so a short-lived member has none. */
+const roomyBytes = 1024 * mebibyte;
+const graceMs = 5000;
+/** The free space is measured again after this much was written to the log. */
+const measureBytes = mebibyte;
+/** A request that was admitted this long ago has been applied, or has failed. */
+const promiseMs = 1000;
+const inspectMs = 30_000;
+const valueFileBytesMax = 64 * mebibyte;
+
+export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' | 'statfs'> {
+  readonly dataDir: string;
+  /** An existing folder, or empty. */
+  readonly walDir: string;
+  readonly log: Logger;
+  readonly counters: DiskCounters;
+}
+
+/** Those who use the space. */
+export interface SpaceUsers {
+  readonly values: { sizeBytes(): number; readonly unwrittenBytes: number };
+  readonly writer: { readonly unwrittenBytes: number };
+  readonly shedding: Pick<LogShedding, 'wantsSnapshot' | 'fitInto'>;
+}
+
+export class MemberSpace implements DiskSpace {
+  readonly data: Volume;
+  readonly log: Volume;
+  shortage: Fields | undefined;
+  readonly #volumes: readonly Volume[];
+  readonly #options: MemberSpaceOptions;
+  #users: SpaceUsers | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #startedMs = 0;
+  #inspectedMs = 0;
+  #forgottenMs = 0;
+  /** The headroom at the last measurement, less what the log and the values still had to write. */
+  #headroomBytes = Number.POSITIVE_INFINITY;
+  /** Of admitted requests: what has not reached the values yet. It takes its size in the log and in the values. */
+  #promisedBytes = 0;
+  /** What was admitted since `#forgottenMs`, and what the log has written since the last measurement. */
+  #admittedBytes = 0;
+  #writtenBytes = 0;
+  #valuesBytes = 0;
+
+  /** Writes nothing before `start`, but what is left of the reserves can be used. */
+  constructor(options: MemberSpaceOptions) {
+    const { dataDir, walDir } = options;
+    this.#options = options;
+    const shared = { ...options, refused: () => this.#judge() };
+    const dataBytes = () => this.#users?.values.sizeBytes() ?? 0;
+    this.data = new Volume({
+      ...shared,
+      path: join(dataDir, 'member'),
+      reserveFolder: reserveFolderOf(dataDir),
+      dataBytes,
+    });
+    this.log =
+      walDir === '' || statSync(walDir).dev === statSync(this.data.path).dev
+        ? this.data
+        : new Volume({ ...shared, path: walDir, reserveFolder: join(walDir, logReserveName), dataBytes: () => 0 });
+    this.#volumes = [...new Set([this.data, this.log])];
+  }
+
+  /** On a small volume, value files are smaller, so that the reserve has room for the copy of one. */
+  get valueFileBytes(): number {
+    return Math.floor(Math.min(valueFileBytesMax, this.data.sizeBytes / 16));
+  }
+
+  start(users: SpaceUsers): void {
+    this.#users = users;
+    this.#startedMs = this.#inspectedMs = performance.now();
+    this.#tick();
+  }
+
+  close(): void {
+    this.stopWaiting();
+    clearTimeout(this.#timer);
+    this.#users = undefined;
+  }
+
+  get isWaiting(): boolean {
+    return this.data.isWaiting || this.log.isWaiting;
+  }
+
+  get wantsSnapshot(): boolean {
+    return this.#users?.shedding.wantsSnapshot === true;
+  }
+
+  stopWaiting(): void {
+    for (const volume of this.#volumes) volume.stopWaiting();
+  }
+
+  admits(bytes: number): boolean {
+    if (!this.#fits(bytes)) {
+      // Room may have been made a moment ago.
+      this.#measure(bytes);
+      if (this.shortage !== undefined) return false;
+    }
+    this.#promisedBytes += bytes;
+    this.#admittedBytes += bytes;
+    return true;
+  }
+
+  #fits(bytes: number): boolean {
+    return 2 * (this.#promisedBytes + bytes) < this.#headroomBytes;
+  }
+
+  /** Called for each write of the log. */
+  logWritten(bytes: number): void {
+    this.#writtenBytes += bytes;
+    if (this.#writtenBytes >= measureBytes) this.#measure(0);
+  }
+
+  readonly #tick = () => {
+    const nowMs = performance.now();
+    if (nowMs - this.#inspectedMs >= inspectMs) {
+      this.#inspectedMs = nowMs;
+      for (const volume of this.#volumes) volume.inspect();
+    }
+    this.#measure(0);
+    if (nowMs - this.#forgottenMs >= promiseMs) {
+      this.#forgottenMs = nowMs;
+      this.#promisedBytes = Math.min(this.#promisedBytes, this.#admittedBytes);
+      this.#admittedBytes = 0;
+    }
+    let isBusy = this.shortage !== undefined;
+    for (const volume of this.#volumes) {
+      const isRoomy = volume.availableBytes >= roomyBytes;
+      if (isRoomy && nowMs - this.#startedMs < graceMs) continue;
+      if (volume.refill(isRoomy ? mebibyte : reserveBytesMin)) isBusy = true;
+    }
+    this.#judge();
+    this.#timer = setTimeout(this.#tick, isBusy ? busyTickMs : calmTickMs).unref();
+  };
+
+  #measure(wantedBytes: number): void {
+    for (const volume of this.#volumes) {
+      volume.measure();
+      volume.recover();
+    }
+    const valuesBytes = this.#users?.values.sizeBytes() ?? 0;
+    this.#promisedBytes = Math.max(0, this.#promisedBytes - Math.max(0, valuesBytes - this.#valuesBytes));
+    this.#valuesBytes = valuesBytes;
+    this.#writtenBytes = 0;
+    this.#judge(wantedBytes);
+    // The log may be in the middle of a write.
+    queueMicrotask(this.#shed);
+  }
+
+  readonly #shed = () => this.#users?.shedding.fitInto(this.log.headroomBytes);
+
+  #judge(wantedBytes = 0): void {
+    const { counters } = this.#options;
+    const fullest = this.log.headroomBytes < this.data.headroomBytes ? this.log : this.data;
+    // A follower admits nothing, and learns of requests when they reach its log.
+    const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#promisedBytes);
+    this.#headroomBytes = fullest.headroomBytes - 2 * logged - (this.#users?.values.unwrittenBytes ?? 0);
+    this.shortage = this.#fits(wantedBytes) ? undefined : shortageOf(fullest);
+    const isKnown = Number.isFinite(fullest.sizeBytes);
+    counters.volumeBytes = isKnown ? fullest.sizeBytes : 0;
+    counters.availableBytes = isKnown ? fullest.availableBytes : 0;
+    counters.reservedBytes = fullest.reservedBytes;
+  }
+}
+
+const shortageOf = ({ path, availableBytes, reservedBytes, lacksInodes }: Volume): Fields => ({
+  path,
+  'available-bytes': availableBytes,
+  'reserved-bytes': reservedBytes,
+  ...(lacksInodes && { 'out-of-inodes': true }),
+});

@@ -1,0 +1,106 @@
+/**
+ * A `Disk` whose writes survive a full disk: they get space from the reserve, or wait for it.
+ *
+ * Repeating a write is safe, unlike repeating a sync. All of its bytes are written again, and all earlier ones were
+ * durable before it began.
+ */
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import { DiskFailure, type DiskFile, type Done } from '../../wire/wal/disk.js';
+import { segmentBytes } from '../../wire/wal/format.js';
+import { type DiskOptions, NodeDisk } from '../disk.js';
+import type { Volume } from './volume.js';
+
+export class ReservedDisk extends NodeDisk {
+  readonly #volume: Volume;
+
+  constructor(volume: Volume, options: DiskOptions = {}) {
+    super(options);
+    this.#volume = volume;
+  }
+
+  isTight(): boolean {
+    return this.#volume.headroomBytes < 2 * segmentBytes;
+  }
+
+  override open(path: string): DiskFile {
+    const file = this.#volume.creating(() => super.open(path));
+    return new ReservedFile(file, this.#volume);
+  }
+
+  override rename(from: string, to: string, done: Done): void {
+    super.rename(from, to, (failure) => {
+      if (failure === undefined) done(undefined);
+      else
+        settle(
+          this.#volume.repeat(failure, 0, () => this.renameNow(from, to)),
+          done,
+        );
+    });
+  }
+}
+
+class ReservedFile implements DiskFile {
+  readonly path: string;
+  readonly #file: DiskFile;
+  readonly #volume: Volume;
+
+  // The write in flight.
+  #bytes: Bytes = noBytes;
+  #length = 0;
+  #offset = 0;
+  #done: Done = () => {};
+  readonly #again = () => this.#file.writeNow(this.#bytes, this.#length, this.#offset);
+  readonly #written: Done = (failure) => {
+    if (failure === undefined) this.#done(undefined);
+    else settle(this.#volume.repeat(failure, this.#length, this.#again), this.#done);
+  };
+
+  constructor(file: DiskFile, volume: Volume) {
+    this.path = file.path;
+    this.#file = file;
+    this.#volume = volume;
+  }
+
+  get sizeBytes(): number {
+    return this.#file.sizeBytes;
+  }
+
+  write(bytes: Bytes, length: number, offset: number, done: Done): void {
+    this.#bytes = bytes;
+    this.#length = length;
+    this.#offset = offset;
+    this.#done = done;
+    this.#file.write(bytes, length, offset, this.#written);
+  }
+
+  truncate(sizeBytes: number, done: Done): void {
+    this.#file.truncate(sizeBytes, done);
+  }
+
+  /** Only a start writes like this, and nothing that an existing member needs. */
+  writeNow(bytes: Bytes, length: number, offset: number): void {
+    this.#file.writeNow(bytes, length, offset);
+  }
+
+  truncateNow(sizeBytes: number): void {
+    this.#file.truncateNow(sizeBytes);
+  }
+
+  syncNow(): void {
+    this.#file.syncNow();
+  }
+
+  close(): void {
+    this.#file.close();
+  }
+}
+
+function settle(work: Promise<void>, done: Done): void {
+  void work.then(
+    () => done(undefined),
+    (cause: unknown) => {
+      if (!(cause instanceof DiskFailure)) throw cause;
+      done(cause);
+    },
+  );
+}

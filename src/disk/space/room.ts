@@ -1,0 +1,42 @@
+/** How those who write files get space on a full disk. `Volume` provides it from its reserve. */
+import { writeSync } from 'node:fs';
+import { constants } from 'node:os';
+import type { Bytes } from '../../base/bytes.js';
+import { codeOf } from '../platform.js';
+
+export interface Room {
+  /** Runs `create`, which adds a name to a folder, and repeats it with space from the reserve. */
+  creating<T>(create: () => T): T;
+  /**
+   * Repeats a write of `bytes` that has failed with `cause`, with space from the reserve. When that is used up, it waits
+   * for space. Any other cause is thrown. `write` must block, so that other programs have no time to take the space.
+   */
+  repeat(cause: unknown, bytes: number, write: () => void): Promise<void>;
+  /** Like `repeat`, for work that may fail. It leaves a part of the reserve to the log, and throws instead of waiting. */
+  repeatOptional(cause: unknown, bytes: number, write: () => void): void;
+  /** What optional work may use: the free space and most of the reserve. */
+  spareBytes(): number;
+  /** Throws ENOSPC unless the file system says that `bytes` are free. */
+  demand(bytes: number): void;
+  /** Resolves when a few small files can be created, for a library that cannot repeat a write. */
+  secure(): Promise<void>;
+  /** Whether a block that a file has can be written again on a full disk. Not so with copy on write. */
+  readonly overwritesInPlace: boolean;
+}
+
+/**
+ * Whether a call failed for lack of blocks, inodes or quota. A sync that fails is never taken for that, because it may
+ * have lost earlier writes.
+ */
+export function isDiskFull(cause: unknown): boolean {
+  if (!(cause instanceof Error) || /, f(data)?sync$/.test(cause.message)) return false;
+  // Node has no name for EDQUOT before version 22.
+  return ['ENOSPC', 'EDQUOT', `Unknown system error -${constants.errno.EDQUOT}`].includes(codeOf(cause));
+}
+
+export const noSpaceError = (why: string): Error =>
+  Object.assign(new Error(`no space left on device: ${why}`), { code: 'ENOSPC' });
+
+export function writeFullyNow(file: number, bytes: Bytes, offset: number): void {
+  for (let at = 0; at < bytes.length; ) at += writeSync(file, bytes, at, bytes.length - at, offset + at);
+}

@@ -1,0 +1,270 @@
+/**
+ * One file system under a member, with its reserve.
+ *
+ *     | used | headroom | margin | reserve |
+ *
+ * The volume is low when the headroom is gone. The margin takes the writes that are under way until the alarm stops
+ * them. The reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is repeated.
+ */
+import { statfsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { faultText } from '../../base/fault.js';
+import type { Logger } from '../../base/logger.js';
+import { Reserve, spareFilesMax } from './reserve.js';
+import { isDiskFull, noSpaceError, type Room } from './room.js';
+
+export const mebibyte = 1 << 20;
+/** The reserve of an empty member. */
+export const reserveBytesMin = 8 * mebibyte;
+const reserveBytesMax = 128 * mebibyte;
+const marginBytesMax = 64 * mebibyte;
+/** A write may need this much more than its length, for partial blocks and metadata. */
+const overheadBytes = 8 << 10;
+/** The reserve does not take the last of the free space, which the next writes would have to get back. */
+const untakenBytes = mebibyte;
+const probeBytes = 256 << 10;
+const freeFilesMin = 8;
+const retryMs = 200;
+/** The magic numbers of Btrfs, ZFS and bcachefs. */
+const copyOnWriteTypes = [0x9123683e, 0x2fc12fc1, 0xca451a4e];
+
+export type VolumeStats = Record<'type' | 'bsize' | 'blocks' | 'bavail' | 'files' | 'ffree', number>;
+
+export interface VolumeOptions {
+  /** An existing folder on the volume. */
+  readonly path: string;
+  readonly reserveFolder: string;
+  /** `--disk-reserve-bytes`: 0 lets the size follow the data, and a negative number means no reserve. */
+  readonly reserveBytes: number;
+  /** The size of the data that may have to be deleted and copied on a full disk. */
+  readonly dataBytes: () => number;
+  readonly log: Logger;
+  /** Called when the system has refused a write. */
+  readonly refused: () => void;
+  /** Tests replace it. */
+  readonly statfs?: ((path: string) => VolumeStats) | undefined;
+}
+
+export class Volume implements Room {
+  readonly path: string;
+  /** Both are `Infinity` if the file system does not say. */
+  sizeBytes = Number.POSITIVE_INFINITY;
+  availableBytes = Number.POSITIVE_INFINITY;
+  overwritesInPlace = false;
+  readonly #options: VolumeOptions;
+  readonly #reserve: Reserve;
+  #freeFiles = Number.POSITIVE_INFINITY;
+  /**
+   * After a refused write, the size that the reserve had. The volume is low until it has it again, whatever the file
+   * system reports, because it does not report the quota of a user.
+   */
+  #owedBytes: number | undefined;
+  #waiting = 0;
+  #mayWait = true;
+  #hasWarned = false;
+
+  constructor(options: VolumeOptions) {
+    this.path = options.path;
+    this.#options = options;
+    this.#reserve = new Reserve(options.reserveFolder);
+    this.measure();
+  }
+
+  measure(): void {
+    let stats: VolumeStats;
+    try {
+      stats = (this.#options.statfs ?? statfsSync)(this.path);
+    } catch {
+      return;
+    }
+    // Some virtual file systems report nothing but zeroes.
+    if (stats.blocks === 0) return;
+    this.sizeBytes = stats.blocks * stats.bsize;
+    this.availableBytes = stats.bavail * stats.bsize;
+    this.#freeFiles = stats.files > 0 ? stats.ffree : Number.POSITIVE_INFINITY;
+    this.overwritesInPlace = process.platform === 'linux' && !copyOnWriteTypes.includes(stats.type >>> 0);
+  }
+
+  get reservedBytes(): number {
+    return this.#reserve.bytes;
+  }
+
+  /** Deleting keys writes up to their size again, and a defragmentation copies one value file at a time. */
+  get targetBytes(): number {
+    const { reserveBytes, dataBytes } = this.#options;
+    if (reserveBytes !== 0) return Math.max(reserveBytes, 0);
+    const wanted = reserveBytesMin + Math.floor(dataBytes() / mebibyte) * mebibyte;
+    return Math.floor(Math.min(wanted, reserveBytesMax, this.sizeBytes / 8));
+  }
+
+  /** What may still be written before the volume is low. */
+  get headroomBytes(): number {
+    return this.#owedBytes === undefined ? this.#reportedHeadroom : 0;
+  }
+
+  get #reportedHeadroom(): number {
+    if (this.lacksInodes) return 0;
+    const margin = Math.min(this.sizeBytes / 32, marginBytesMax);
+    return Math.max(0, this.availableBytes + this.#reserve.bytes - this.targetBytes - margin);
+  }
+
+  get lacksInodes(): boolean {
+    return this.#freeFiles + this.#reserve.spareFiles < spareFilesMax + freeFilesMin;
+  }
+
+  get isWaiting(): boolean {
+    return this.#waiting > 0;
+  }
+
+  stopWaiting(): void {
+    this.#mayWait = false;
+  }
+
+  inspect(): void {
+    this.#reserve.inspect();
+  }
+
+  /** Moves the reserve towards its target, by up to `stepBytes`. Returns true if another call would add more. */
+  refill(stepBytes: number): boolean {
+    const reserve = this.#reserve;
+    const target = this.targetBytes;
+    if (reserve.bytes > target && this.headroomBytes > 0) reserve.release(reserve.bytes - target);
+    const isWhole = reserve.bytes >= target && (target === 0 || reserve.spareFiles === spareFilesMax);
+    const step = Math.min(stepBytes, this.availableBytes - untakenBytes);
+    if (isWhole || step <= 0 || this.isWaiting) return false;
+    try {
+      reserve.growTo(Math.max(reserve.bytes, Math.min(target, reserve.bytes + step)));
+      return reserve.bytes < target;
+    } catch (cause) {
+      this.#notReserved(cause);
+      return false;
+    } finally {
+      this.measure();
+    }
+  }
+
+  #notReserved(cause: unknown): void {
+    if (isDiskFull(cause)) this.#owedBytes ??= this.#reserve.bytes;
+    else if (!this.#hasWarned) {
+      this.#hasWarned = true;
+      this.#options.log.warn('failed to reserve disk space', { path: this.path, error: faultText(cause) });
+    }
+  }
+
+  /** Finds out whether the system accepts writes again, if it has refused one. */
+  recover(): void {
+    if (this.#owedBytes === undefined || this.#reportedHeadroom === 0 || this.isWaiting) return;
+    const owed = Math.min(this.#owedBytes, this.targetBytes);
+    if (this.#reserve.bytes < owed) this.refill(Math.min(owed - this.#reserve.bytes, 4 * reserveBytesMin));
+    if (this.#reserve.bytes < owed) return;
+    try {
+      this.#reserve.probe(probeBytes);
+    } catch (cause) {
+      if (isDiskFull(cause)) return;
+    }
+    this.#owedBytes = undefined;
+  }
+
+  creating<T>(create: () => T): T {
+    for (;;) {
+      try {
+        return create();
+      } catch (cause) {
+        this.#noteRefusal(cause);
+        if (!this.#releaseForFile(overheadBytes)) throw cause;
+      }
+    }
+  }
+
+  /** The error is the same whether an inode or a block of the folder is missing. */
+  #releaseForFile(bytes: number): boolean {
+    const hasFile = this.#reserve.releaseFile();
+    return (this.#freeFiles > 0 && this.#reserve.release(bytes)) || hasFile;
+  }
+
+  async repeat(cause: unknown, bytes: number, write: () => void): Promise<void> {
+    await this.#persist(cause, () => this.#reserve.release(bytes + overheadBytes), write);
+  }
+
+  async secure(): Promise<void> {
+    const probe = () => this.#reserve.probe(probeBytes);
+    try {
+      probe();
+    } catch (cause) {
+      if (isDiskFull(cause)) await this.#persist(cause, () => this.#releaseForFile(probeBytes), probe);
+    }
+  }
+
+  /** Nothing is awaited between a release and the write that it is for. */
+  async #persist(first: unknown, release: () => boolean, write: () => void): Promise<void> {
+    const { log } = this.#options;
+    let hasWaited = false;
+    try {
+      for (let cause = first; ; ) {
+        this.#noteRefusal(cause);
+        if (!release()) {
+          if (!this.#mayWait) throw cause;
+          if (!hasWaited) this.#beginWaiting(cause);
+          hasWaited = true;
+          await sleep(retryMs);
+        }
+        try {
+          write();
+          if (hasWaited) log.info('the disk has space again; writing continues', { path: this.path });
+          return;
+        } catch (next) {
+          cause = next;
+        }
+      }
+    } finally {
+      if (hasWaited) this.#waiting--;
+    }
+  }
+
+  #beginWaiting(cause: unknown): void {
+    this.#waiting++;
+    this.#options.log.error('the disk is full and the reserve is used up; waiting for space', {
+      path: this.path,
+      error: faultText(cause),
+      'what-to-do': 'make room on this disk, or enlarge it; the member then continues by itself',
+    });
+  }
+
+  repeatOptional(first: unknown, bytes: number, write: () => void): void {
+    for (let cause = first; ; ) {
+      this.#noteRefusal(cause);
+      const released = Math.min(bytes + overheadBytes, this.#lentBytes);
+      if (released === 0) throw cause;
+      this.#reserve.release(released);
+      try {
+        write();
+        return;
+      } catch (next) {
+        cause = next;
+      }
+    }
+  }
+
+  /** The part of the reserve that optional work may use. */
+  get #lentBytes(): number {
+    return Math.max(0, this.#reserve.bytes - Math.floor(Math.min(this.targetBytes, reserveBytesMin) / 4));
+  }
+
+  spareBytes(): number {
+    this.measure();
+    return this.availableBytes + this.#lentBytes;
+  }
+
+  demand(bytes: number): void {
+    this.measure();
+    if (this.availableBytes < bytes + probeBytes) throw noSpaceError(`${this.path} is full`);
+  }
+
+  /** Throws `cause` unless it says that the disk is full. */
+  #noteRefusal(cause: unknown): void {
+    if (!isDiskFull(cause)) throw cause;
+    this.#owedBytes ??= this.#reserve.bytes;
+    this.measure();
+    this.#options.refused();
+  }
+}

@@ -1,0 +1,226 @@
+// Proves: on real small file systems, a full disk ends no member and loses no write. NOSPACE is raised, and deleting,
+// compacting, defragmenting and disarming work. Needs Linux with namespaces, and root for ext4.
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startCluster } from '../harness/cluster.js';
+import { startMember } from '../harness/member.js';
+import { outputOf } from '../harness/processes.js';
+import { defer } from '../harness/scope.js';
+import { SmallDisk } from '../harness/small-disk.js';
+import { waitFor } from '../harness/wait.js';
+
+const noSpace = /database space exceeded/;
+const timeoutMs = Number(process.env.FULL_DISK_TIMEOUT_MS ?? 180_000);
+const types = process.getuid() === 0 ? ['tmpfs', 'ext4'] : ['tmpfs'];
+
+const onDisk = (disk) => [`--data-dir=${join(disk.path, 'data')}`];
+const alarmsOf = async (etcd) => (await etcd.maintenance.alarms()).map(({ kind }) => kind);
+const untilAlarm = (etcd) => waitFor('NOSPACE', async () => (await alarmsOf(etcd)).includes('noSpace'), timeoutMs);
+const countOf = async (etcd, prefix) => (await etcd.list({ prefix }, { keysOnly: true })).pairs.length;
+
+/** Returns the number of acknowledged puts. */
+async function putUntilRefused(etcd, prefix, { writers, bytes }) {
+  let [next, acknowledged] = [0, 0];
+  const value = randomBytes(bytes);
+  const write = async () => {
+    for (;;) {
+      await etcd.put(`${prefix}${next++}`, value);
+      acknowledged++;
+    }
+  };
+  await Promise.all(Array.from({ length: writers }, () => rejects(write(), noSpace)));
+  return acknowledged;
+}
+
+async function putMany(etcd, prefix, count, bytes) {
+  for (let i = 0; i < count; i++) await etcd.put(`${prefix}${i}`, randomBytes(bytes));
+}
+
+async function reclaim(etcd, prefix) {
+  await etcd.delete({ prefix });
+  await etcd.compact((await etcd.maintenance.status()).revision, { physical: true });
+  await etcd.maintenance.defragment();
+}
+
+async function disarm(etcd) {
+  for (const alarm of await etcd.maintenance.alarms()) await etcd.maintenance.disarm(alarm);
+}
+
+/** Another program takes whatever becomes free, until the result is called. */
+function keepFull(t, disk) {
+  disk.fill();
+  const timer = setInterval(() => disk.fill(), 20);
+  defer(t, () => clearInterval(timer));
+  return () => clearInterval(timer);
+}
+
+function neverWaited(member) {
+  ok(member.process.isRunning, member.process.tail);
+  doesNotMatch(member.process.stderr, /waiting for space/);
+}
+
+for (const type of types) {
+  test(`${type}: a member that fills its disk refuses in time, and gets the space back each time`, async (t) => {
+    const disk = await SmallDisk.mount(t, { megabytes: 48, type });
+    const member = await startMember(t, { flags: onDisk(disk) });
+    const etcd = member.connect();
+    await etcd.put('kept', 'yes');
+    // Together, the writers of the second round send more at once than the disk holds.
+    for (const load of [
+      { writers: 4, bytes: 100_000 },
+      { writers: 60, bytes: 1_000_000 },
+      { writers: 4, bytes: 100_000 },
+    ]) {
+      const acknowledged = await putUntilRefused(etcd, 'data/', load);
+      ok(acknowledged * load.bytes > 8e6, `only ${acknowledged} puts fit`);
+      await untilAlarm(etcd);
+      equal(await countOf(etcd, 'data/'), acknowledged);
+      await reclaim(etcd, 'data/');
+      await waitFor('the log to shrink', () => disk.freeBytes > 22e6, timeoutMs);
+      await disarm(etcd);
+      await etcd.put('kept', 'still');
+    }
+    neverWaited(member);
+    match(member.process.stderr, /the disk is nearly full; raising alarm/);
+    await member.stop('SIGKILL');
+    await member.start().ready();
+    equal((await etcd.get('kept'))?.text(), 'still');
+  });
+
+  test(`${type}: while another program keeps the disk full, a member restarts, deletes and defragments`, async (t) => {
+    const disk = await SmallDisk.mount(t, { megabytes: 128, type });
+    const member = await startMember(t, { flags: onDisk(disk) });
+    const etcd = member.connect();
+    for (let i = 0; i < 40; i++) await etcd.put(`${i % 2 === 0 ? 'kept' : 'gone'}/${i}`, randomBytes(100_000));
+    const stopFilling = keepFull(t, disk);
+    await untilAlarm(etcd);
+    await rejects(etcd.put('more', 'data'), noSpace);
+    ok((await member.metric('quorate_disk_available_bytes')) < 8e6);
+    for (const signal of ['SIGTERM', 'SIGKILL']) {
+      await member.stop(signal);
+      if (signal === 'SIGKILL') tearLog(join(disk.path, 'data', 'member', 'wal'));
+      disk.fill();
+      member.start();
+      await untilAlarm(etcd);
+    }
+    const before = (await etcd.maintenance.status()).databaseBytes;
+    await reclaim(etcd, 'gone/');
+    ok((await etcd.maintenance.status()).databaseBytes < before - 1.5e6);
+    await disarm(etcd);
+    // The space that was freed has gone to the other program.
+    await putUntilRefused(etcd, 'more/', { writers: 1, bytes: 1000 });
+    await untilAlarm(etcd);
+    stopFilling();
+    disk.clear();
+    await waitFor('a put', () => disarm(etcd).then(() => etcd.put('more', 'data').catch(() => false)), timeoutMs);
+    equal(await countOf(etcd, 'kept/'), 20);
+    neverWaited(member);
+  });
+}
+
+/** Leaves the end of the log as a write does that ran out of space halfway. */
+function tearLog(folder) {
+  const path = join(
+    folder,
+    readdirSync(folder).findLast((name) => name.endsWith('.wal')),
+  );
+  const bytes = readFileSync(path);
+  let end = 0;
+  while (bytes.readUIntLE(end, 6) > 0) end += 8 + Math.ceil(bytes.readUIntLE(end, 6) / 8) * 8;
+  if (end % 4096 === 0) return;
+  const file = openSync(path, 'r+');
+  writeSync(file, Buffer.from([0, 0, 1, 0, 0, 0, 0, 0]), 0, 8, end);
+  closeSync(file);
+}
+
+test('without a free inode, a member restarts, raises NOSPACE and defragments', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 64, inodes: 200 });
+  const member = await startMember(t, { flags: onDisk(disk) });
+  const etcd = member.connect();
+  await putMany(etcd, 'gone/', 20, 100_000);
+  await member.stop('SIGKILL');
+  disk.fillInodes();
+  member.start();
+  await untilAlarm(etcd);
+  match(member.process.stderr, /"out-of-inodes":true/);
+  await reclaim(etcd, 'gone/');
+  ok((await etcd.maintenance.status()).databaseBytes < 1e6);
+  disk.clear();
+  await disarm(etcd);
+  await etcd.put('more', 'data');
+  neverWaited(member);
+});
+
+test('a --wal-dir on a full disk has a reserve of its own', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 32 });
+  const member = await startMember(t, { flags: [`--wal-dir=${join(disk.path, 'wal')}`] });
+  const etcd = member.connect();
+  await putMany(etcd, 'gone/', 2, 1000);
+  keepFull(t, disk);
+  await untilAlarm(etcd);
+  for (let i = 0; i < 20; i++) await etcd.delete('x'.repeat(5000));
+  await reclaim(etcd, 'gone/');
+  await member.stop('SIGKILL');
+  member.start();
+  equal(await countOf(etcd, 'gone/'), 0);
+  doesNotMatch(member.process.stderr, /ignored file/);
+  neverWaited(member);
+});
+
+test('without a reserve, a member waits for space, serves reads meanwhile, and can be stopped', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 32 });
+  const member = await startMember(t, { flags: [...onDisk(disk), '--disk-reserve-bytes=-1'] });
+  const etcd = member.connect();
+  await etcd.put('kept', 'yes');
+  ok(!existsSync(join(disk.path, 'data', 'member', 'reserve', 'space')));
+  const blocked = async (times) => {
+    disk.fill();
+    const deleted = etcd.delete('x'.repeat(50_000)).catch(() => {});
+    await waitFor('it to wait', () => member.process.stderr.split('waiting for space').length > times, timeoutMs);
+    return { deleted };
+  };
+  const { deleted } = await blocked(1);
+  equal((await etcd.get('kept', { serializable: true }))?.text(), 'yes');
+  disk.clear();
+  await deleted;
+  await waitFor('a put', () => disarm(etcd).then(() => etcd.put('more', 'data').catch(() => false)), timeoutMs);
+  await blocked(member.process.stderr.split('waiting for space').length);
+  await etcd.close();
+  equal(await member.stop(), 74);
+});
+
+test('a follower on a full disk raises the alarm, and survives a snapshot that does not fit', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 64 });
+  const flags = ['--snapshot-count=20', '--snapshot-catchup-entries=5'];
+  const cluster = await startCluster(t, { flags });
+  const small = cluster.members[2];
+  const etcd = cluster.members[0].connect();
+  await small.stop();
+  await outputOf(['cp', '-a', '--sparse=always', small.dataDir, join(disk.path, 'data')]);
+  small.flags = [...flags, ...onDisk(disk)];
+  await cluster.start(small).ready();
+  await small.stop();
+  await putMany(etcd, 'gone/', 80, 100_000);
+  await putMany(etcd, 'kept/', 50, 1000);
+  disk.fill();
+  cluster.start(small);
+  await waitFor('a refused snapshot', () => /no space left on device/.test(small.process.stderr), timeoutMs);
+  await untilAlarm(etcd);
+
+  // A put through another member must not reach the log.
+  const { raftIndex } = await etcd.maintenance.status();
+  for (let i = 0; i < 100; i++) await rejects(etcd.put('more', 'data'), noSpace);
+  ok((await etcd.maintenance.status()).raftIndex < raftIndex + 100);
+
+  await reclaim(etcd, 'gone/');
+  const own = small.connect();
+  const caughtUp = () => own.get('kept/49', { serializable: true }).catch(() => undefined);
+  await waitFor('the small snapshot to be taken in', caughtUp, timeoutMs);
+  disk.clear();
+  await waitFor('a put', () => disarm(etcd).then(() => own.put('more', 'data').catch(() => false)), timeoutMs);
+  deepEqual([await countOf(own, 'kept/'), await countOf(own, 'gone/')], [50, 0]);
+  neverWaited(small);
+});

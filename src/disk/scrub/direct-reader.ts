@@ -1,0 +1,84 @@
+/**
+ * Reads files from the disk itself. The page cache would go on showing a good copy of a block that the disk has lost,
+ * and a scrub would push out of it what requests need.
+ *
+ * That takes `O_DIRECT`. Where the platform or the file system lacks it, reads go through the cache. A file is open only
+ * during one read, so it can be renamed or removed at any time.
+ */
+import { closeSync, constants, openSync, read, readSync } from 'node:fs';
+import { promisify } from 'node:util';
+import type { Bytes } from '../../base/bytes.js';
+import { codeOf } from '../platform.js';
+
+const readAt = promisify(read);
+/** Offset, length and address of a direct read are multiples of this. */
+const alignment = 4096;
+/** The address of a buffer is a multiple of this. */
+const addressStep = 16;
+
+export class DirectReader {
+  /** False once a file system has refused direct reads. */
+  isDirect = 'O_DIRECT' in constants;
+  #memory = new Uint8Array(0);
+  /** The first aligned byte of `#memory`. JavaScript cannot see addresses, so it is found by trying. */
+  #skew: number | undefined;
+
+  /** The result is shorter if the file ends. It is valid until the next read. */
+  async read(path: string, offset: number, length: number): Promise<Bytes> {
+    const { file, from, into } = this.#begin(path, offset, length);
+    try {
+      const { bytesRead } = await readAt(file, into, 0, into.length, from);
+      return into.subarray(offset - from, Math.min(bytesRead, offset - from + length));
+    } finally {
+      closeSync(file);
+    }
+  }
+
+  readNow(path: string, offset: number, length: number): Bytes {
+    const { file, from, into } = this.#begin(path, offset, length);
+    try {
+      return into.subarray(offset - from, Math.min(readSync(file, into, 0, into.length, from), offset - from + length));
+    } finally {
+      closeSync(file);
+    }
+  }
+
+  #begin(path: string, offset: number, length: number): { file: number; from: number; into: Bytes } {
+    const from = offset - (offset % alignment);
+    const bytes = Math.ceil((offset + length - from) / alignment) * alignment;
+    if (this.#memory.length < bytes + 2 * alignment) {
+      this.#memory = new Uint8Array(2 * bytes + 2 * alignment);
+      this.#skew = undefined;
+    }
+    const file = this.#openDirect(path) ?? openSync(path, 'r');
+    const skew = this.#skew ?? 0;
+    return { file, from, into: this.#memory.subarray(skew, skew + bytes) };
+  }
+
+  #openDirect(path: string): number | undefined {
+    if (!this.isDirect) return undefined;
+    let file: number | undefined;
+    try {
+      file = openSync(path, constants.O_RDONLY | constants.O_DIRECT);
+      this.#skew ??= this.#findSkew(file);
+      return file;
+    } catch (cause) {
+      if (file !== undefined) closeSync(file);
+      if (codeOf(cause) !== 'EINVAL') throw cause;
+      this.isDirect = false;
+      return undefined;
+    }
+  }
+
+  /** The C library puts a large buffer one step behind the start of a page, so that is tried first. */
+  #findSkew(file: number): number {
+    for (let skew = alignment - addressStep; ; skew -= addressStep) {
+      try {
+        readSync(file, this.#memory, skew, alignment, 0);
+        return skew;
+      } catch (cause) {
+        if (skew === 0 || codeOf(cause) !== 'EINVAL') throw cause;
+      }
+    }
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Reads all files of a running member, slowly and again and again, to find damage while other members still have a
+ * good copy.
+ *
+ * Rule: a file counts as damaged only if two checks in a row say so, and the member still uses it after them. So a file
+ * that is replaced, purged or written during a check is never reported.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isBug } from '../../base/check.js';
+import type { DiskCounters } from '../../base/counters.js';
+import { faultText } from '../../base/fault.js';
+import { printDuration } from '../../base/go-text.js';
+import type { Logger } from '../../base/logger.js';
+import { codeOf } from '../platform.js';
+import { DirectReader } from './direct-reader.js';
+import { damageCodes, type FileCheck } from './file-check.js';
+
+/** A member that is restarted more often than the interval is scrubbed too. */
+const firstRestMsMax = 60_000;
+/** The longest time that a timer takes. */
+const restMsMax = 2 ** 31 - 1;
+const defaultPace = { bytesPerSecond: 8 << 20, recheckMs: 1000 };
+
+export interface ScrubFinding {
+  readonly cause: FileCheck['part'];
+  readonly path: string;
+  readonly error: string;
+}
+
+export interface ScrubOptions {
+  /** The rest between two passes. */
+  readonly intervalMs: number;
+  readonly log: Logger;
+  readonly counters: DiskCounters;
+  /** The files as they are when each is asked for. */
+  checks(signal: AbortSignal): Iterable<FileCheck>;
+  /** Returns false if nothing will repair the file. */
+  repair(finding: ScrubFinding): boolean;
+  /** Tests are faster. */
+  readonly pace?: typeof defaultPace;
+}
+
+const advice = {
+  values: 'take a backup now with `quoratectl snapshot save`; see docs/recovery.md',
+  log: 'take a backup with `quoratectl snapshot save` before this member stops; see docs/recovery.md',
+};
+
+export class Scrub {
+  readonly #options: ScrubOptions;
+  readonly #pace: typeof defaultPace;
+  readonly #stopping = new AbortController();
+  /** A file that stays damaged is counted once. */
+  #known = new Set<string>();
+  #running: Promise<void> | undefined;
+
+  constructor(options: ScrubOptions) {
+    this.#options = options;
+    this.#pace = options.pace ?? defaultPace;
+  }
+
+  start(): void {
+    this.#running = this.#repeat();
+  }
+
+  /** Resolves when no file is being read. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await this.#running;
+  }
+
+  async #repeat(): Promise<void> {
+    const { intervalMs, log } = this.#options;
+    const { signal } = this.#stopping;
+    for (let restMs = Math.min(intervalMs, firstRestMsMax); !signal.aborted; restMs = intervalMs) {
+      try {
+        await this.#rest(restMs);
+        await this.pass();
+      } catch (cause) {
+        if (isBug(cause)) throw cause;
+        if (!signal.aborted) log.warn('failed to scrub', { error: faultText(cause) });
+      }
+    }
+  }
+
+  async pass(): Promise<void> {
+    const { log, counters } = this.#options;
+    const [beganMs, before] = [performance.now(), counters.scrubbedBytes];
+    const damaged = new Set<string>();
+    let isComplete = true;
+    let files = 0;
+    for (const check of this.#options.checks(this.#stopping.signal)) {
+      files++;
+      try {
+        const error = await this.#confirmedFault(check).finally(() => check.close?.());
+        if (error === undefined) continue;
+        damaged.add(check.path);
+        this.#report({ cause: check.part, path: check.path, error });
+      } catch (cause) {
+        if (isBug(cause) || this.#stopping.signal.aborted) throw cause;
+        isComplete = false;
+        log.warn('failed to scrub a file', { path: check.path, error: faultText(cause) });
+      }
+    }
+    this.#known = damaged;
+    if (isComplete) counters.lastScrubSeconds = Math.floor(Date.now() / 1000);
+    const took = printDuration(performance.now() - beganMs);
+    log.info('finished scrub', { files, bytes: counters.scrubbedBytes - before, 'damaged-files': damaged.size, took });
+  }
+
+  async #confirmedFault(check: FileCheck): Promise<string | undefined> {
+    if ((await this.#fault(check)) === undefined) return undefined;
+    await this.#rest(this.#pace.recheckMs);
+    return this.#fault(check);
+  }
+
+  async #fault(check: FileCheck): Promise<string | undefined> {
+    this.#stopping.signal.throwIfAborted();
+    if (!check.isInUse()) return undefined;
+    // Each file system has its own rules for direct reads.
+    const reader = new DirectReader();
+    const read = async (offset: number, length: number) => {
+      await this.#rest((length / this.#pace.bytesPerSecond) * 1000);
+      const bytes = await reader.read(check.path, offset, length);
+      this.#options.counters.scrubbedBytes += bytes.length;
+      return bytes;
+    };
+    const fault = await check.run(read).catch((cause: unknown) => {
+      if (damageCodes.includes(codeOf(cause))) return faultText(cause);
+      throw cause;
+    });
+    this.#stopping.signal.throwIfAborted();
+    return check.isInUse() ? fault : undefined;
+  }
+
+  #report(finding: ScrubFinding): void {
+    const { log, counters, repair } = this.#options;
+    const { cause, path, error } = finding;
+    if (!this.#known.has(path)) counters.damagedFiles++;
+    log.error('scrub found a damaged file', { path, error });
+    if (!repair(finding)) log.error('the damaged file is not repaired', { path, 'what-to-do': advice[cause] });
+  }
+
+  #rest(ms: number): Promise<void> {
+    return sleep(Math.min(ms, restMsMax), undefined, { signal: this.#stopping.signal, ref: false });
+  }
+}

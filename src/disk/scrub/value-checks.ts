@@ -1,0 +1,40 @@
+/** Checks the blocks of value files. Files only grow, so the blocks that were written before a check do not change. */
+import { Block } from '../values/block.js';
+import type { StoredValues } from '../values/stored-values.js';
+import type { ValueFile } from '../values/value-file.js';
+import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
+
+/** Ends with the file that was the last one at first, because a busy member may write faster than the scrub reads. */
+export function* valueChecks(values: StoredValues): Generator<FileCheck> {
+  const { files } = values;
+  const checked = new Set<ValueFile>();
+  const last = files?.last;
+  while (files !== undefined && values.files === files) {
+    const valueFile = files.all.find((each) => !checked.has(each));
+    if (valueFile === undefined) return;
+    checked.add(valueFile);
+    const isInUse = () => values.files === files && files.all.includes(valueFile);
+    yield { path: valueFile.path, part: 'values', isInUse, run: (read) => checkBlocks(valueFile, read) };
+    if (valueFile === last || valueFile === files.last) return;
+  }
+}
+
+async function checkBlocks(valueFile: ValueFile, read: ReadFile): Promise<string | undefined> {
+  const { index, writtenBytes } = valueFile;
+  const block = new Block();
+  const isWritten = (number: number) => number < index.count && index.offsetOf(number) < writtenBytes;
+  for (let from = 0; isWritten(from); ) {
+    const start = index.offsetOf(from);
+    let to = from + 1;
+    while (isWritten(to) && valueFile.endOf(to) - start <= sliceBytes) to++;
+    const bytes = await read(start, valueFile.endOf(to - 1) - start);
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (; from < to; from++) {
+      const [offset, end] = [index.offsetOf(from), valueFile.endOf(from)];
+      if (end - start > bytes.length) return `bytes ${start + bytes.length} to ${writtenBytes} are missing`;
+      block.open(bytes, view, offset - start, end - start);
+      if (!block.isWhole()) return `bytes ${offset} to ${end} are damaged`;
+    }
+  }
+  return undefined;
+}

@@ -97,6 +97,12 @@ export const suites = [
     proves: 'a member that has lost its disk replaces itself or is refused, and new clusters start in any order',
   },
   {
+    name: 'full-disk',
+    args: nodeTest('tests/e2e/full-disk.test.js'),
+    needs: [],
+    proves: 'on small file systems that fill up, members raise NOSPACE, and still delete, defragment and restart',
+  },
+  {
     name: 'in-place',
     args: nodeTest('tests/e2e/in-place.test.js'),
     needs: ['go'],

@@ -79,6 +79,14 @@ export class DiskCounters {
   /** Snapshots that clients or followers are reading, and the bytes of replaced files that only they need. */
   openViews = 0;
   heldBytes = 0;
+  /** The file system with the least room, of those that hold the values and the log. */
+  volumeBytes = 0;
+  availableBytes = 0;
+  reservedBytes = 0;
+  scrubbedBytes = 0;
+  damagedFiles = 0;
+  /** Unix time in seconds, 0 for never. */
+  lastScrubSeconds = 0;
   readonly snapFsyncSeconds = new Histogram(fromMillisecond);
   readonly snapMarshalSeconds = new Histogram(fromMillisecond);
   readonly snapSaveSeconds = new Histogram(fromMillisecond);
@@ -104,6 +112,9 @@ export class MvccCounters {
   pendingEvents = 0;
   eventsSent = 0;
   compactedKeys = 0;
+  hashMismatches = 0;
+  /** When a majority last had the same hash as this member. Unix time in seconds, 0 for never. */
+  lastHashMatchSeconds = 0;
   compactionRunning = 0;
   /** Unix time in seconds. */
   lastCompactionSeconds = 0;

@@ -31,6 +31,8 @@ import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
+import { MemberSpace } from './space/member-space.js';
+import { ReservedDisk } from './space/reserved-disk.js';
 import { refuseStaleLog } from './stale-log.js';
 import type { DatabaseIntake, Identity, Storage } from './storage.js';
 import { catalogIn } from './values/catalog.js';
@@ -49,6 +51,8 @@ export interface DiskStorageOptions extends V2Wishes {
   readonly walsMax: number;
   readonly snapshotsMax: number;
   readonly defragThresholdMegabytes?: number;
+  /** See `VolumeOptions`. The default is 0. */
+  readonly reserveBytes?: number;
   readonly log: Logger;
   /** Where each write of the log that reached the disk is measured. */
   readonly counters: DiskCounters;
@@ -75,9 +79,11 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   };
   const folders = makeDataDirectory(new NodeDisk({ unsafeNoFsync }), dir);
   if (isNew && options.walDir !== '') makeDurableFolders(directory);
-  const snaps = new SnapDirectory(new NodeDisk(), folders.snap, checksum, log);
+  const walDir = options.walDir && directory;
+  const space = new MemberSpace({ dataDir: dir, walDir, reserveBytes: options.reserveBytes ?? 0, log, counters });
+  const snaps = new SnapDirectory(new ReservedDisk(space.data), folders.snap, checksum, log);
   const from = snaps.newest()?.metadata;
-  const memberLog = new MemberLog({ directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters });
+  const memberLog = new MemberLog({ directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space });
   let values: MemberValues | undefined;
   try {
     refuseGap(folders, applied, memberLog.startIndex);
@@ -86,7 +92,8 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     const beganMs = performance.now();
     const onFatal = (cause: unknown) => endProcess(log, 'the value store cannot be written; stopping', cause);
     const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
-    values = new MemberValues(folders, { onFatal, onCollectFailed, cacheBytes: options.cacheBytes, counters });
+    const sizes = { cacheBytes: options.cacheBytes, fileBytes: space.valueFileBytes };
+    values = new MemberValues(folders, { onFatal, onCollectFailed, counters, space, room: space.data, ...sizes });
     if (await values.catchUp(memberLog.startIndex)) {
       log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });
     }
@@ -101,7 +108,8 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
         path: originalOf(dir),
       });
     await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);
-    return new DiskStorage(options, { snapFolder: folders.snap, snaps, memberLog, values });
+    space.start({ values: store, writer: memberLog.writer, shedding: memberLog.shedding });
+    return new DiskStorage(options, { snapFolder: folders.snap, snaps, memberLog, values, space });
   } catch (cause) {
     // A program that embeds the member may try again, and the log is locked until it is closed.
     await memberLog.close(undefined);
@@ -132,6 +140,7 @@ interface DiskStorageParts {
   readonly snaps: SnapDirectory;
   readonly memberLog: MemberLog;
   readonly values: MemberValues;
+  readonly space: MemberSpace;
 }
 
 class DiskStorage implements Storage {
@@ -196,7 +205,7 @@ class DiskStorage implements Storage {
   }
 
   receiveDatabase(index: number): DatabaseIntake {
-    return new ReceivedDatabase(this.#parts.snapFolder, index, this.#options.counters);
+    return new ReceivedDatabase(this.#parts.snapFolder, index, this.#options.counters, this.#parts.space.data);
   }
 
   restore(index: number, done: () => void): void {
@@ -214,6 +223,7 @@ class DiskStorage implements Storage {
   }
 
   async close(hardState: HardState | undefined): Promise<void> {
+    this.#parts.space.close();
     await this.#parts.memberLog.close(hardState);
     await this.#parts.values.close();
   }

@@ -9,12 +9,16 @@ import type { HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import { damageAdvice, type OpenWal, type WalRefusal } from '../wire/wal/open.js';
 import { decodeMetadata, type WalMetadata } from '../wire/wal/records.js';
+import type { WalWriter } from '../wire/wal/writer.js';
 import { DamagedFile } from './damage.js';
+import { LogShedding } from './space/log-shedding.js';
+import type { MemberSpace } from './space/member-space.js';
 import { startWal, type WalOptions } from './wal.js';
 
 export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'fatal'> & {
   /** Where each write that reached the disk is measured. */
   readonly counters: DiskCounters;
+  readonly space?: MemberSpace;
 };
 
 /** Throws if the log does not say whose it is. */
@@ -41,14 +45,17 @@ export class MemberLog {
   readonly startIndex: number;
   readonly append: (batch: WalBatch) => void;
   readonly release: (index: number) => void;
+  readonly writer: WalWriter;
+  readonly shedding: LogShedding;
   readonly #stop: (stopped: () => void) => void;
   #persisted: (batches: number) => void = () => {};
   #recovered: RecoveredLog;
 
   /** Opens the log, or creates it. Throws if it cannot be read. */
-  constructor({ counters, ...options }: MemberLogOptions) {
+  constructor({ counters, space, ...options }: MemberLogOptions) {
     const started = startWal({
       ...options,
+      volume: space?.log,
       persisted: (batches) => {
         this.#waiting -= batches;
         counters.syncingSinceMs = this.#waiting === 0 ? undefined : performance.now();
@@ -60,6 +67,7 @@ export class MemberLog {
         counters.recentSyncs.observe(tookMs);
         counters.walWriteSeconds.observe(tookMs / 1000);
         counters.walWriteBytes += bytes;
+        space?.logWritten(bytes);
       },
     });
     if (!started.ok) throw damageOf(options.directory, started.refusal);
@@ -70,7 +78,12 @@ export class MemberLog {
       if (this.#waiting++ === 0) counters.syncingSinceMs = performance.now();
       writer.append(batch);
     };
-    this.release = (index) => writer.release(index);
+    this.writer = writer;
+    this.shedding = new LogShedding(writer, { ...options, keepsAll: options.walsMax === 0 });
+    this.release = (index) => {
+      writer.release(index);
+      this.shedding.released();
+    };
     this.#stop = stop;
     this.#recovered = recoveredOf(wal);
   }

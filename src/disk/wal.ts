@@ -13,6 +13,9 @@ import type { StartPosition } from '../wire/wal/replay.js';
 import { WalWriter } from '../wire/wal/writer.js';
 import { checksum } from './checksum.js';
 import { NodeDisk } from './disk.js';
+import { logReserveName } from './space/member-space.js';
+import { ReservedDisk } from './space/reserved-disk.js';
+import type { Volume } from './space/volume.js';
 
 /** Exit code of a process whose disk failed: `EX_IOERR` of sysexits. */
 export const diskFailedExitCode = 74;
@@ -38,6 +41,8 @@ export interface WalOptions {
   readonly walsMax: number;
   /** Called with the duration of each write that reached the disk: `etcd_disk_wal_fsync_duration_seconds`. */
   readonly observe?: (tookMs: number, bytes: number) => void;
+  /** Without it, a full disk is a failure like any other. */
+  readonly volume?: Volume | undefined;
   /** Called instead of ending the process. */
   readonly fatal?: (failure: DiskFailure) => void;
 }
@@ -62,8 +67,9 @@ export function startWal(options: WalOptions): WalStart {
     if (tookMs > slowSyncMs) log.warn('slow fdatasync', { took: `${tookMs}ms`, 'expected-duration': '1s' });
     options.observe?.(tookMs, bytes);
   };
-  const { unsafeNoFsync } = options;
-  const disk = new NodeDisk({ unsafeNoFsync, observe, locksFiles: true });
+  const { unsafeNoFsync, volume } = options;
+  const diskOptions = { unsafeNoFsync, observe, locksFiles: true };
+  const disk = volume === undefined ? new NodeDisk(diskOptions) : new ReservedDisk(volume, diskOptions);
   const open = { disk, directory, checksum, applied: options.applied };
   const opening = walExists(disk, directory)
     ? openWalAt(open, options.from)
@@ -87,7 +93,7 @@ export function startWal(options: WalOptions): WalStart {
 }
 
 function logOpened(wal: OpenWal, log: LogEvents): void {
-  for (const path of wal.ignored) log.warn('ignored file in WAL directory', { path });
+  for (const path of wal.ignored) if (path !== logReserveName) log.warn('ignored file in WAL directory', { path });
   if (wal.repaired !== undefined) log.info('repaired', { ...wal.repaired, error: 'unexpected EOF' });
 }
 

@@ -19,6 +19,7 @@ import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
 import type { Span } from '../wire/traces/span.js';
 import { type Answers, refuse, refuseMalformed, refuseTooLarge } from './answers.js';
 import { LargeAnswer } from './large-answer.js';
+import { LaterRead } from './later-read.js';
 import { LargeReadTxn } from './read-txn.js';
 
 export interface WriteParts {
@@ -26,6 +27,7 @@ export interface WriteParts {
   readonly store: Store;
   readonly kv: KvApplier;
   readonly chores: Chores;
+  readonly alarms?: { readonly noSpace?: boolean; readonly corrupt: boolean };
   /** Raises the alarm that this member is out of space. */
   readonly outOfSpace: () => void;
 }
@@ -114,13 +116,28 @@ export abstract class WriteMethod implements Method {
     const failure = this.decode(bytes, start, end);
     if (failure !== decodeFailure.none) return refuseMalformed(call, failure);
     // As in etcd, space is checked before the request itself.
-    if (!this.parts.kv.hasRoom(this.cost())) {
+    const cost = this.cost();
+    const { kv, alarms } = this.parts;
+    const isAlarmed = cost > 0 && alarms?.noSpace === true;
+    if (!(isAlarmed ? kv.hasRoom(cost) : kv.admits(cost))) {
       this.parts.outOfSpace();
       return refuse(call, 'noSpace');
     }
     const error = this.validate();
     if (error !== undefined) return refuse(call, error);
-    this.accepted(call, bytes, start, end);
+    if (isAlarmed) this.#underAlarm(call, bytes.slice(start, end));
+    else this.accepted(call, bytes, start, end);
+  }
+
+  /**
+   * The request would be refused when it is applied, but its entry would take space on the member whose disk is full.
+   * The alarm may have been disarmed through another member, so this one catches up first.
+   */
+  #underAlarm(call: Call, bytes: Bytes): void {
+    if (this.answers.callerOf(call) === undefined) return;
+    const { alarms } = this.parts;
+    const decide = () => (alarms?.noSpace ? refuse(call, 'noSpace') : this.message(call, bytes, 0, bytes.length));
+    this.#front.readIndex(new LaterRead(call, decide));
   }
 
   drained(call: Call): void {

@@ -151,7 +151,7 @@ export function endpointsOf(
 
 function v2RoutesOf(assembled: Assembled, requests: KeyRequests, { chores, passwords }: EndpointParts): Routes {
   const { kv, duties, reconfiguration, restoring, wallMs } = assembled;
-  const room = { hasRoom: (cost: number) => kv.hasRoom(cost), outOfSpace: () => duties.outOfSpace() };
+  const room = { hasRoom: (cost: number) => kv.admits(cost), outOfSpace: () => duties.outOfSpace() };
   const isRestoring = () => restoring.active;
   const { usersByCertificate } = assembled.options;
   const own = { requests, changes: reconfiguration, room, chores, passwords, usersByCertificate, isRestoring, wallMs };

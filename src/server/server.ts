@@ -165,6 +165,7 @@ export class Server {
   /** Refuses all requests from now on, including those that are waiting. */
   stop(): void {
     this.assembled.member.stop();
+    this.assembled.store.values.space?.stopWaiting();
   }
 
   /** Call this after `stop`. It commits the applied state, so that the next start need not apply entries again. */

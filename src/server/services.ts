@@ -72,7 +72,7 @@ export function memberServices(
     { maxRequestBytes, progressNotifyMs },
   );
   const outOfSpace = () => duties.outOfSpace();
-  const room = { hasRoom: (cost: number) => kv.hasRoom(cost), outOfSpace };
+  const room = { hasRoom: (cost: number) => kv.admits(cost), outOfSpace };
   const nextLeaseId = () => ids.nextLeaseId();
   const lessor = lessorOf(assembled, chores);
   const acquisition = { answers, store, hub, room, chores, nextLeaseId };

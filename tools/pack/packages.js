@@ -18,6 +18,7 @@ function modulesOfPrograms() {
 const loadedByPath = {
   ...modulesOfPrograms(),
   'host/password-worker': 'host/password-worker',
+  'disk/catalog-worker': 'disk/catalog-worker',
   'lib/child': 'cli/dev/child',
   'lib/waker': 'cli/dev/waker',
 };

@@ -59,6 +59,12 @@ export const member = {
     int64,
     'Database size at which writes are refused. 0 means 2 GiB, a negative number means no limit.',
   ),
+  diskReserveBytes: option(
+    'disk-reserve-bytes',
+    0,
+    int64,
+    'Disk space held for deleting data on a full disk. 0 lets it follow the data, a negative number means none.',
+  ),
   backendBboltFreelistType: option(
     'backend-bbolt-freelist-type',
     '',

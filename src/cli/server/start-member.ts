@@ -72,6 +72,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
             cacheBytes: sizes.valueCacheBytes,
             walsMax: config.maxWals,
             snapshotsMax: config.maxSnapshots,
+            reserveBytes: config.diskReserveBytes,
             defragThresholdMegabytes: config.bootstrapDefragThresholdMegabytes,
             log,
             counters: counters.disk,

@@ -12,7 +12,7 @@ import { DamagedFile } from '../damage.js';
 import { DatabaseFile } from '../database-file.js';
 import { bootId } from '../platform.js';
 import { BlockIndex } from './block-index.js';
-import { catalogIn, eachRow, readStoredFile, type StoredFile } from './catalog.js';
+import { catalogIn, eachRow, readStoredFile, type StoredFile } from './catalog-entries.js';
 import { checkedValue, kindOf, Seal, sealKey, storedSumOf, summedKey } from './catalog-sums.js';
 import { readRecord, storedKey } from './named-record.js';
 import { valueFileName } from './value-file.js';
@@ -54,11 +54,12 @@ export function checkCatalog(folder: string): number {
 
 const sizeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
 
+type CatalogSource = Pick<DatabaseFile, 'sizeBytes' | 'read' | 'close'>;
 type RecordVisitor = (bucket: string, key: Bytes, value: Bytes) => void;
 
 export class StoppedCatalog {
   readonly #path: string;
-  readonly #source: DatabaseFile;
+  readonly #source: CatalogSource;
   readonly #file: LmdbFile;
   #hasSums = false;
   /** Undefined before the first commit, and empty before format 3. */
@@ -66,9 +67,9 @@ export class StoppedCatalog {
   /** Covers the entries that were read. */
   #seen = new Seal();
 
-  constructor(path: string) {
+  constructor(path: string, source: CatalogSource = new DatabaseFile(path)) {
     this.#path = path;
-    this.#source = new DatabaseFile(path);
+    this.#source = source;
     try {
       this.#file = new LmdbFile(this.#source, currentBoot());
       this.#file.scan('segments', (name, stored) => {

@@ -12,9 +12,11 @@ import { mkdirSync } from 'node:fs';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { DiskCounters } from '../../base/counters.js';
+import type { DiskSpace } from '../../base/disk-space.js';
 import { faultText } from '../../base/fault.js';
 import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from '../../mvcc/value-store.js';
 import { canMoveOpenFiles } from '../platform.js';
+import type { Room } from '../space/room.js';
 import { Block, BlockWriter, rowHeaderBytes } from './block.js';
 import { BlockCache } from './block-cache.js';
 import { Catalog, catalogIn } from './catalog.js';
@@ -39,6 +41,9 @@ export interface StoredValuesOptions {
   /** A new value file is started when the current one reaches this size. */
   readonly fileBytes?: number;
   readonly cacheBytes?: number | undefined;
+  /** Without it, a full disk is a failure like any other. */
+  readonly room?: Room;
+  readonly space?: DiskSpace;
   /** Free disk space and the clock. Tests replace both. */
   readonly freeBytes?: () => number;
   readonly nowMs?: () => number;
@@ -70,6 +75,8 @@ export function committed(values: ValueStore): Promise<void> {
 }
 
 export class StoredValues implements ValueStore {
+  readonly space: DiskSpace | undefined;
+  readonly #room: Room | undefined;
   readonly #folder: string;
   readonly #onFatal: (error: unknown) => void;
   readonly #onCollectFailed: (why: string) => void;
@@ -89,6 +96,8 @@ export class StoredValues implements ValueStore {
   #afterViews: (() => void)[] = [];
 
   constructor(folder: string, options: StoredValuesOptions) {
+    this.space = options.space;
+    this.#room = options.room;
     this.#folder = folder;
     this.#onFatal = options.onFatal;
     this.#counters = options.counters ?? new DiskCounters();
@@ -97,7 +106,7 @@ export class StoredValues implements ValueStore {
     this.#cache = new BlockCache(this.#cacheBytes);
     this.#nowMs = options.nowMs ?? (() => performance.now());
     this.#onCollectFailed = options.onCollectFailed ?? (() => {});
-    this.#freeBytes = options.freeBytes ?? (() => freeBytesOf(folder));
+    this.#freeBytes = options.freeBytes ?? (() => options.room?.spareBytes() ?? freeBytesOf(folder));
     this.#held = new HeldFiles(this.#freeBytes, this.#nowMs, this.#counters);
     this.#content = this.#open();
     this.#resume();
@@ -106,8 +115,9 @@ export class StoredValues implements ValueStore {
   #open(): Content {
     const folder = this.#folder;
     const counters = this.#counters;
-    const catalog = new Catalog(catalogIn(folder));
-    const valueFiles = new ValueFiles(folder, catalog);
+    const room = this.#room;
+    const catalog = new Catalog(catalogIn(folder), room);
+    const valueFiles = new ValueFiles(folder, catalog, room);
     const changes = new Changes();
     const held = this.#held;
     const between = async () => {
@@ -117,7 +127,7 @@ export class StoredValues implements ValueStore {
       // committed.
       if (!committer.isAsked) collector.begin();
     };
-    const committer = new Committer({ folder, catalog, changes, counters, onFatal: this.#onFatal, between });
+    const committer = new Committer({ folder, catalog, changes, counters, room, onFatal: this.#onFatal, between });
     const collector = new Collector({
       folder,
       fileBytes: this.#fileBytes,
@@ -126,6 +136,7 @@ export class StoredValues implements ValueStore {
       changes,
       held,
       counters,
+      room,
       copied: () => committer.wake(),
       failed: this.#onCollectFailed,
       freeBytes: this.#freeBytes,
@@ -221,6 +232,12 @@ export class StoredValues implements ValueStore {
     committer.commit({ ...changes.seal(), records: catalog.seal(), done });
   }
 
+  /** Undefined once the store is closing or being replaced. Another object after a replacement. */
+  get files(): ValueFiles | undefined {
+    const { collector, valueFiles } = this.#content;
+    return collector.isStopped ? undefined : valueFiles;
+  }
+
   /** One for each value file, including those that only views use. */
   get openFiles(): number {
     return this.#content.valueFiles.all.length + this.#held.count;
@@ -229,6 +246,11 @@ export class StoredValues implements ValueStore {
   sizeBytes(): number {
     const { catalog, valueFiles } = this.#content;
     return catalog.sizeBytes + valueFiles.bytes + this.#held.bytes;
+  }
+
+  /** Finished blocks that are still in memory. */
+  get unwrittenBytes(): number {
+    return this.#content.changes.blocks.reduce((bytes, { start, end }) => bytes + end - start, 0);
   }
 
   sizeInUseBytes(): number {
@@ -308,7 +330,7 @@ export class StoredValues implements ValueStore {
         this.#writer.lastSub = this.#block.sub;
       }
     }
-    if (last === undefined || last.length >= this.#fileBytes) valueFiles.begin();
+    if (last === undefined || last.length >= this.#fileBytes) valueFiles.beginIfPossible();
   }
 
   #finishBlock(): void {
@@ -316,7 +338,7 @@ export class StoredValues implements ValueStore {
     if (writer.isEmpty) return;
     const { valueFiles, changes } = this.#content;
     changes.addBlock(valueFiles.last, writer);
-    if (valueFiles.last.length >= this.#fileBytes) valueFiles.begin();
+    if (valueFiles.last.length >= this.#fileBytes) valueFiles.beginIfPossible();
   }
 
   /** Opens `#block` on the only block that can contain (main, sub), at any row. Returns its value file. */

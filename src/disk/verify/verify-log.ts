@@ -79,7 +79,7 @@ function verifySegments(
 }
 
 /** Whether entries follow each other. A record's checksum does not cover its type, so one may pass for another. */
-class Sequence {
+export class Sequence {
   /** Undefined before the first entry, and after a part of the log that could not be read. */
   last: number | undefined;
   #commit = 0;
@@ -114,6 +114,18 @@ class Sequence {
   }
 }
 
+/** What is wrong with the record that was just read, although it has the right checksum. */
+export function recordFault(reader: SegmentReader, sequence: Sequence): string | undefined {
+  const { bytes, type, dataStart, dataEnd, offset } = reader;
+  if (type === recordType.metadata && decodeMetadata(bytes.slice(dataStart, dataEnd)) === undefined) {
+    return 'it does not say whose log it is';
+  }
+  if (type === 0 || type > recordType.snapshot) return `a record of unknown type ${type}`;
+  // The checksum does not cover the padding either.
+  if (lastWritten(bytes, dataEnd, offset) !== dataEnd) return 'the padding of a record is not zero';
+  return sequence.fault(reader);
+}
+
 interface SegmentParts {
   readonly reader: SegmentReader;
   readonly sequence: Sequence;
@@ -142,7 +154,7 @@ class SegmentCheck {
       if (isFirst && reader.type === recordType.crc && sumBefore !== undefined && reader.sum !== sumBefore) {
         return this.#damaged(at, 'it does not continue the log file before it, whose end is missing');
       }
-      const fault = this.#recordFault();
+      const fault = recordFault(reader, this.#sequence);
       if (fault !== undefined) return this.#damaged(at, fault);
     }
     const { end } = reader;
@@ -162,17 +174,6 @@ class SegmentCheck {
       );
     }
     return true;
-  }
-
-  #recordFault(): string | undefined {
-    const { bytes, type, dataStart, dataEnd, offset } = this.#reader;
-    if (type === recordType.metadata && decodeMetadata(bytes.slice(dataStart, dataEnd)) === undefined) {
-      return 'it does not say whose log it is';
-    }
-    if (type === 0 || type > recordType.snapshot) return `a record of unknown type ${type}`;
-    // The checksum does not cover the padding either.
-    if (lastWritten(bytes, dataEnd, offset) !== dataEnd) return 'the padding of a record is not zero';
-    return this.#sequence.fault(this.#reader);
   }
 
   #damaged(offset: number, what: string): false {

@@ -25,6 +25,7 @@ import type { Replica, ReplicaListener } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
 import type { World } from '../world.js';
 import { ClusterVersionMonitor } from './cluster-version.js';
+import { DiskDuty } from './disk-duty.js';
 import { ElectionAdvance } from './election-advance.js';
 import type { LeaderTransfer } from './leader-transfer.js';
 import type { LeaseDuties } from './lease-duties.js';
@@ -61,6 +62,7 @@ export class Duties implements ReplicaListener {
   readonly #advance: ElectionAdvance;
   readonly #lostLeader: LostLeader;
   readonly #removedAlarms: RemovedAlarms;
+  readonly #disk: DiskDuty | undefined;
   #alarmAsked = false;
   leaderChanges = 0;
 
@@ -74,6 +76,8 @@ export class Duties implements ReplicaListener {
     this.#advance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
     this.#lostLeader = new LostLeader(options, { ...parts, peers: parts.world.peers });
     this.#removedAlarms = new RemovedAlarms(parts);
+    const { space } = parts.world.values;
+    this.#disk = space && new DiskDuty(space, { ...parts, raiseAlarm: () => this.outOfSpace() });
   }
 
   leaderChanged(leader: MemberId, isLeader: boolean): void {
@@ -110,6 +114,7 @@ export class Duties implements ReplicaListener {
     this.publication.tick();
     this.#versions.tick(nowMs);
     if (!restoring.active) this.#removedAlarms.check();
+    this.#disk?.tick(nowMs);
     const revision = this.#compactor?.tick(nowMs, store.revision, member.isLeader);
     if (revision !== undefined) this.#compact(revision);
   }
@@ -120,11 +125,14 @@ export class Duties implements ReplicaListener {
     if (this.#alarmAsked || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
     this.#alarmAsked = true;
     const { quotaBytes } = this.#options;
-    log.warn('message exceeded backend quota; raising alarm', {
-      'quota-size-bytes': quotaBytes,
-      'quota-size': printBytes(quotaBytes),
-      error: 'etcdserver: no space',
-    });
+    const shortage = this.#parts.world.values.space?.shortage;
+    if (shortage !== undefined) log.warn('the disk is nearly full; raising alarm', shortage);
+    else
+      log.warn('message exceeded backend quota; raising alarm', {
+        'quota-size-bytes': quotaBytes,
+        'quota-size': printBytes(quotaBytes),
+        error: 'etcdserver: no space',
+      });
     const alarm = { action: AlarmAction.ACTIVATE, memberID: member.memberId, alarm: AlarmType.NOSPACE };
     this.#propose(requestField.alarm, toBinary(AlarmRequestSchema, create(AlarmRequestSchema, alarm)), () => {
       this.#alarmAsked = false;

@@ -233,14 +233,15 @@ export class StateCommitter {
     // An older etcd applies the log again from the last snapshot, and panics at an entry that sets a later version.
     const { versionLoweredAt = 0 } = this.#state;
     const isDowngraded = this.#snapshotIndex < versionLoweredAt && versionLoweredAt <= position.index;
-    if (position.index - this.#snapshotIndex < snapshotCount && !this.#holdsTooMuch && !isDowngraded) return;
+    const isForced = this.#holdsTooMuch || isDowngraded || this.#world.values.space?.wantsSnapshot === true;
+    if (position.index - this.#snapshotIndex < snapshotCount && !isForced) return;
     const before = this.#snapshotIndex;
     this.#log.info('triggering snapshot', {
       'local-member-id': idToHex(this.#memberId),
       'local-member-applied-index': position.index,
       'local-member-snapshot-index': before,
       'local-member-snapshot-count': snapshotCount,
-      // True after a downgrade, or if the log took too much memory before the count was reached.
+      // True after a downgrade, or if the log took too much memory or disk before the count was reached.
       'snapshot-forced': position.index - before < snapshotCount,
     });
     this.#snapshotIndex = position.index;

@@ -61,6 +61,8 @@ export interface Disk {
   rename(from: string, to: string, done: Done): void;
   remove(path: string, done: Done): void;
   syncDirectory(path: string, done: Done): void;
+  /** Whether space is too scarce for files that only make writes faster. */
+  isTight?(): boolean;
   /** Calls back once the current call stack has ended. */
   soon(call: () => void): void;
 }

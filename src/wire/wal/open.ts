@@ -11,7 +11,7 @@ import { noMember } from '../../base/ids.js';
 import { Writer } from '../proto/writer.js';
 import type { Entry, HardState } from '../raftpb/types.js';
 import { listSegments, type Segment, selectSegments, temporaryNames } from './directory.js';
-import type { Disk } from './disk.js';
+import { type Disk, DiskFailure } from './disk.js';
 import { WalEncoder } from './encoder.js';
 import { type Checksum, frameHeaderBytes, parentOf, segmentBytes, segmentName } from './format.js';
 import type { SnapshotPosition } from './records.js';
@@ -253,6 +253,20 @@ function trim(disk: Disk, path: string, offset: number): void {
   file.close();
 }
 
+/** Nothing reads the copy, so it stays empty if the disk has no room for it. */
+function keepCopy(disk: Disk, path: string, bytes: Bytes, length: number): void {
+  disk.removeNow(path);
+  const copy = disk.open(path);
+  try {
+    if (disk.isTight?.() !== true) copy.writeNow(bytes, length, 0);
+  } catch (cause) {
+    if (!(cause instanceof DiskFailure) || cause.code === 'EIO') throw cause;
+    copy.truncateNow(0);
+  }
+  copy.syncNow();
+  copy.close();
+}
+
 /** Cuts the torn end off the segment that `reader` still holds, and fills its place with zeroes. */
 function cut(
   disk: Disk,
@@ -262,11 +276,7 @@ function cut(
   end: { readonly offset: number; readonly writtenTo: number },
 ): WalRepair {
   const path = `${directory}/${name}`;
-  disk.removeNow(`${path}.broken`);
-  const broken = disk.open(`${path}.broken`);
-  broken.writeNow(reader.bytes, end.writtenTo, 0);
-  broken.syncNow();
-  broken.close();
+  keepCopy(disk, `${path}.broken`, reader.bytes, end.writtenTo);
   disk.syncDirectoryNow(directory);
   const file = disk.open(path);
   const { sizeBytes } = file;

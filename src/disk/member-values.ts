@@ -7,8 +7,10 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
+import { BoltFault } from '../wire/bolt/format.js';
 import type { DataDirectory } from '../wire/wal/data-directory.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
+import { DamagedFile } from './damage.js';
 import { restoreValues } from './restore-values.js';
 import { settleReplacement } from './values/replacement.js';
 import { openStoredValues, type StoredValues, type StoredValuesOptions } from './values/stored-values.js';
@@ -35,7 +37,9 @@ export class MemberValues {
    */
   async catchUp(index: number): Promise<boolean> {
     if (readRecordedNumber(this.store, appliedKey) >= index) return false;
-    await this.restore(index);
+    await this.restore(index).catch((cause: unknown) => {
+      throw cause instanceof BoltFault ? new DamagedFile(this.#databaseOf(index), cause.message, { cause }) : cause;
+    });
     return true;
   }
 
@@ -56,7 +60,8 @@ export class MemberValues {
   }
 
   async close(): Promise<void> {
-    await this.#restoring;
+    // Whoever began the restore has been told of its failure.
+    await this.#restoring.catch(() => {});
     await this.store.close();
   }
 }

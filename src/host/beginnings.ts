@@ -13,6 +13,7 @@ import type { Identity, Storage } from '../disk/storage.js';
 import { forcedAlone } from '../member/force-new.js';
 import { loadMembers } from '../member/recorded-members.js';
 import { isFromBackup, type RecoveredLog } from '../member/recovered-log.js';
+import type { RepairDirectory } from '../member/repair/directory.js';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import type { SecureDialing } from '../net/secure-dialing.js';
 import type { Bootstrap } from './bootstrap.js';
@@ -32,12 +33,15 @@ export interface BeginningsParts {
   readonly dataDir: string;
   readonly forceNewCluster: boolean;
   readonly dialing: SecureDialing;
+  /** Undefined for a member in memory. */
+  readonly directory: RepairDirectory | undefined;
   /** Finds out who this member and the others are. Called only if the log does not say. */
   bootstrap(): Promise<Bootstrap>;
 }
 
 export async function beginningsOf(storage: Storage, parts: BeginningsParts): Promise<Beginnings> {
-  const recovered = storage.takeRecovered();
+  const logged = storage.takeRecovered();
+  const recovered = parts.directory?.opened(storage.identity, logged) ?? logged;
   if (isEmpty(recovered)) {
     if (parts.forceNewCluster)
       parts.log.warn('--force-new-cluster found no data, so the cluster starts empty', { 'data-dir': parts.dataDir });
@@ -49,6 +53,7 @@ export async function beginningsOf(storage: Storage, parts: BeginningsParts): Pr
   const alone = { founders: () => [], known: [] };
   if (!parts.forceNewCluster) return { recovered, ...alone };
   await refuseBesideOthers(storage, parts.dialing);
+  parts.directory?.forceAlone();
   return { recovered: await forceAlone(storage, recovered, parts.log), ...alone };
 }
 

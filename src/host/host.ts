@@ -3,7 +3,7 @@
  *
  * A start has the same order as in etcd. Ports are bound first, so that a busy port stops the start before anything is
  * written. Then the log and the values are read. Then raft runs, and clients are served once the member has published
- * itself. A stop goes through these steps in reverse.
+ * itself. A stop goes through these steps in reverse. A repair repeats all of them but the first (`repairing-host.ts`).
  */
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -15,11 +15,13 @@ import type { Unservable } from '../base/unservable.js';
 import { sha256 } from '../disk/sha256.js';
 import type { Identity, Storage } from '../disk/storage.js';
 import type { MemberOptions } from '../member/options.js';
+import type { RepairDirectory } from '../member/repair/directory.js';
+import type { RepairHost } from '../member/repair/repair.js';
 import type { World } from '../member/world.js';
 import { shareDescriptors } from '../net/connections.js';
 import { http1Limits } from '../net/http1/server.js';
 import { inflaters } from '../net/inflate.js';
-import { type StreamTimeouts, streamTimeoutMsMin } from '../net/peers/peer-setup.js';
+import { type PeerEvents, type StreamTimeouts, streamTimeoutMsMin } from '../net/peers/peer-setup.js';
 import { PeerTransport } from '../net/peers/transport.js';
 import { SecureDialing } from '../net/secure-dialing.js';
 import { Turn } from '../net/turn.js';
@@ -28,10 +30,12 @@ import { BcryptPasswords } from './bcrypt-passwords.js';
 import { type Beginnings, beginningsOf, isEmpty } from './beginnings.js';
 import type { Bootstrap, BootstrapContext } from './bootstrap.js';
 import { warnOfCopy } from './copied-directory.js';
+import { guarded, guardedServer } from './guarded-server.js';
 import { Loop } from './loop.js';
 import { type MemberUrls, Milestones } from './milestones.js';
 import { type MemberTls, Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process-figures.js';
+import { RepairingHost, type Run } from './repairing-host.js';
 
 /** Time for calls in flight to finish when the member stops. */
 const closeGraceMs = 5000;
@@ -64,9 +68,12 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   bootstrap(context: BootstrapContext): Promise<Bootstrap>;
   /** Opens the log and the values. `identity` is called only if they have to be created. */
   openStorage(identity: () => Promise<Identity>): Promise<Storage>;
+  /** Called once, before `openStorage`. Without a result, the member never repairs itself. */
+  openRepairs?(): Promise<RepairDirectory | undefined>;
 }
 
 export interface Host {
+  /** A repair replaces it. */
   readonly server: Server;
   /** The configured client URLs, with the ports that the system chose. */
   readonly clientUrls: readonly string[];
@@ -102,21 +109,34 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     clientConnections: () => shares.clients.count,
     waitingPasswords: () => passwords.waiting,
   });
-  try {
-    await ports.bind(options.urls, options.tls);
+  const start = async (repairHost: RepairHost | undefined): Promise<Run> => {
+    storage = undefined;
     const bootstrap = once(() => options.bootstrap({ dialing, ports, logged: storage?.identity }));
     storage = await options.openStorage(async () => (await bootstrap()).identity);
     const { forceNewCluster = false, urls } = options;
-    const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir };
+    const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir, directory: repairHost?.directory };
     const beginnings = await beginningsOf(storage, parts).catch(async (cause: unknown) => {
       await storage?.close(undefined);
       throw cause;
     });
     warnOfCopy(storage, { name: options.member.name, advertisePeerUrls: urls.advertisePeerUrls }, log);
-    return await RunningHost.start(options, { log, turn, ports, storage, beginnings, dialing, passwords, watch });
-  } catch (cause) {
+    return RunningHost.start(options, { log, turn, ports, storage, beginnings, dialing, passwords, watch, repairHost });
+  };
+  const close = once(async () => {
     watch.close();
+    await passwords.close();
     await ports.close();
+  });
+  try {
+    await ports.bind(options.urls, options.tls);
+    const directory = await options.openRepairs?.();
+    if (directory === undefined) return await start(undefined);
+    const transport = (identity: Identity, events: PeerEvents) =>
+      transportOf(options, { log, turn, dialing }, identity, events);
+    const parts = { directory, ports, log, counters: options.counters.disk, times: options.member, isBackground };
+    return await RepairingHost.start({ ...parts, transport, start, close });
+  } catch (cause) {
+    await close();
     throw cause;
   }
 }
@@ -130,9 +150,10 @@ interface HostParts {
   readonly passwords: BcryptPasswords;
   readonly watch: ProcessWatch;
   readonly dialing: SecureDialing;
+  readonly repairHost: RepairHost | undefined;
 }
 
-class RunningHost implements Host {
+class RunningHost implements Run {
   readonly ready: Promise<void>;
   readonly left: Promise<void>;
   readonly #parts: HostParts;
@@ -144,19 +165,26 @@ class RunningHost implements Host {
   /** The member stops because it left its cluster, so there is no leadership to hand over. */
   #leaving = false;
 
-  static async start(options: HostOptions, parts: HostParts): Promise<Host> {
+  static async start(options: HostOptions, parts: HostParts): Promise<Run> {
     const { log, storage, beginnings } = parts;
     const milestones = new Milestones(log, options.member.name, options.urls);
     milestones.opened(storage.identity, beginnings.recovered, options.forceNewCluster === true);
     const peers = peersOf(options, parts, () => server);
     let server: Server;
     try {
-      server = serverOf(options, parts, peers);
+      server = serverOf(
+        options,
+        parts,
+        worldOf(parts, peers, () => server),
+      );
+      const { repair } = server.assembled;
+      const persisted = guarded(repair, (batches: number) => server.persisted(batches), undefined);
       storage.onPersisted((batches) => {
-        server.persisted(batches);
+        persisted(batches);
         parts.turn.begin();
       });
-      if (options.initialCorruptCheck === true && !isEmpty(beginnings.recovered)) await compareAtStart(server);
+      const hasOwnData = !isEmpty(beginnings.recovered) && repair.directory?.progress.isActive !== true;
+      if (options.initialCorruptCheck === true && hasOwnData) await compareAtStart(server);
     } catch (cause) {
       // This server must not serve the data, or not with these options.
       peers.stop();
@@ -174,14 +202,14 @@ class RunningHost implements Host {
     this.#peers = peers;
     this.server = server;
     const { assembled } = server;
-    this.#loop = new Loop(parts.turn, server, assembled.options.heartbeatMs);
+    this.#loop = new Loop(parts.turn, guardedServer(server), assembled.options.heartbeatMs);
     milestones.restored(parts.storage.identity, assembled.store.revision, assembled.members.version);
     this.#servePeers();
     this.ready = this.#whenReady();
     this.left = this.#whenLeft();
     // A refusal rejects both promises, possibly before a caller awaits them.
     for (const promise of [this.ready, this.left]) promise.catch(() => {});
-    server.start();
+    guarded<void, void>(assembled.repair, () => server.start(), undefined)();
   }
 
   get clientUrls(): readonly string[] {
@@ -193,17 +221,26 @@ class RunningHost implements Host {
     return this.#stopping;
   }
 
+  async release(): Promise<void> {
+    this.#loop.stop();
+    // The last messages leave at the end of this turn.
+    await sleep(pollMs);
+    this.#peers.stop();
+    await this.#parts.storage.close(undefined);
+  }
+
   #servePeers(): void {
     const { ports } = this.#parts;
     const { http } = this.server;
     ports.servePeers((exchange) => this.#peers.serve(exchange) ?? http.peer(exchange));
     this.#milestones.servingPeers(ports.peerPlaces);
-    ports.serveMetrics(http.metrics);
+    if (this.server.assembled.repair.directory?.progress.isActive !== true) ports.serveMetrics(http.metrics);
   }
 
   #serveClients(): void {
     const { ports } = this.#parts;
     this.#milestones.ready();
+    ports.serveMetrics(this.server.http.metrics);
     ports.serveClients(this.server);
     const isApart = ports.clientHttpPlaces.length > 0;
     this.#milestones.servingClients(ports.clientPlaces, isApart ? 'grpc' : 'grpc+http');
@@ -239,29 +276,30 @@ class RunningHost implements Host {
   async #stop(): Promise<void> {
     const { ports, storage } = this.#parts;
     const server = this.server;
-    const { member, restoring, store, v2 } = server.assembled;
+    const { member, restoring, repair, store, v2 } = server.assembled;
     this.#milestones.closing();
     server.gateway.drain();
     v2.watchers.stop();
     // Without a leader, most calls in flight would never be answered.
     await settledOr(ports.closeToClients(closeGraceMs), () => member.leader === noMember);
-    if (!this.#leaving) await new Promise<void>((resolve) => server.handOver(resolve));
-    server.stop();
+    if (!this.#leaving && !repair.hasHalted)
+      await settledOr(new Promise<void>((resolve) => server.handOver(resolve)), () => repair.hasHalted);
+    guarded<void, void>(repair, () => server.stop(), undefined)();
     await ports.closeToClients(lastWordsMs);
     this.#loop.stop();
     this.#peers.stop();
     this.#parts.watch.close();
     await this.#parts.passwords.close();
     await ports.close();
-    await new Promise<void>((resolve) => server.finish(resolve));
-    if (!restoring.active) await storage.saveIndex(store);
+    if (!repair.hasHalted) await new Promise<void>((resolve) => server.finish(resolve));
+    if (!restoring.active && !repair.hasHalted) await storage.saveIndex(store);
     await storage.close(member.takeUnwrittenHardState());
     this.#milestones.closed();
   }
 }
 
 /** Creates the server with the resources of this machine. */
-function serverOf(options: HostOptions, parts: HostParts, peers: PeerTransport): Server {
+function serverOf(options: HostOptions, parts: HostParts, world: World): Server {
   const { ports, storage, log, beginnings, passwords, watch } = parts;
   const { urls, member, tokens } = options;
   const clientUrls = member.clientUrls.map((url) => ports.clientUrls[urls.listenClientUrls.indexOf(url)] ?? url);
@@ -275,7 +313,8 @@ function serverOf(options: HostOptions, parts: HostParts, peers: PeerTransport):
     },
     {
       ...beginnings,
-      world: worldOf(parts, peers),
+      world,
+      repairHost: parts.repairHost,
       log,
       counters: options.counters,
       // An operator may choose the plain index because the kept one crashes the member, so the kept one is not loaded.
@@ -289,19 +328,20 @@ function serverOf(options: HostOptions, parts: HostParts, peers: PeerTransport):
   );
 }
 
-function worldOf({ storage, turn }: HostParts, peers: PeerTransport): World {
+function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () => Server): World {
+  const guard = (done: () => void) => guarded<void, void>(server().assembled.repair, done, undefined);
   return {
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),
     random: (below) => randomInt(below),
     persist: storage.append,
-    saveSnapshot: (snapshot, done, failed) => storage.saveSnapshot(snapshot, done, failed),
+    saveSnapshot: (snapshot, done, failed) => storage.saveSnapshot(snapshot, guard(done), failed),
     release: (index) => storage.release(index),
     send: (to, message) => peers.send(to, message),
     sendSnapshot: (to, message, dump, done) => peers.sendSnapshot(to, message, dump, done),
     restore(index, done) {
       storage.restore(index, () => {
-        done();
+        guard(done)();
         turn.begin();
       });
     },
@@ -310,14 +350,30 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport): World {
   };
 }
 
-function peersOf(
-  options: HostOptions,
-  { log, turn, storage, dialing }: HostParts,
-  server: () => Server,
-): PeerTransport {
+function peersOf(options: HostOptions, parts: HostParts, server: () => Server): PeerTransport {
+  const { storage } = parts;
   const member = () => server().assembled.member;
+  return transportOf(options, parts, storage.identity, {
+    received: (message) => member().received(message),
+    unreachable: (id) => member().unreachable(id),
+    removedByPeer() {
+      const { repair, departure } = server().assembled;
+      if (!repair.hasHalted) departure.removedByPeer();
+    },
+    receiveDatabase: (index) => storage.receiveDatabase(index),
+    isRemoved: (id) => server().assembled.members.isRemoved(id),
+  });
+}
+
+function transportOf(
+  options: HostOptions,
+  { log, turn, dialing }: Pick<HostParts, 'log' | 'turn' | 'dialing'>,
+  { memberId, clusterId }: Identity,
+  events: PeerEvents,
+): PeerTransport {
   return new PeerTransport({
-    ...storage.identity,
+    memberId,
+    clusterId,
     peerUrls: options.urls.advertisePeerUrls,
     dialTimeoutMs: 1000 + options.member.electionMs,
     timeouts: options.peerTimeouts ?? { readMs: streamTimeoutMsMin, writeMs: streamTimeoutMsMin },
@@ -325,13 +381,7 @@ function peersOf(
     counters: options.counters.peers,
     dialing,
     turn,
-    events: {
-      received: (message) => member().received(message),
-      unreachable: (id) => member().unreachable(id),
-      removedByPeer: () => server().assembled.departure.removedByPeer(),
-      receiveDatabase: (index) => storage.receiveDatabase(index),
-      isRemoved: (id) => server().assembled.members.isRemoved(id),
-    },
+    events,
   });
 }
 
@@ -341,8 +391,9 @@ async function compareAtStart(server: Server): Promise<void> {
   server.compareAtStart((fault) => {
     found = { fault };
   });
-  while (found === undefined) await sleep(Math.min(server.work(), pollMs));
-  if (found.fault !== undefined) throw new Error(found.fault);
+  const { repair } = server.assembled;
+  while (found === undefined && !repair.hasHalted) await sleep(Math.min(server.work(), pollMs));
+  if (found?.fault !== undefined && !repair.hasHalted) throw new Error(found.fault);
 }
 
 /** Waits until `work` has settled or `givenUp` returns true. */

@@ -153,7 +153,7 @@ export class RepairDirectory {
     const keepsOld = this.#marker.aside !== 'done';
     this.makeRoom();
     this.#mark({ abstains: this.abstains || losesEntries, aside: keepsOld ? 'begun' : 'done' });
-    if (this.abstains) this.options.keepEtcdOut();
+    this.options.keepEtcdOut();
     const hardState = log && { ...log.hardState, ...later(log.hardState, identity) };
     replaceFiles(this.options, identity, log && hardState && { ...log, hardState }, keepsOld);
     this.#mark({ isPending: false, aside: 'done' });

@@ -208,7 +208,9 @@ export function stoppedReport({ identity, progress }: RepairDirectory): RepairRe
 function readLog(files: MemberFiles): OpenWal | undefined {
   const { disk, checksum, logFolder: directory, segmentBytes } = files;
   try {
-    const newest = new SnapDirectory(disk, snapFolderIn(files), checksum, silentLogger).newest()?.metadata;
+    const snaps = new SnapDirectory(disk, snapFolderIn(files), checksum, silentLogger);
+    snaps.clean();
+    const newest = snaps.newest()?.metadata;
     const opening = openWalAt({ disk, directory, checksum, applied: 0, ...(segmentBytes && { segmentBytes }) }, newest);
     return opening.ok && opening.wal.hardState.term > 0 ? opening.wal : undefined;
   } catch (cause) {

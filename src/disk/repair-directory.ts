@@ -1,0 +1,64 @@
+/** Repairs on this machine's disk: where the files are, and which errors mean that one is damaged. */
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { Logger } from '../base/logger.js';
+import { RepairDirectory, refuseIncomplete } from '../member/repair/directory.js';
+import { identityFileIn, removeIdentity } from '../member/repair/identity-file.js';
+import { isUnreadable } from '../member/repair/rebuild.js';
+import type { Damage } from '../member/repair/status.js';
+import { checksum } from './checksum.js';
+import { DamagedFile } from './damage.js';
+import { NodeDisk } from './disk.js';
+import { isGoDataDir, keepGoOut } from './go-data-dir.js';
+import { makeDurableFolders } from './make-folders.js';
+import { logFolderOf, snapFolderOf } from './member-folders.js';
+import { codeOf } from './platform.js';
+
+export interface RepairPlace {
+  readonly dir: string;
+  /** Empty: inside the data directory. */
+  readonly walDir: string;
+  readonly unsafeNoFsync: boolean;
+  readonly isEnabled: boolean;
+  readonly log: Logger;
+}
+
+/** The directory must be taken (`takeDataDir`). */
+export function repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled, log }: RepairPlace): RepairDirectory {
+  const disk = new NodeDisk({ unsafeNoFsync });
+  const memberFolder = resolve(dir, 'member');
+  // etcd has run here since, and has not kept the file up to date.
+  if (existsSync(identityFileIn(memberFolder)) && isGoDataDir(dir)) removeIdentity(disk, memberFolder);
+  return new RepairDirectory({
+    disk,
+    checksum,
+    memberFolder,
+    logFolder: resolve(logFolderOf({ dataDir: dir, walDir })),
+    walDir,
+    isEnabled,
+    log,
+    nowMs: () => performance.now(),
+    wallMs: () => Date.now(),
+    keepEtcdOut() {
+      makeDurableFolders(snapFolderOf(dir));
+      keepGoOut(dir);
+    },
+  });
+}
+
+/** Returns the damage that an exception reports: a failed check of a file, or a sector that cannot be read. */
+export function damageIn(cause: unknown, { options }: RepairDirectory): Damage | undefined {
+  const found = (path: string, error: string): Damage => {
+    const isLog = path === options.logFolder || path.endsWith('.wal');
+    return { cause: isLog ? 'log' : 'values', path, error };
+  };
+  if (cause instanceof DamagedFile) return found(cause.path, cause.what);
+  if (isUnreadable(cause)) return found(cause.path, cause.message);
+  const isBadRead = cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read';
+  return isBadRead ? found(join(options.memberFolder, 'snap', 'values'), cause.message) : undefined;
+}
+
+/** For the tools that work on a stopped member. Throws `Unservable` if a repair has left the directory incomplete. */
+export function refuseUnrepaired(dataDir: string): void {
+  if (existsSync(join(dataDir, 'member'))) refuseIncomplete(new NodeDisk(), join(dataDir, 'member'));
+}

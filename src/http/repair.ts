@@ -1,0 +1,92 @@
+/** Repairs over HTTP: their metrics, the route by which members help each other, and all that a member answers meanwhile. */
+import { text } from '../base/bytes.js';
+import { idFromHex, idToHex, type MemberId } from '../base/ids.js';
+import { jsonText } from '../base/json.js';
+import type { RepairProgress } from '../member/repair/progress.js';
+import type { Repair } from '../member/repair/repair.js';
+import { repairCauses, repairPhases } from '../member/repair/status.js';
+import { type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
+import { bodiless, type Serve } from './exchange.js';
+import { errorResponse, type Handler, type HttpHead, type HttpResponse, jsonResponse, textType } from './message.js';
+import type { Family } from './metrics-text.js';
+
+const unavailable = errorResponse(503, 'this member is being repaired; use another one', { 'Retry-After': '1' });
+
+export function repairFamilies(progress: RepairProgress | undefined): readonly Family[] {
+  const status = progress?.isActive === true ? progress.status : undefined;
+  const phases = repairPhases.filter((phase) => phase !== 'done');
+  return [
+    {
+      name: 'quorate_repair_in_progress',
+      help: '1 while this member repairs itself, otherwise 0.',
+      type: 'gauge',
+      samples: () => [[{}, Number(status !== undefined)]],
+    },
+    {
+      name: 'quorate_repair_phase',
+      help: '1 for the phase that the current repair is in, otherwise 0.',
+      type: 'gauge',
+      samples: () => phases.map((phase) => [{ phase }, Number(status?.phase === phase)]),
+    },
+    {
+      name: 'quorate_repair_received_bytes',
+      help: "How much of a peer's database the current repair has received.",
+      type: 'gauge',
+      samples: () => [[{}, status?.receivedBytes ?? 0]],
+    },
+    {
+      name: 'quorate_repairs_total',
+      help: 'Repairs that this process has begun, by what was damaged.',
+      type: 'counter',
+      samples: () => repairCauses.map((cause) => [{ cause }, progress?.counts[cause] ?? 0]),
+    },
+  ];
+}
+
+/** GET describes this member. POST, with the id of a member as its body, sends the database to that member. */
+export function repairPeerRoute(repair: Pick<Repair, 'describe' | 'sendDatabase'>): readonly [string, Handler] {
+  const handler: Handler = ({ method, headers, body }, respond) => {
+    const report = repair.describe();
+    if (method === 'GET') return respond(jsonResponse(jsonText(reportJson(report))));
+    if (method !== 'POST') return respond(errorResponse(405, 'Method Not Allowed', { Allow: 'GET, POST' }));
+    if (headers['x-etcd-cluster-id'] !== idToHex(report.clusterId))
+      return respond(errorResponse(412, 'cluster ID mismatch'));
+    const to = idFromHex(text(body));
+    if (to === undefined) return respond(errorResponse(400, 'the body must be the id of a member, in hex'));
+    const isSending = repair.sendDatabase(to as MemberId);
+    respond(isSending ? { status: 202, headers: {}, body: '' } : errorResponse(503, 'cannot send the database now'));
+  };
+  return [repairPath, handler];
+}
+
+/** The peer port while raft does not run. */
+export function stoppedPeerPort(report: () => RepairReport): Serve {
+  return bodiless(({ method, path }, respond) =>
+    respond(method === 'GET' && path === repairPath ? jsonResponse(jsonText(reportJson(report()))) : unavailable),
+  );
+}
+
+/** The client and metrics ports during a repair. The member is alive, and a restart would only delay it, but it is not ready. */
+export function repairingPort(report: () => RepairReport, metrics: Serve): Serve {
+  const others = bodiless((request, respond) => respond(answerOf(request, report)));
+  return (exchange) => (exchange.head.path === '/metrics' ? metrics : others)(exchange);
+}
+
+function answerOf({ path, query }: HttpHead, report: () => RepairReport): HttpResponse {
+  const plain = (status: number, body: string) => ({ status, headers: { 'Content-Type': textType }, body });
+  if (path === '/livez' || path.startsWith('/livez/')) return plain(200, 'ok\n');
+  if (path === '/readyz' || path.startsWith('/readyz/')) return plain(503, '[-]repair failed: in progress\n');
+  if (path === '/health') {
+    // Older liveness probes ask like this.
+    const isAlive = query.split('&').includes('serializable=true');
+    return plain(
+      isAlive ? 200 : 503,
+      jsonText({ health: String(isAlive), reason: isAlive ? '' : 'REPAIR IN PROGRESS' }),
+    );
+  }
+  if (path !== repairPath) return unavailable;
+  // Nobody can log in now, so paths and addresses are left out.
+  const { repair, ...rest } = report();
+  const shown = repair && { ...repair, path: '', error: '', setAside: '' };
+  return jsonResponse(jsonText(reportJson({ ...rest, members: [], repair: shown })));
+}

@@ -5,42 +5,22 @@
  *
  *     node damaged-starts.js PLAN FIRST
  */
-import { closeSync, ftruncateSync, mkdirSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readFileSync, rmSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { checkCatalog } from '../../dist/disk/values/stopped-catalog.js';
 import { startMember } from '../../dist/index.js';
 import { call, logIn, readState } from '../harness/stored-state.js';
+import { writeDamaged } from './damages.js';
+
+/** @import { Damage, StoredFile } from './damages.js' */
 
 /**
- * @typedef {{ file: string, kind: 'flip' | 'zero' | 'cut' | 'remove', at: number, bit?: number }} Damage
- * @typedef {{ name: string, size: number, content: string }} StoredFile `content` is base64, without trailing zeroes.
  * @typedef {{ files: StoredFile[], damages: Damage[], expected: unknown, scratch: string }} Plan
  */
 
 /** @type {Plan} */
 const plan = JSON.parse(readFileSync(process.argv[2] ?? '', 'utf8'));
-
-/**
- * @param {string} dir
- * @param {Damage} damage
- */
-function writeDamaged(dir, { file, kind, at, bit = 0 }) {
-  for (const { name, size, content } of plan.files) {
-    const path = join(dir, name);
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    if (name === file && kind === 'remove') continue;
-    const bytes = Buffer.from(content, 'base64');
-    const descriptor = openSync(path, 'w');
-    writeSync(descriptor, bytes);
-    if (name === file && kind === 'flip') writeSync(descriptor, Buffer.of((bytes[at] ?? 0) ^ (1 << bit)), 0, 1, at);
-    if (name === file && kind === 'zero') writeSync(descriptor, Buffer.alloc(512), 0, 512, at);
-    // A sound log needs no more of its 64 MB of zeroes, which take long to read.
-    const whole = name !== file && name.endsWith('.wal') ? bytes.length + 512 : size;
-    ftruncateSync(descriptor, name === file && kind === 'cut' ? at : whole);
-    closeSync(descriptor);
-  }
-}
 
 /** @param {string} dir */
 async function outcomeOf(dir) {
@@ -70,7 +50,7 @@ const first = Number(process.argv[3]);
 // A fresh process now and then keeps the descriptors of refused starts from adding up.
 for (const [i, damage] of plan.damages.slice(first, first + 400).entries()) {
   const dir = join(plan.scratch, String(first + i));
-  writeDamaged(dir, damage);
+  writeDamaged(dir, plan.files, damage);
   writeSync(1, `${JSON.stringify(await outcomeOf(dir))}\n`);
   rmSync(dir, { recursive: true });
 }

@@ -50,7 +50,7 @@ async function filled(t, options) {
   const cluster = await startCluster(t, { flags, ...options });
   const client = cluster.members[0].connect();
   for (let i = 0; i < 120; i++) await client.put(`key/${i}`, 'x'.repeat(100));
-  for (const member of cluster.members) await member.connect().get('key/0');
+  for (const member of cluster.members) await member.connect().get('none');
   return cluster;
 }
 

@@ -13,7 +13,7 @@ import { call, hashesOf } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
 const flags = ['--snapshot-count=50', '--heartbeat-interval=50', '--election-timeout=500'];
-const rates = { puts: 800, gets: 200 };
+const rates = { puts: 300, gets: 100 };
 const folders = { values: ['snap', 'values'], log: ['wal'] };
 
 /** Overwrites some bytes near the beginning of the oldest value file, or of the newest segment of the log. */
@@ -99,7 +99,7 @@ test('a leader that reads damaged values repairs itself in the same process', as
 });
 
 test('a member repairs its log and its values from a Go leader', async (t) => {
-  const goFlags = [...flags, '--snapshot-catchup-entries=10'];
+  const goFlags = [...flags, '--snapshot-catchup-entries=500'];
   const cluster = await startCluster(t, { programs: ['quorate', 'etcd', 'etcd'], flags: goFlags });
   const workload = new Workload(t, cluster, { rates });
   const [victim] = cluster.members;

@@ -117,7 +117,9 @@ test('a member repairs its log and its values from a Go leader', async (t) => {
       await repairedAfterStart(cluster, victim, what);
     }
   });
-  deepEqual(problems, []);
+  // This is how a Go leader refuses writes while it hands over.
+  const unexpected = problems.filter((problem) => !problem.endsWith('raft proposal dropped'));
+  deepEqual(unexpected, []);
   match(logOf(victim), /asking the leader to hand over/);
 });
 

@@ -85,6 +85,18 @@ export const suites = [
     proves: 'each parser accepts or refuses a million broken inputs, in bounded time and memory',
   },
   {
+    name: 'repair',
+    args: nodeTest('tests/chaos/repair.test.js'),
+    needs: ['go'],
+    proves: 'damaged members repair themselves under load, also among Go members, or refuse by name',
+  },
+  {
+    name: 'damage-repaired',
+    args: nodeTest('tests/chaos/damage-repaired.test.js'),
+    needs: [],
+    proves: 'each damage to one member of three is repaired, or refused by name (an eighth of all cases)',
+  },
+  {
     name: 'directories',
     args: nodeTest('tests/e2e/directories.test.js'),
     needs: ['go'],

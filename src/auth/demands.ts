@@ -154,6 +154,8 @@ export const routeDemands = {
     '/downgrade/enabled': 'nothing',
     '/leases': 'nothing',
     '/leases/internal': 'nothing',
+    // The database is sent only to the peer URL of a member.
+    '/quorate/repair': 'nothing',
     // Figures like those of /metrics. It names no keys, users or paths.
     '/quorate/member': 'nothing',
     // These come with the token of the user who asked the other member.

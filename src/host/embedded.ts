@@ -4,6 +4,7 @@ import { silentLogger } from '../base/logger.js';
 import { takeDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
 import { diskStorage } from '../disk/disk-storage.js';
+import { repairDirectory } from '../disk/repair-directory.js';
 import { memoryStorage, type Storage } from '../disk/storage.js';
 import { memberDefaults, requestDefaults, requestTimeoutMsOf } from '../member/options.js';
 import type { Server } from '../server/server.js';
@@ -32,7 +33,7 @@ export async function startEmbedded(
   const counters = new Counters();
   const urls = listenClientUrls.split(',');
   const peerUrls = advertisePeerUrls.split(',');
-  const { electionMs, learnersMax } = { ...memberDefaults, ...options.member };
+  const { electionMs, learnersMax, autoRepair } = { ...memberDefaults, ...options.member };
   const bootstrap = (context: BootstrapContext) =>
     bootstrapCluster({
       name,
@@ -47,9 +48,13 @@ export async function startEmbedded(
       ...context,
     });
   let lock: DataDirLock | undefined;
+  const openRepairs = async () => {
+    if (dir === 'memory') return undefined;
+    lock = await takeDataDir(dir, log);
+    return repairDirectory({ dir, walDir: '', unsafeNoFsync: false, isEnabled: autoRepair, log });
+  };
   const open = async (identity: () => Promise<Storage['identity']>): Promise<Storage> => {
     if (dir === 'memory') return memoryStorage(await identity());
-    lock = await takeDataDir(dir, log);
     return diskStorage(
       {
         dir,
@@ -74,6 +79,7 @@ export async function startEmbedded(
         clientUrls: urls,
       },
       bootstrap,
+      openRepairs,
       openStorage: open,
       isBackground: options.isBackground ?? false,
       urls: {
@@ -120,5 +126,10 @@ export async function startEmbedded(
   // Callers may ignore `left`, so a rejection must not count as unhandled.
   left.catch(() => {});
   const member = { clientUrl: clientUrls[0] ?? '', clientUrls, left, close, [Symbol.asyncDispose]: close };
-  return { member, server: host.server };
+  return {
+    member,
+    get server() {
+      return host.server;
+    },
+  };
 }

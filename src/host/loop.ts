@@ -9,9 +9,11 @@
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
 
+export type DrivenServer = Pick<Server, 'onWork' | 'tick' | 'endTurn' | 'work'>;
+
 export class Loop {
   readonly #turn: Turn;
-  readonly #server: Server;
+  readonly #server: DrivenServer;
   readonly #ticker: NodeJS.Timeout;
   #isBackground = false;
   #rest: NodeJS.Timeout | undefined;
@@ -19,7 +21,7 @@ export class Loop {
   #slice: NodeJS.Immediate | undefined;
   #stopped = false;
 
-  constructor(turn: Turn, server: Server, heartbeatMs: number) {
+  constructor(turn: Turn, server: DrivenServer, heartbeatMs: number) {
     this.#turn = turn;
     this.#server = server;
     turn.onEnd(this.#endTurn);
@@ -59,6 +61,7 @@ export class Loop {
 
   stop(): void {
     this.#stopped = true;
+    this.#turn.offEnd(this.#endTurn);
     clearInterval(this.#ticker);
     clearTimeout(this.#rest);
     clearImmediate(this.#slice);

@@ -115,6 +115,11 @@ export class Ports {
     this.#clientHttp.serve({ http1: this.#http1(http.client) });
   }
 
+  /** Until `serveClients`, the client ports speak no gRPC, so that clients choose another member. */
+  standBy(serve: Serve): void {
+    for (const listener of [this.#client, this.#clientHttp]) listener.serve({ http1: this.#http1(serve) });
+  }
+
   /** Serves calls in flight for up to `graceMs`, then closes all client connections. */
   async closeToClients(graceMs: number): Promise<void> {
     await Promise.all([this.#client.close(graceMs), this.#clientHttp.close(graceMs)]);

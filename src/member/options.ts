@@ -55,6 +55,8 @@ export interface MemberOptions {
   readonly stopServingOnDefrag: boolean;
   /** Keeps the keys in a plain list. This is for a member that a fault in its usual index keeps from running. */
   readonly plainIndex: boolean;
+  /** `--auto-repair`: a damaged member rebuilds itself from its peers. */
+  readonly autoRepair: boolean;
   /** `--enable-v2`: serves etcd's v2 API. */
   readonly servesV2: boolean;
   /** Committed requests to skip instead of applying. See `entry-mark.ts`. */
@@ -102,6 +104,7 @@ export const memberDefaults = {
   compactHashCheckMs: 0,
   stopServingOnDefrag: false,
   plainIndex: false,
+  autoRepair: true,
   servesV2: false,
   skippedEntries: [],
 } as const satisfies Partial<MemberOptions>;

@@ -80,6 +80,8 @@ const idleTickMs = 500;
 /** With more connections than this, a tick is only for a part of them, and each has its turn a few times a second. */
 const tickedAtOnce = 500;
 const ticksMax = 8;
+/** Time for the last replies of a server that is replaced. */
+const dismissMs = 200;
 
 export class Listener {
   readonly #options: ListenerOptions;
@@ -107,12 +109,21 @@ export class Listener {
     this.#turn = options.turn ?? new Turn();
   }
 
-  /** Starts serving the held connections and all later ones. */
+  /** Starts serving the held connections and all later ones. Those of an earlier call are closed. */
   serve(serving: Serving): void {
-    check(this.#serving === undefined, 'serve is called once');
+    if (this.#serving !== undefined) this.#dismiss(this.#serving);
     this.#serving = serving;
     for (const [socket, door] of this.#held) this.#begin(socket, door);
     this.#held.clear();
+  }
+
+  #dismiss({ http1 }: Serving): void {
+    const sockets = [...this.#http1Sockets, ...[...this.#sockets].map(({ socket }) => socket)];
+    for (const { machine } of this.#sockets) machine?.drain();
+    http1?.close();
+    setTimeout(() => {
+      for (const socket of sockets) socket.destroy();
+    }, dismissMs).unref();
   }
 
   /** The clock that `Call.deadlineMs` refers to. */

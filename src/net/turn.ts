@@ -15,11 +15,15 @@ export class Turn {
   readonly memory = new TurnMemory();
   #dirty: Flushable[] = [];
   #scheduled: NodeJS.Immediate | undefined;
-  readonly #endCallbacks: (() => void)[] = [];
+  #endCallbacks: (() => void)[] = [];
 
   /** `callback` runs at the end of every turn in which anything was received or sent, before the replies are written. */
   onEnd(callback: () => void): void {
     this.#endCallbacks.push(callback);
+  }
+
+  offEnd(callback: () => void): void {
+    this.#endCallbacks = this.#endCallbacks.filter((each) => each !== callback);
   }
 
   /** Schedules the end of this turn, if that has not happened yet. */

@@ -82,7 +82,19 @@ function served(kind: Method['kind'] = 'bidi') {
     leaders,
     store,
     seen,
-    method: new ServedMethod(seen, { restoring: store, leaders, waiting, guard, member }),
+    method: new ServedMethod(seen, {
+      restoring: store,
+      repair: {
+        hasHalted: false,
+        caught: (cause) => {
+          throw cause;
+        },
+      },
+      leaders,
+      waiting,
+      guard,
+      member,
+    }),
     waiting,
     guard,
     member,

@@ -6,6 +6,7 @@
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { ReadWaiter } from '../member/front.js';
+import type { Repair } from '../member/repair/repair.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';
@@ -28,6 +29,8 @@ export class Waiting {
 
 export interface ServedMethodParts {
   readonly restoring: Pick<Restoring, 'active' | 'whenWhole'>;
+  /** Told of exceptions, because a request may find damaged values. */
+  readonly repair: Pick<Repair, 'hasHalted' | 'caught'>;
   readonly leaders: LeaderWatch;
   readonly waiting: Waiting;
   readonly guard: Pick<Guard, 'isOpen' | 'loginEntry'>;
@@ -56,7 +59,7 @@ export class ServedMethod implements Method {
   message(call: Call, bytes: Bytes, start: number, end: number): void {
     const { restoring, guard } = this.#parts;
     if (!restoring.active && (guard.isOpen || !this.#isEarly(call))) {
-      return this.#method.message(call, bytes, start, end);
+      return this.#deliver(call, bytes, start, end);
     }
     const { waiting } = this.#parts;
     const held = end - start + messageBytes;
@@ -65,7 +68,7 @@ export class ServedMethod implements Method {
     const kept = bytes.slice(start, end);
     this.#later(call, () => {
       waiting.bytes -= held;
-      if (!call.ended) this.#method.message(call, kept, 0, kept.length);
+      if (!call.ended) this.#deliver(call, kept, 0, kept.length);
     });
   }
 
@@ -81,7 +84,22 @@ export class ServedMethod implements Method {
   }
 
   drained(call: Call): void {
-    this.#method.drained?.(call);
+    const { repair } = this.#parts;
+    try {
+      if (!repair.hasHalted) this.#method.drained?.(call);
+    } catch (cause) {
+      repair.caught(cause);
+    }
+  }
+
+  #deliver(call: Call, bytes: Bytes, start: number, end: number): void {
+    const { repair } = this.#parts;
+    try {
+      if (!repair.hasHalted) return this.#method.message(call, bytes, start, end);
+    } catch (cause) {
+      repair.caught(cause);
+    }
+    if (!call.ended) refuse(call, 'stopped');
   }
 
   /** Another member may have applied the caller's login before this one. */

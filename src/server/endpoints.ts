@@ -21,6 +21,7 @@ import { leasePeerRoutes } from '../http/lease-peers.js';
 import { peerRoutes } from '../http/peer-port.js';
 import { type ProcessFigures, processFamilies } from '../http/process-metrics.js';
 import type { Profiler } from '../http/profiler.js';
+import { repairFamilies, repairPeerRoute } from '../http/repair.js';
 import { bodilessRoutes, portRouter, type Routes, wholeRoutes } from '../http/router.js';
 import type { Gzip } from '../http/scrape.js';
 import { KeyRequests, keyRequestFamilies, storeFamilies } from '../http/v2/metrics.js';
@@ -108,6 +109,7 @@ export function endpointsOf(
       readFigures(assembled, counters);
       return [
         ...etcdFamilies(counters, identity, options.extensiveMetrics),
+        ...repairFamilies(assembled.repair.directory?.progress),
         ...storeFamilies(assembled.v2),
         ...keyRequestFamilies(keyRequests),
         ...processFamilies(around.figures()),
@@ -132,6 +134,7 @@ export function endpointsOf(
       'peer',
       wholeRoutes([
         versionRoute(port),
+        repairPeerRoute(assembled.repair),
         ...leasePeerRoutes({ lessor, catchUp: member, internal: internalLeases(assembled) }),
         ...peerViewRoutes(assembled, instruments),
         [hashKvPath, hashKvHandler({ clusterId: member.clusterId, hashing, log })] as const,

@@ -114,9 +114,9 @@ export function memberServices(
   for (const timer of corruptionTimers(assembled, corruption)) chores.wake(timer);
   const leaders = new LeaderWatch(member, assembled.options.electionMs);
   member.onTick((nowMs) => leaders.tick(nowMs));
-  const { restoring } = assembled;
+  const { restoring, repair } = assembled;
   restoring.follow({ began: () => chores.pause(), ended: () => chores.resume() });
-  const whole = { restoring, leaders, waiting: new Waiting(assembled.options.bufferScale), member };
+  const whole = { restoring, repair, leaders, waiting: new Waiting(assembled.options.bufferScale), member };
   const served = [...services].map(([path, method]) => {
     const demand = methodDemands[path];
     check(demand !== undefined, `${path} has a row in auth/demands.ts`);

@@ -130,6 +130,12 @@ export const features = {
 
 /** Flags that help a member that crashes at every start. See docs/recovery.md. etcd has none of them. */
 export const recovery = {
+  autoRepair: option(
+    'auto-repair',
+    true,
+    boolean,
+    'Rebuild this member from its peers if its files are damaged or its data differs from a majority.',
+  ),
   plainIndex: option(
     'plain-index',
     false,

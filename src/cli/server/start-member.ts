@@ -7,6 +7,7 @@ import { printBytes } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { diskStorage } from '../../disk/disk-storage.js';
 import { logFolderOf } from '../../disk/member-folders.js';
+import { repairDirectory } from '../../disk/repair-directory.js';
 import { logExists } from '../../disk/wal.js';
 import { tokensOf } from '../../host/auth-token.js';
 import { bcryptCosts } from '../../host/bcrypt-passwords.js';
@@ -58,6 +59,10 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
       reusePort: config.socketReusePort,
       initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),
+      async openRepairs() {
+        const { dataDir: dir, walDir, unsafeNoFsync, autoRepair, forceNewCluster } = config;
+        return repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled: autoRepair && !forceNewCluster, log });
+      },
       openStorage(identity) {
         log.info('starting an etcd server', startFields(config, localAddress));
         logQuota(config.quotaBackendBytes, log);
@@ -220,6 +225,7 @@ function memberOptions(config: Config) {
     tokenLifetimeMs: (config.authTokenTtlSeconds || defaultTokenSeconds) * 1000,
     usersByCertificate: config.clientCertAuth,
     plainIndex: config.plainIndex,
+    autoRepair: config.autoRepair,
     servesV2: config.enableV2,
     skippedEntries: config.skipEntries,
   };

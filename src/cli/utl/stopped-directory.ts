@@ -11,6 +11,7 @@ import { checkFormat } from '../../disk/data-format.js';
 import { databaseIn } from '../../disk/go-data-dir.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { asOwnerOf } from '../../disk/owner.js';
+import { refuseUnrepaired } from '../../disk/repair-directory.js';
 import { openLogger } from '../../host/open-logger.js';
 import type { CommandFlag } from '../command-tree.js';
 import { text } from '../flags.js';
@@ -29,6 +30,7 @@ export async function refusalOf(dataDir: string): Promise<string | undefined> {
   }
   try {
     checkFormat(dataDir);
+    refuseUnrepaired(dataDir);
   } catch (cause) {
     return cause instanceof Unservable ? `${cause.message}; ${cause.whatToDo}` : faultText(cause);
   }
@@ -43,6 +45,7 @@ export async function withDataDir<T>(
   act: (dataDir: string, log: Logger) => Promise<T>,
 ): Promise<T> {
   checkFormat(dataDir);
+  refuseUnrepaired(dataDir);
   // A missing directory must not be created. etcdutl looks for its database.
   if (statSync(valuesFolderOf(dataDir), { throwIfNoEntry: false }) === undefined) statSync(databaseIn(dataDir));
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });

@@ -109,7 +109,14 @@ export class StoredValues implements ValueStore {
     this.#freeBytes = options.freeBytes ?? (() => options.room?.spareBytes() ?? freeBytesOf(folder));
     this.#held = new HeldFiles(this.#freeBytes, this.#nowMs, this.#counters);
     this.#content = this.#open();
-    this.#resume();
+    try {
+      this.#resume();
+    } catch (cause) {
+      // The last block is damaged. A repair sets the files aside, and the process goes on.
+      void this.#content.catalog.close();
+      this.#content.valueFiles.close();
+      throw cause;
+    }
   }
 
   #open(): Content {

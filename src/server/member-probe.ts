@@ -34,8 +34,10 @@ export class MemberProbe implements HealthProbe {
     return member.leader !== noMember && !isSilent;
   }
 
+  /** A member that has just joined has no vote either, until it finds itself in the log. */
   isLearner(): boolean {
-    return this.#assembled.events.isLearner;
+    const { events, members, member } = this.#assembled;
+    return events.isLearner || members.member(member.memberId) === undefined;
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {

@@ -94,7 +94,7 @@ async function findPlace(options: BootstrapOptions): Promise<Bootstrap> {
   const why = await incompatibilityWith(others, ask, log);
   if (why !== undefined && why.bound !== 'unknown') throw new Error(incompatible);
   const entering = { own, cluster, loggedId: logged?.memberId, stateOf: (member: Member) => stateOf(member, ask) };
-  return bootstrapOf(await replacement.enter(entering));
+  return bootstrapOf(await replacement.enter({ ...entering, learnersMax: options.learnersMax }));
 }
 
 function bootstrappedBefore({ id }: Member, log: Logger): Error {

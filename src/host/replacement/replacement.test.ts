@@ -49,7 +49,7 @@ class Cluster implements MemberChanges {
     const replacement = new Replacement({ log: silentLogger, connect: async () => this, pause: async () => {} });
     const current = () => ({ id: clusterId, members: this.members });
     const stateOf = async ({ name }: Member) => this.states[name] ?? 'silent';
-    const entered = await replacement.enter({ own: as, cluster: current(), loggedId, stateOf });
+    const entered = await replacement.enter({ own: as, cluster: current(), loggedId, learnersMax: 1, stateOf });
     await replacement.promote(entered.own.id, current, new AbortController().signal);
     return entered.own.id;
   }
@@ -101,6 +101,18 @@ test('a learner is used again only if the empty log is its own', async () => {
 test('a member that returns at another URL is found by its name', async () => {
   const cluster = new Cluster();
   checkReplaced(cluster, await cluster.run({ ...own, id: 8n as MemberId, peerUrls: ['http://new:2380'] }));
+});
+
+test('no learner is added while another one has the only place', async () => {
+  const cluster = new Cluster();
+  const other = await cluster.addLearner(['http://d:2380']);
+  let calls = 0;
+  cluster.after = async () => {
+    ok(cluster.members.filter(({ isLearner }) => isLearner).length <= 1);
+    if (++calls === 10) cluster.members = cluster.members.filter(({ id }) => id !== other);
+  };
+  checkReplaced(cluster, await cluster.run());
+  ok(calls > 10);
 });
 
 test('refusals change nothing', async () => {

@@ -41,6 +41,7 @@ export interface Entering {
   readonly cluster: RunningCluster;
   /** The member for which an earlier start has created a log that is still empty. */
   readonly loggedId: MemberId | undefined;
+  readonly learnersMax: number;
   stateOf(member: Member): Promise<PeerState | string>;
 }
 
@@ -82,10 +83,14 @@ export class Replacement {
   }
 
   /** Makes one change, or returns this member's place if none is needed. */
-  async #step(changes: MemberChanges, { own, cluster, loggedId, stateOf }: Entering): Promise<Member | undefined> {
+  async #step(changes: MemberChanges, entering: Entering): Promise<Member | undefined> {
+    const { own, cluster, loggedId, learnersMax, stateOf } = entering;
     const { log } = this.#parts;
     const old = entryOf(own, cluster.members, true);
     if (old === undefined) {
+      // Raft takes one change at a time, so a request that is bound to fail could displace that learner's promotion.
+      if (cluster.members.filter(({ isLearner }) => isLearner).length >= learnersMax)
+        throw new Error('the cluster has as many learners as --max-learners allows: one must be promoted or removed');
       this.#added = await changes.addLearner(own.peerUrls);
       log.info('added this member to its cluster as a learner', { 'local-member-id': idToHex(this.#added) });
       return undefined;

@@ -1,0 +1,43 @@
+/** Repeats a reconciliation until it succeeds. Each attempt looks at the cluster anew, so it may fail at any point. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { faultText } from '../../../base/fault.js';
+import { EtcdError } from '../../../client/errors.js';
+import { Etcd } from '../../../client/etcd.js';
+import { readPassword } from '../../../host/password-file.js';
+import { openChannel } from '../connect.js';
+import { badArguments, exitCode, Failure } from '../failure.js';
+import type { Session } from '../session.js';
+
+const pauseMs = 500;
+
+export function passwordIn(path: string): string {
+  try {
+    return readPassword(path);
+  } catch (cause) {
+    throw badArguments(faultText(cause));
+  }
+}
+
+export async function untilDone(session: Session, attempt: (etcd: Etcd) => Promise<void>): Promise<void> {
+  session.configure();
+  const path = session.text('root-password-file');
+  const root = path === '' ? undefined : { user: 'root', password: passwordIn(path) };
+  const untilMs = performance.now() + session.durationMs('timeout');
+  for (let last = ''; ; await sleep(pauseMs)) {
+    // Behind a Service, a new connection may reach another member.
+    const channel = await openChannel(session, root);
+    try {
+      return await attempt(new Etcd(channel));
+    } catch (cause) {
+      if (!(cause instanceof EtcdError)) throw cause;
+      if (cause.is('authFailed', 'userEmpty', 'permissionDenied'))
+        throw new Failure(`${cause.text}: this needs root's current password in --root-password-file`, exitCode.error);
+      if (cause.is('passwordTooLong', 'nameTooLong') || performance.now() > untilMs)
+        throw new Failure(cause.message, exitCode.error);
+      if (cause.text !== last) session.warn('trying again', { error: cause.message });
+      last = cause.text;
+    } finally {
+      channel.close();
+    }
+  }
+}

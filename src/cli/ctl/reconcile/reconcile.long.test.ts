@@ -1,0 +1,94 @@
+// Proves: `reconcile users` makes the listed roles and users exactly as the file says, changes nothing the second time,
+// and refuses a wrong file before it changes anything. tests/helm runs `reconcile members` under an API server.
+import { deepEqual, equal, match, rejects } from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { connect } from '../../../client/connect.js';
+import { startTestedMember } from '../../../host/tested-member.js';
+import { outcomeOf } from '../../outcome.js';
+import { run } from '../quoratectl.js';
+import { ordinalOf } from './members.js';
+
+async function setUp(t: TestContext) {
+  const member = await startTestedMember();
+  const dir = mkdtempSync(join(tmpdir(), 'quorate-reconcile-'));
+  t.after(async () => {
+    await member.close();
+    rmSync(dir, { recursive: true });
+  });
+  const write = (name: string, content: string) => writeFileSync(join(dir, name), content);
+  write('root', '\ufeffroot secret\r\n');
+  write('app', 'first\n');
+  const flags = [`--endpoints=${member.clientUrl}`, `--root-password-file=${join(dir, 'root')}`];
+  const ctl = (...words: string[]) => outcomeOf((output) => run([...words, ...flags.slice(0, 1)], output));
+  const reconcile = (file: unknown) => {
+    write('users.json', `\ufeff${JSON.stringify(file)}\r\n`);
+    return ctl('reconcile', 'users', join(dir, 'users.json'), ...flags.slice(1));
+  };
+  const as = (user: string, password: string) => {
+    const etcd = connect(member.clientUrl, { auth: { user, password }, requestTimeoutMs: 180_000 });
+    t.after(() => etcd.close());
+    return etcd;
+  };
+  return { write, ctl, reconcile, as };
+}
+
+const fileWith = (permissions: readonly object[], roles: readonly string[]) => ({
+  roles: [{ name: 'app', permissions }, { name: 'other' }],
+  users: [{ name: 'app', roles, passwordFile: 'app' }, { name: 'certified' }],
+});
+
+test('roles and users follow the file', async (t) => {
+  const { write, ctl, reconcile, as } = await setUp(t);
+  const wide = [
+    { access: 'readwrite', prefix: 'a/' },
+    { access: 'read', prefix: '' },
+    { access: 'read', key: 'k' },
+  ];
+  equal((await reconcile(fileWith(wide, ['app', 'other']))).code, 0);
+  const { auth } = as('root', 'root secret');
+  await auth.addUser('unlisted', 'x');
+  await as('app', 'first').put('a/1', '');
+
+  const status = async () => (await ctl('auth', 'status', '--user=root:root secret')).out;
+  const before = await status();
+  match(before, /Status: true/);
+  equal((await reconcile(fileWith(wide, ['app', 'other']))).code, 0);
+  equal(await status(), before);
+
+  write('app', 'second');
+  equal((await reconcile(fileWith([{ access: 'read', prefix: 'a/' }], ['app']))).code, 0);
+  deepEqual(await auth.permissionsOf('app'), [{ access: 'read', keys: { prefix: 'a/' } }]);
+  deepEqual(await auth.rolesOf('app'), ['app']);
+  deepEqual(await auth.users(), ['app', 'certified', 'root', 'unlisted']);
+  await rejects(as('app', 'second').put('a/1', ''), /permission denied/);
+
+  match((await reconcile({ users: [{ name: 'certified', passwordFile: 'app' }] })).err, /created without a password/);
+  write('root', 'another');
+  match((await reconcile({})).err, /needs root's current password/);
+});
+
+test('a wrong file changes nothing', async (t) => {
+  const { reconcile, ctl } = await setUp(t);
+  const cases: readonly (readonly [unknown, RegExp])[] = [
+    [[], /the file must be an object/],
+    [{ user: [] }, /no field "user"/],
+    [{ users: [{ name: 'root' }] }, /"root" is listed twice, or is built in/],
+    [{ users: [{ name: 'a', passwordFile: 'missing' }] }, /missing: no such file/],
+    [fileWith([], ['typo']), /role "typo", which is not in roles/],
+    [fileWith([{ access: 'read' }], []), /either a key or a prefix/],
+    [fileWith([{ access: 'all', key: 'k' }], []), /access must be/],
+  ];
+  for (const [file, text] of cases) match((await reconcile(file)).err, text);
+  equal((await ctl('role', 'list')).out, '');
+});
+
+test('only the pods of the StatefulSet have an ordinal', () => {
+  const hosts = ['db-3.db-members', 'db-12', 'db-2-3.db-members', 'other-3.db-members', 'db-3x', '10.0.0.3'];
+  deepEqual(
+    hosts.map((host) => ordinalOf(host, 'db')),
+    [3, 12, undefined, undefined, undefined, undefined],
+  );
+});

@@ -1,0 +1,45 @@
+/** `quoratectl reconcile`: what the Helm chart runs in its hooks. The image has no shell for scripts. */
+import type { Command } from '../../command-tree.js';
+import { duration, on, text } from '../../flags.js';
+import { groups } from '../groups.js';
+import { inSession } from '../session.js';
+
+const shared = [
+  text('root-password-file', 'Log in as root with the password in this file, if auth is enabled'),
+  duration('timeout', 'Keep trying for this long while the cluster is not available', '4m0s'),
+];
+
+const membersCommand: Command = {
+  use: 'members <statefulset>',
+  short: 'Removes the members whose pods a Kubernetes StatefulSet no longer has',
+  long: `Removes the members whose pods a Kubernetes StatefulSet no longer has.
+
+It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale.
+Other members are left alone. With no replicas at all, nobody is removed.`,
+  isOwn: true,
+  flags: [on('if-leaving', 'Do nothing unless this pod is one of them'), ...shared],
+  run: inSession(async (session) => (await import('./members.js')).reconcileMembers(session)),
+};
+
+const usersCommand: Command = {
+  use: 'users <file>',
+  short: 'Creates root and the roles and users of a file, and enables auth',
+  long: `Creates root and the roles and users of a JSON file, and enables auth:
+
+  { "roles": [{ "name": "app", "permissions": [{ "access": "readwrite", "prefix": "/app/" }] }],
+    "users": [{ "name": "app", "roles": ["app"], "passwordFile": "app.password" }] }
+
+Afterwards, they have exactly these permissions, roles and passwords. Other roles and users are left alone.`,
+  isOwn: true,
+  flags: shared,
+  run: inSession(async (session) => (await import('./users.js')).reconcileUsers(session)),
+};
+
+export const reconcileCommand: Command = {
+  use: 'reconcile <subcommand>',
+  short: 'Brings members and users into line with a deployment',
+  group: groups.maintenance,
+  isOwn: true,
+  flags: [],
+  commands: [membersCommand, usersCommand],
+};

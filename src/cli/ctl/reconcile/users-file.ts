@@ -1,0 +1,87 @@
+/** Reads the file of `quoratectl reconcile users`. All of it is checked before the cluster is changed. */
+import { readFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { faultText } from '../../../base/fault.js';
+import type { Permission } from '../../../client/admin/auth.js';
+import { badArguments } from '../failure.js';
+import { passwordIn } from './attempts.js';
+
+export interface WantedRole {
+  readonly name: string;
+  readonly permissions: readonly Permission[];
+}
+
+export interface WantedUser {
+  readonly name: string;
+  readonly roles: readonly string[];
+  /** Without one, the user logs in with a certificate. */
+  readonly password: string | undefined;
+}
+
+export function readUsersFile(path: string): { readonly roles: WantedRole[]; readonly users: WantedUser[] } {
+  try {
+    const file = fieldsOf(JSON.parse(readFileSync(path, 'utf8').replace(/^\ufeff/, '')), 'the file', [
+      'roles',
+      'users',
+    ]);
+    const roles = listOf(file.roles, 'roles').map(roleOf);
+    const users = listOf(file.users, 'users').map((user) => userOf(user, dirname(path)));
+    for (const list of [roles, users]) checkNames(list.map(({ name }) => name));
+    const known = ['root', ...roles.map(({ name }) => name)];
+    const unknown = users.flatMap((user) => user.roles).find((role) => !known.includes(role));
+    if (unknown !== undefined) throw new Error(`a user has the role ${JSON.stringify(unknown)}, which is not in roles`);
+    return { roles, users };
+  } catch (cause) {
+    throw badArguments(`${path}: ${faultText(cause)}`);
+  }
+}
+
+function checkNames(names: readonly string[]): void {
+  const again = names.find((name, i) => name === 'root' || names.indexOf(name) < i);
+  if (again !== undefined) throw new Error(`${JSON.stringify(again)} is listed twice, or is built in`);
+}
+
+function roleOf(value: unknown): WantedRole {
+  const { name, permissions } = fieldsOf(value, 'a role', ['name', 'permissions']);
+  return {
+    name: nameOf(name, 'the name of a role'),
+    permissions: listOf(permissions, 'permissions').map(permissionOf),
+  };
+}
+
+function permissionOf(value: unknown): Permission {
+  const { access, key, prefix } = fieldsOf(value, 'a permission', ['access', 'key', 'prefix']);
+  if (access !== 'read' && access !== 'write' && access !== 'readwrite')
+    throw new Error('access must be "read", "write" or "readwrite"');
+  if (prefix === undefined && key !== undefined) return { access, keys: nameOf(key, 'a key') };
+  if (key === undefined && typeof prefix === 'string') return { access, keys: { prefix } };
+  throw new Error('a permission needs either a key or a prefix');
+}
+
+function userOf(value: unknown, folder: string): WantedUser {
+  const { name, roles, passwordFile } = fieldsOf(value, 'a user', ['name', 'roles', 'passwordFile']);
+  return {
+    name: nameOf(name, 'the name of a user'),
+    roles: listOf(roles, 'the roles of a user').map((role) => nameOf(role, 'a role of a user')),
+    password:
+      passwordFile === undefined ? undefined : passwordIn(resolve(folder, nameOf(passwordFile, 'passwordFile'))),
+  };
+}
+
+function fieldsOf(value: unknown, what: string, names: readonly string[]): Partial<Record<string, unknown>> {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) throw new Error(`${what} must be an object`);
+  const unknown = Object.keys(value).find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw new Error(`${what} has no field ${JSON.stringify(unknown)}: use ${names.join(', ')}`);
+  return { ...value };
+}
+
+function listOf(value: unknown, what: string): readonly unknown[] {
+  if (value === undefined || Array.isArray(value)) return value ?? [];
+  throw new Error(`${what} must be a list`);
+}
+
+function nameOf(value: unknown, what: string): string {
+  if (typeof value === 'string' && value !== '') return value;
+  throw new Error(`${what} must be a text that is not empty`);
+}

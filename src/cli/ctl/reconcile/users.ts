@@ -1,0 +1,63 @@
+/** `quoratectl reconcile users`. It changes only what differs, because a new password logs its user out. */
+import { isDeepStrictEqual } from 'node:util';
+import { visibleText } from '../../../base/visible-text.js';
+import type { Auth } from '../../../client/admin/auth.js';
+import { EtcdError } from '../../../client/errors.js';
+import { openChannel } from '../connect.js';
+import { badArguments, exitCode, Failure } from '../failure.js';
+import type { Session } from '../session.js';
+import { passwordIn, untilDone } from './attempts.js';
+import { readUsersFile, type WantedRole, type WantedUser } from './users-file.js';
+
+export async function reconcileUsers(session: Session): Promise<void> {
+  const { roles, users } = readUsersFile(session.onlyArgument('reconcile users needs the path of a file'));
+  if (!session.isGiven('root-password-file')) throw badArguments('reconcile users needs --root-password-file');
+  const root = { name: 'root', roles: ['root'], password: passwordIn(session.text('root-password-file')) };
+  await untilDone(session, async ({ auth }) => {
+    const wasEnabled = await auth.isEnabled();
+    const [knownRoles, knownUsers] = [await auth.roles(), await auth.users()];
+    for (const { name } of [root, ...roles]) if (!knownRoles.includes(name)) await auth.addRole(name);
+    for (const role of roles) await setPermissions(auth, role);
+    for (const user of [root, ...users]) {
+      if (!knownUsers.includes(user.name)) await auth.addUser(user.name, user.password);
+      // While auth is disabled, a password cannot be tried.
+      else if (user.password !== undefined && !(wasEnabled && (await canLogIn(session, user.name, user.password))))
+        await auth.changePassword(user.name, user.password);
+      await setRoles(auth, user);
+    }
+    if (!wasEnabled) await auth.enable();
+  });
+  session.print(`Auth is enabled. Roles and users are as in ${session.args[0]}\n`);
+}
+
+/** Grants come first, so that a client does not lose for a moment what it keeps. */
+async function setPermissions(auth: Auth, { name, permissions }: WantedRole): Promise<void> {
+  const had = await auth.permissionsOf(name);
+  for (const wanted of permissions)
+    if (!had.some((old) => isDeepStrictEqual(old, wanted)))
+      await auth.grantPermission(name, wanted.access, wanted.keys);
+  for (const { keys } of had)
+    if (!permissions.some((wanted) => isDeepStrictEqual(wanted.keys, keys))) await auth.revokePermission(name, keys);
+}
+
+async function setRoles(auth: Auth, { name, roles }: WantedUser): Promise<void> {
+  const had = await auth.rolesOf(name);
+  for (const role of roles) if (!had.includes(role)) await auth.grantRole(name, role);
+  if (name === 'root') return;
+  for (const role of had) if (!roles.includes(role)) await auth.revokeRole(name, role);
+}
+
+async function canLogIn(session: Session, user: string, password: string): Promise<boolean> {
+  const channel = await openChannel(session, { user, password });
+  try {
+    await channel.logIn();
+    return true;
+  } catch (cause) {
+    if (cause instanceof EtcdError && cause.is('authFailed')) return false;
+    if (!(cause instanceof EtcdError && cause.is('noPasswordUser'))) throw cause;
+    const why = `user ${visibleText(user)} was created without a password, and cannot get one: delete the user first`;
+    throw new Failure(why, exitCode.error);
+  } finally {
+    channel.close();
+  }
+}

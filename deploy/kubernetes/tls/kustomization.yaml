@@ -5,5 +5,4 @@
 #
 # Members also connect to each other with this certificate, so it must be valid for servers and for clients, and for the
 # names quorate, quorate-0.quorate-members, quorate-1.quorate-members and quorate-2.quorate-members.
-resources: [../plain]
-patches: [{ path: statefulset.yaml }]
+resources: [quorate.yaml]

@@ -1,0 +1,73 @@
+{{/* Refuses values that contradict each other or the running cluster. values.schema.json checks each value alone. */}}
+
+{{- define "quorate.check" -}}
+{{- $v := .Values -}}
+{{- $name := include "quorate.name" . -}}
+{{- if not (regexMatch "^[a-z]([-a-z0-9]{0,50}[a-z0-9])?$" $name) -}}
+{{- fail (printf "the name %q must begin with a letter, and have at most 52 letters, digits and hyphens: set fullnameOverride" $name) -}}
+{{- end -}}
+
+{{- if and (not $v.tls.enabled) (or $v.tls.certManager.enabled $v.tls.secretName $v.tls.peerSecretName) -}}
+{{- fail "tls has a Secret or cert-manager, but tls.enabled is false" -}}
+{{- end -}}
+
+{{- if and $v.auth.enabled (not $v.auth.rootPasswordSecret.name) -}}
+{{- fail "auth.enabled needs auth.rootPasswordSecret.name: kubectl create secret generic NAME --from-file=password=FILE" -}}
+{{- end -}}
+{{- if and (not $v.auth.enabled) (or $v.auth.users $v.auth.roles) -}}
+{{- fail "auth has users or roles, but auth.enabled is false, so everybody could do everything" -}}
+{{- end -}}
+{{- $roles := list "root" -}}
+{{- range $v.auth.roles -}}
+{{- if has .name $roles }}{{ fail (printf "auth.roles has the role %q twice, or it is built in" .name) }}{{ end -}}
+{{- $roles = append $roles .name -}}
+{{- end -}}
+{{- $users := list "root" -}}
+{{- range $user := $v.auth.users -}}
+{{- if has .name $users }}{{ fail (printf "auth.users has the user %q twice, or it is built in" .name) }}{{ end -}}
+{{- $users = append $users .name -}}
+{{- range .roles -}}
+{{- if not (has . $roles) }}{{ fail (printf "the user %q has the role %q, which is not in auth.roles" $user.name .) }}{{ end -}}
+{{- end -}}
+{{- if not (or .passwordSecret (and $v.tls.enabled $v.tls.clientCertAuth)) -}}
+{{- fail (printf "the user %q cannot log in: it needs a passwordSecret, or TLS with tls.clientCertAuth" .name) -}}
+{{- end -}}
+{{- end -}}
+
+{{- if and (eq $v.compaction.mode "revision") (kindIs "string" $v.compaction.retention) (not (regexMatch "^[0-9]+$" (toString $v.compaction.retention))) -}}
+{{- fail "with compaction.mode \"revision\", compaction.retention must be a number of revisions" -}}
+{{- end -}}
+
+{{- if and $v.monitoring.podMonitor.enabled $v.monitoring.serviceMonitor.enabled -}}
+{{- fail "enable only one of monitoring.podMonitor and monitoring.serviceMonitor, or each member is scraped twice" -}}
+{{- end -}}
+
+{{- if hasPrefix "/" $v.backup.to -}}
+{{- $isMounted := false -}}
+{{- range $v.extraVolumeMounts -}}
+{{- if hasPrefix (printf "%s/" (trimSuffix "/" .mountPath)) (printf "%s/" $v.backup.to) }}{{ $isMounted = true }}{{ end -}}
+{{- end -}}
+{{- if not $isMounted }}{{ fail (printf "backup.to is the folder %s, which is in none of extraVolumeMounts" $v.backup.to) }}{{ end -}}
+{{- else if and (hasPrefix "s3://" $v.backup.to) (not (or $v.backup.credentialsSecret $v.extraEnv $v.extraArgs)) -}}
+{{- fail "backup.to is a bucket, so it needs backup.credentialsSecret, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" -}}
+{{- end -}}
+
+{{- /* The server refuses a flag beside its variable. */ -}}
+{{- $env := include "quorate.memberEnv" . -}}
+{{- range $v.extraArgs -}}
+{{- $flag := splitList "=" . | first | trimAll "-" -}}
+{{- if or (has $flag (list "name" "data-dir" "config-file")) (regexMatch (printf "name: (ETCD|QUORATE)_%s\\b" (upper $flag | replace "-" "_" | regexQuoteMeta)) $env) -}}
+{{- fail (printf "extraArgs has --%s, which conflicts with what the chart or extraEnv sets" $flag) -}}
+{{- end -}}
+{{- end -}}
+
+{{- with lookup "v1" "ConfigMap" .Release.Namespace $name -}}
+{{- $before := dig "data" "initial-cluster" "" . -}}
+{{- if and $before (ne (contains "=https://" $before) $v.tls.enabled) -}}
+{{- fail "tls.enabled cannot be changed, because the members know each other by their URLs: restore a backup into a new release" -}}
+{{- end -}}
+{{- if and $before (not $v.replaceLostMembers) (gt (int $v.replicaCount) (len (splitList "," $before))) -}}
+{{- fail "a higher replicaCount needs replaceLostMembers, because new members add themselves" -}}
+{{- end -}}
+{{- end -}}
+{{- end }}

@@ -1,0 +1,116 @@
+{{/* What the members' pods and the Jobs' pods have in common. */}}
+
+{{- define "quorate.podBasics" -}}
+serviceAccountName: {{ include "quorate.serviceAccount" . }}
+# Otherwise the Service would add variables that begin with QUORATE_.
+enableServiceLinks: false
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . | quote }}
+  {{- end }}
+{{- end }}
+{{- range $key := list "nodeSelector" "tolerations" "priorityClassName" }}
+{{- with get $.Values $key }}
+{{ toYaml (dict $key .) }}
+{{- end }}
+{{- end }}
+{{- with .Values.podSecurityContext }}
+securityContext: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "quorate.containerBasics" -}}
+image: {{ include "quorate.image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- with .Values.securityContext }}
+securityContext: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* With these, quoratectl needs no flags for TLS. */}}
+{{- define "quorate.clientEnv" -}}
+{{- if .Values.tls.enabled }}
+- { name: ETCDCTL_CACERT, value: /tls/ca.crt }
+- { name: ETCDCTL_CERT, value: /tls/tls.crt }
+- { name: ETCDCTL_KEY, value: /tls/tls.key }
+{{- end }}
+{{- end }}
+
+{{- define "quorate.clientArgs" -}}
+- --endpoints={{ include "quorate.endpoint" . }}
+{{- if .Values.auth.enabled }}
+- --root-password-file=/auth/password
+{{- end }}
+{{- end }}
+
+{{/* Secrets are mounted without subPath, because only then does the kubelet update the files. */}}
+{{- define "quorate.clientMounts" -}}
+{{- if .Values.tls.enabled }}
+- { name: tls, mountPath: /tls, readOnly: true }
+{{- end }}
+{{- if .Values.auth.enabled }}
+- { name: auth, mountPath: /auth, readOnly: true }
+{{- end }}
+{{- end }}
+
+{{- define "quorate.clientVolumes" -}}
+{{- if .Values.tls.enabled }}
+- name: tls
+  secret: { secretName: {{ include "quorate.tlsSecret" . | quote }} }
+{{- end }}
+{{- if .Values.auth.enabled }}
+- name: auth
+  secret:
+    secretName: {{ .Values.auth.rootPasswordSecret.name | quote }}
+    items: [{ key: {{ .Values.auth.rootPasswordSecret.key | quote }}, path: password }]
+{{- end }}
+{{- end }}
+
+{{/*
+A Job that runs quoratectl after Helm has applied the release.
+Takes: top (the chart's scope), name, hooks, args (a list), and optionally mounts and volumes (YAML).
+*/}}
+{{- define "quorate.job" -}}
+{{- $ := .top -}}
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ include "quorate.name" $ }}-{{ .name }}
+  labels: {{- include "quorate.labels" $ | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ .hooks }}
+    helm.sh/hook-weight: {{ .weight | quote }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  # The command waits for the cluster by itself.
+  backoffLimit: 1
+  template:
+    metadata:
+      # Without the label `app`, or the Services and the disruption budget would take this pod for a member.
+      labels:
+        app.kubernetes.io/name: quorate-{{ .name }}
+        app.kubernetes.io/instance: {{ $.Release.Name | quote }}
+    spec:
+      restartPolicy: Never
+      {{- include "quorate.podBasics" $ | nindent 6 }}
+      containers:
+        - name: {{ .name }}
+          {{- include "quorate.containerBasics" $ | nindent 10 }}
+          command: [quoratectl]
+          args:
+            {{- toYaml .args | nindent 12 }}
+            {{- include "quorate.clientArgs" $ | nindent 12 }}
+          {{- with include "quorate.clientEnv" $ | trim }}
+          env: {{- . | nindent 12 }}
+          {{- end }}
+          resources:
+            requests: { cpu: 50m, memory: 128Mi }
+            limits: { cpu: "1", memory: 256Mi }
+          {{- with print (include "quorate.clientMounts" $) (.mounts | default "") | trim }}
+          volumeMounts: {{- . | nindent 12 }}
+          {{- end }}
+      {{- with print (include "quorate.clientVolumes" $) (.volumes | default "") | trim }}
+      volumes: {{- . | nindent 8 }}
+      {{- end }}
+{{- end }}

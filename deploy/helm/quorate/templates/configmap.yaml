@@ -1,0 +1,8 @@
+# Only a pod without data uses this list. It must name every pod, and is kept here so that a change restarts none.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "quorate.name" . }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+data:
+  initial-cluster: {{ include "quorate.initialCluster" . }}

@@ -1,0 +1,84 @@
+{{- include "quorate.check" . -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "quorate.name" . }}
+  labels: {{- include "quorate.labels" . | nindent 4 }}
+spec:
+  serviceName: {{ include "quorate.members" . }}
+  replicas: {{ int .Values.replicaCount }}
+  # A member is ready only when the cluster has a leader, so they cannot start one after the other.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: {{- include "quorate.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- merge (include "quorate.labels" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      {{- $scrape := ternary (dict "prometheus.io/scrape" "true" "prometheus.io/port" "2381") dict .Values.monitoring.annotations }}
+      {{- with merge dict .Values.podAnnotations $scrape }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      {{- include "quorate.podBasics" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      {{- with include "quorate.affinity" . }}
+      affinity: {{- . | nindent 8 }}
+      {{- end }}
+      {{- with .Values.topologySpreadConstraints }}
+      topologySpreadConstraints: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      containers:
+        - name: quorate
+          {{- include "quorate.containerBasics" . | nindent 10 }}
+          command: [quorate]
+          args:
+            - --name=$(NAME)
+            - --data-dir=/var/lib/quorate
+            {{- range .Values.extraArgs }}
+            - {{ . | quote }}
+            {{- end }}
+          env: {{- include "quorate.memberEnv" . | nindent 12 }}
+          {{- if and .Values.backup.to .Values.backup.credentialsSecret }}
+          envFrom:
+            - secretRef: { name: {{ .Values.backup.credentialsSecret | quote }} }
+          {{- end }}
+          ports:
+            - { name: client, containerPort: 2379 }
+            - { name: peer, containerPort: 2380 }
+            - { name: metrics, containerPort: 2381 }
+          {{- range $probe, $path := dict "startupProbe" "/livez" "livenessProbe" "/livez" "readinessProbe" "/readyz" }}
+          {{- with get $.Values $probe }}
+          {{ $probe }}:
+            httpGet: { path: {{ $path }}, port: metrics }
+            {{- toYaml . | nindent 12 }}
+          {{- end }}
+          {{- end }}
+          lifecycle:
+            # A pod that stops because there are fewer replicas leaves the cluster first. Any other pod stays a member.
+            preStop:
+              exec:
+                command:
+                  - quoratectl
+                  - reconcile
+                  - members
+                  - {{ include "quorate.name" . | quote }}
+                  - --if-leaving
+                  - --timeout={{ sub (int .Values.terminationGracePeriodSeconds) 15 }}s
+                  {{- include "quorate.clientArgs" . | nindent 18 }}
+          {{- with .Values.resources }}
+          resources: {{- toYaml . | nindent 12 }}
+          {{- end }}
+          volumeMounts: {{- include "quorate.memberMounts" . | nindent 12 }}
+      {{- with include "quorate.memberVolumes" . | trim }}
+      volumes: {{- . | nindent 8 }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ ternary "" . (eq . "-") | quote }}
+        {{- end }}
+        resources:
+          requests: { storage: {{ .Values.persistence.size }} }

@@ -1,0 +1,182 @@
+# docs/helm.md in Quorate's repository explains these values.
+
+# The number of members: 1, 3 or 5. Change it with `helm upgrade` to scale.
+replicaCount: 3
+
+# Names the StatefulSet and the Service. By default the release's name, with "-quorate" unless it contains that.
+fullnameOverride: ""
+
+image:
+  # No image is published. Push yours to a registry, and name it here.
+  repository: quorate
+  # By default the chart's appVersion.
+  tag: ""
+  # "sha256:...", instead of the tag.
+  digest: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+clusterDomain: cluster.local
+# Members advertise client URLs that also resolve in other namespaces. Certificates must be valid for them.
+advertiseFullNames: false
+
+persistence:
+  # These cannot be changed after the installation.
+  size: 10Gi
+  # By default the cluster's default class. "-" asks for a volume without a class.
+  storageClass: ""
+
+# A member that finds its volume empty replaces itself. Scaling up needs this too.
+replaceLostMembers: true
+
+compaction:
+  # "periodic" keeps the history of a duration, "revision" a number of revisions, and "none" everything.
+  mode: periodic
+  retention: 1h
+
+# The size of the database at which writes are refused. 0 means 2 GiB.
+quotaBackendBytes: 0
+
+tls:
+  # For clients and members. This cannot be changed after the installation.
+  enabled: false
+  # A Secret with tls.crt, tls.key and ca.crt. By default the full name with "-tls".
+  secretName: ""
+  # Another such Secret for the connections between members. By default they use the same one.
+  peerSecretName: ""
+  # Only certificates with this common name may connect to the peer port. With cert-manager, it is set for you.
+  peerCommonName: ""
+  # Clients must present a certificate from ca.crt.
+  clientCertAuth: true
+  certManager:
+    # cert-manager creates and renews the Secret.
+    enabled: false
+    # An issuer that puts ca.crt into the Secret. Without a name, the chart creates a CA of its own.
+    issuerRef:
+      name: ""
+      kind: Issuer
+      group: cert-manager.io
+    duration: 2160h
+    # Further names and addresses under which clients reach the cluster.
+    dnsNames: []
+    ipAddresses: []
+
+auth:
+  # A Job creates the user root, the roles and the users below, and enables auth.
+  enabled: false
+  rootPasswordSecret:
+    name: ""
+    key: password
+  # - name: app
+  #   permissions:
+  #     - { access: readwrite, prefix: /app/ }
+  #     - { access: read, key: /version }
+  roles: []
+  # Without a password, a user logs in with a certificate that has the name as its common name.
+  # - name: app
+  #   roles: [app]
+  #   passwordSecret: { name: app-login, key: password }
+  users: []
+
+backup:
+  # s3://BUCKET/PREFIX, or a folder in one of extraVolumeMounts.
+  to: ""
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  credentialsSecret: ""
+  # Backups are encrypted with this key if the Secret has a name.
+  encryptionKeySecret:
+    name: ""
+    key: key
+  # Empty values keep the server's defaults.
+  interval: ""
+  snapshotInterval: ""
+  retention: ""
+  verifyInterval: ""
+  s3:
+    endpoint: ""
+    region: ""
+    addressingStyle: ""
+
+monitoring:
+  # The annotations prometheus.io/scrape and prometheus.io/port on the pods.
+  annotations: true
+  # The following need the Prometheus Operator. Choose one of the two monitors.
+  podMonitor:
+    enabled: false
+  serviceMonitor:
+    enabled: false
+  # The rules cover all clusters that a Prometheus scrapes, so enable them in one release only.
+  prometheusRule:
+    enabled: false
+  interval: 15s
+  # Labels by which your Prometheus selects monitors and rules.
+  labels: {}
+
+podDisruptionBudget:
+  enabled: true
+
+# A Role that may read the StatefulSet's number of replicas. Pods need it to leave the cluster when you scale down.
+rbac:
+  create: true
+serviceAccount:
+  create: true
+  # By default the full name.
+  name: ""
+  annotations: {}
+
+# A member sizes its heap and caches from the memory limit. It needs at least 256Mi.
+resources:
+  requests:
+    cpu: 500m
+    memory: 512Mi
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+
+# Reading a large log may take minutes.
+startupProbe:
+  periodSeconds: 5
+  timeoutSeconds: 5
+  failureThreshold: 120
+livenessProbe:
+  periodSeconds: 10
+  timeoutSeconds: 10
+  failureThreshold: 6
+readinessProbe:
+  periodSeconds: 5
+  timeoutSeconds: 10
+
+# Includes the time that a pod may need to leave the cluster.
+terminationGracePeriodSeconds: 90
+
+# "required" gives each member a node of its own, "preferred" tries to, and "none" does not. `affinity` overrides it.
+podAntiAffinity: required
+affinity: {}
+topologySpreadConstraints: []
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+
+# Further flags of the server, such as --snapshot-count=5000.
+extraArgs: []
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []

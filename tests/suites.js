@@ -249,6 +249,12 @@ export const suites = [
     proves: 'with 256 MiB each, members refuse ten times their load clearly, keep their leases, and recover',
   },
   {
+    name: 'helm',
+    args: ['tests/helm/run.js'],
+    needs: ['go', 'git', 'micromamba', 'unshare', 'nsenter', 'chroot', 'ip', 'mount'],
+    proves: "an API server accepts the chart, and its pods' commands survive restarts, scaling and a wiped volume",
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],

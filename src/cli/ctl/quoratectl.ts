@@ -37,6 +37,7 @@ import { leaseCommand } from './lease/lease.js';
 import { makeMirrorCommand } from './mirror.js';
 import { offlineArguments } from './offline-commands.js';
 import { optionsCommand } from './options.js';
+import { reconcileCommand } from './reconcile/reconcile.js';
 import { watchCommand } from './watch/watch.js';
 
 export const quoratectl: Command = {
@@ -77,6 +78,7 @@ export const quoratectl: Command = {
     diffCommand,
     doctorCommand,
     migrateCommand,
+    reconcileCommand,
     topCommand,
     optionsCommand,
     helpCommand('quoratectl', groups.utility),

@@ -1,5 +1,8 @@
-/** Gives a catalog of format 1 or 2, or a new one, its checksums and its seal. See `catalog-sums.ts`. */
-import type { Database } from 'lmdb';
+/**
+ * Gives a catalog of format 1 or 2, or a new one, its checksums and its seal, and takes the seal away for a rollback. See
+ * `catalog-sums.ts`.
+ */
+import { type Database, open } from 'lmdb';
 import { addSum, Seal, sealKey, storedSumOf, summedKey, withRoom } from './catalog-sums.js';
 
 type Tree = Database<Buffer, Buffer>;
@@ -24,6 +27,19 @@ export function sealCatalog(path: string, records: Tree, valueFiles: Tree): Seal
     valueFiles.putSync(sealKey, seal.encode());
   });
   return seal;
+}
+
+/** Leaves a catalog of format 2, whose releases would not keep a seal current. It must have passed `checkCatalog`. */
+export async function unsealCatalog(path: string): Promise<void> {
+  const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
+  const root = open<Buffer, Buffer>({ path, noSubdir: true, maxDbs: 2, ...encoding });
+  try {
+    const valueFiles = root.openDB<Buffer, Buffer>('segments', encoding);
+    if (valueFiles.doesExist(sealKey)) await valueFiles.put(sealKey, Buffer.alloc(0));
+    await root.flushed;
+  } finally {
+    await root.close();
+  }
 }
 
 function rewrite(tree: Tree, name: Buffer, value: Buffer): number {

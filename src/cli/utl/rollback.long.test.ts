@@ -1,0 +1,112 @@
+// Proves: a rollback removes the marks and the seal of format 3, and the next start brings them back. It refuses a running
+// member, damage and unknown files without a change. The suite `upgrade` runs the older release on the result.
+import { deepEqual, equal, match } from 'node:assert/strict';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { open } from 'lmdb';
+import { formatFileOf, oldLockOf } from '../../disk/data-format.js';
+import { valuesFolderOf } from '../../disk/member-folders.js';
+import { catalogIn } from '../../disk/values/catalog.js';
+import { sealKey } from '../../disk/values/catalog-sums.js';
+import { valueFileName } from '../../disk/values/value-file.js';
+import { startMember } from '../../host/embed.js';
+import { base64, call, putKeys } from './filled-directory.js';
+import { runUtility } from './run-utility.js';
+
+const home = mkdtempSync(join(tmpdir(), 'quorate-rollback-'));
+const original = join(home, 'original');
+const format3 = { format: true, lock: true, seal: true };
+const format2 = { format: false, lock: false, seal: false };
+
+before(async () => {
+  await using member = await startMember({ dir: original });
+  await putKeys(member.clientUrl, 200);
+});
+after(() => rmSync(home, { recursive: true }));
+
+function copy(): string {
+  const dir = mkdtempSync(join(home, 'copy-'));
+  cpSync(original, dir, { recursive: true });
+  return dir;
+}
+
+async function marksOf(dir: string) {
+  const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
+  const root = open({ path: catalogIn(valuesFolderOf(dir)), noSubdir: true, maxDbs: 2, ...encoding });
+  const seal = root.openDB('segments', encoding).getBinary(sealKey)?.length !== 0;
+  await root.close();
+  return { format: existsSync(formatFileOf(dir)), lock: existsSync(oldLockOf(dir)), seal };
+}
+
+const rollBack = (dir: string, ...flags: string[]) => runUtility('rollback', '--data-dir', dir, ...flags);
+
+async function refuses(dir: string, why: RegExp): Promise<void> {
+  const { code, err } = await rollBack(dir);
+  match(err, why);
+  equal(code, 1);
+}
+
+test('a rollback can be repeated, and a start raises the format again', async () => {
+  const dir = copy();
+  const identity = join(dir, 'member', 'identity');
+  writeFileSync(identity, '');
+  match((await rollBack(dir)).out, /now has data format 2/);
+  equal(existsSync(identity), false);
+  deepEqual(await marksOf(dir), format2);
+  match((await rollBack(dir)).out, /already/);
+  const member = await startMember({ dir });
+  const { count } = await call(member.clientUrl, 'kv/range', { key: base64('/'), rangeEnd: base64('0') });
+  await member.close();
+  equal(count, '200');
+  deepEqual(await marksOf(dir), format3);
+});
+
+for (const [name, markOf] of Object.entries({ format: formatFileOf, lock: oldLockOf })) {
+  test(`a rollback completes a directory from which ${name} is gone`, async () => {
+    const dir = copy();
+    rmSync(markOf(dir), { recursive: true });
+    equal((await rollBack(dir)).code, 0);
+    deepEqual(await marksOf(dir), format2);
+  });
+}
+
+test('a running member is refused', async () => {
+  const dir = copy();
+  await using _member = await startMember({ dir });
+  await refuses(dir, /is in use by/);
+  equal(readFileSync(formatFileOf(dir), 'utf8'), '3\n');
+});
+
+test('damage, a repair and unknown files are refused without a change', async () => {
+  const [damaged, repaired, unknown] = [copy(), copy(), copy()];
+  writeFileSync(join(repaired, 'member', 'repair'), '');
+  await refuses(repaired, /is being repaired.*nothing was changed/);
+  truncateSync(join(valuesFolderOf(damaged), valueFileName(1)), 100);
+  await refuses(damaged, /\.values: .*nothing was changed/);
+  writeFileSync(join(unknown, 'member', 'promise'), '');
+  await refuses(unknown, /would ignore .*promise.*nothing was changed/);
+  for (const dir of [damaged, repaired, unknown]) deepEqual(await marksOf(dir), format3);
+});
+
+test('a log elsewhere must be named', async () => {
+  const dir = copy();
+  renameSync(join(dir, 'member', 'wal'), `${dir}.wal`);
+  await refuses(dir, /pass --wal-dir/);
+  equal((await rollBack(dir, '--wal-dir', `${dir}.wal`)).code, 0);
+});
+
+test('a missing directory is not created', async () => {
+  await refuses(join(home, 'missing'), /is no data directory/);
+  equal(existsSync(join(home, 'missing')), false);
+});

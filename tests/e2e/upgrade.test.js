@@ -1,0 +1,106 @@
+// Proves: a cluster goes from 9825c776 to this version, back, and forward again, member by member and under writes, with
+// the commands of docs/upgrades.md. Nothing is lost. `UPGRADE_ROUNDS` sets how often it goes there and back.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { startCluster } from '../harness/cluster.js';
+import { Workload } from '../harness/history/workload.js';
+import { serves } from '../harness/kill-points.js';
+import { Member } from '../harness/member.js';
+import { outputOf, run } from '../harness/processes.js';
+import { commandOf, root } from '../harness/programs.js';
+import { call, fillState, logIn, readState } from '../harness/stored-state.js';
+import { waitFor } from '../harness/wait.js';
+
+const [older, newer] = ['quorate-9825c776', 'quorate'];
+const rounds = Number(process.env.UPGRADE_ROUNDS ?? 2);
+const rates = { puts: 400, gets: 100 };
+/** A member misses this many writes while it is down. */
+const missedWrites = 200;
+
+const page = readFileSync(join(root, 'docs', 'upgrades.md'), 'utf8');
+
+/** Runs the page's command line that begins with these words. `values` replace the words that the reader would. */
+function documented(beginning, values) {
+  const line = page.split('\n').find((each) => each.startsWith(beginning));
+  ok(line, `docs/upgrades.md has no command ${beginning}`);
+  const [program, ...args] = line.split(' ').map((word) => values[word] ?? word);
+  return run(commandOf(program, ...args));
+}
+
+async function rollBack({ dataDir }) {
+  const { code, stdout, stderr } = await documented('quorateutl rollback', { DATA_DIR: dataDir });
+  equal(code, 0, stderr);
+  match(stdout, /now has data format 2/);
+}
+
+async function handOver(cluster, leader) {
+  const other = cluster.members.find((member) => member !== leader);
+  const { header } = await call(other.url, 'status');
+  const values = { ID_OF_ANOTHER_MEMBER: BigInt(header.memberId).toString(16), URL_OF_THE_LEADER: leader.url };
+  await waitFor('another leader', async () => {
+    await documented('quoratectl move-leader', values);
+    return (await cluster.leader()) !== leader;
+  });
+}
+
+/** The first member is killed instead of stopped, because machines fail during upgrades too. */
+async function replaceAll(cluster, workload, program) {
+  const leader = await cluster.leader();
+  const order = [...cluster.members.filter((member) => member !== leader), leader];
+  for (const member of order) {
+    if (member === (await cluster.leader())) await handOver(cluster, member);
+    await member.stop(member === order[0] ? 'SIGKILL' : 'SIGTERM');
+    if (program === older) await rollBack(member);
+    await workload.writes(missedWrites);
+    member.program = program;
+    await cluster.start(member).ready();
+    const values = { URL_OF_A_MEMBER: member.url };
+    await waitFor('health', async () => (await documented('quoratectl endpoint health', values)).code === 0);
+  }
+}
+
+for (const [how, flags] of Object.entries({
+  'the log': ['--snapshot-count=500'],
+  snapshots: ['--snapshot-count=50', '--snapshot-catchup-entries=50'],
+})) {
+  test(`a cluster upgrades and rolls back under writes, and members catch up from ${how}`, async (t) => {
+    const cluster = await startCluster(t, { programs: [older, older, older], flags });
+    const workload = new Workload(t, cluster, { rates });
+    for (const program of [newer, ...Array.from({ length: rounds }, () => [older, newer]).flat()]) {
+      const { problems, counts } = await workload.round(() => replaceAll(cluster, workload, program));
+      deepEqual(problems, []);
+      t.diagnostic(`to ${program}: ${JSON.stringify(counts)}`);
+    }
+    for (const member of cluster.members) {
+      if (how === 'snapshots') match(readFileSync(member.logFile, 'utf8'), /"applied snapshot"/);
+      equal((await member.metric('quorate_repairs_total')) ?? 0, 0);
+      await member.stop();
+      match(await outputOf(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir)), /no damage found/);
+    }
+  });
+}
+
+for (const signal of ['SIGTERM', 'SIGKILL']) {
+  test(`users, leases, alarms and v2 keys that this version has left at ${signal} survive the way back`, async (t) => {
+    const kinds = { users: true, v2: true };
+    const member = await Member.create(t, { flags: ['--snapshot-count=20', '--enable-v2', '--bcrypt-cost=4'] });
+    await member.start().ready();
+    await fillState(member.url, kinds);
+    const state = await readState(member.url, kinds);
+    await member.stop(signal);
+    await rollBack(member);
+    member.program = older;
+    ok(await serves(member), member.process.tail);
+    deepEqual(await readState(member.url, kinds), state);
+
+    // This changes the catalog, so a seal from before would now look like damage.
+    await call(member.url, 'leaseRevoke', { ID: 4 }, await logIn(member.url));
+    const changed = await readState(member.url, kinds);
+    await member.stop(signal);
+    member.program = newer;
+    ok(await serves(member), member.process.tail);
+    deepEqual(await readState(member.url, kinds), changed);
+  });
+}

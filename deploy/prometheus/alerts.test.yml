@@ -259,3 +259,327 @@ tests:
           - exp_labels: { severity: critical, job: etcd, instance: sick }
             exp_annotations:
               summary: "sick uses 90% of its heap. It ends when that is full."
+
+  - name: EtcdQuorumLost with one, two and all of three members down
+    interval: 1m
+    input_series:
+      - { series: 'up{job="etcd", instance="a"}', values: "1 0x19" }
+      - { series: 'up{job="etcd", instance="b"}', values: "1x5 0x14" }
+      - { series: 'up{job="etcd", instance="c"}', values: "1x10 0x9" }
+      - { series: 'up{job="web", instance="other"}', values: "0x20" }
+    alert_rule_test:
+      - { alertname: EtcdQuorumLost, eval_time: 6m }
+      - alertname: EtcdQuorumLost
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd }
+            exp_annotations:
+              summary: "Only 33.33% of the members of etcd answer, which is no majority."
+      - alertname: EtcdQuorumLost
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd }
+            exp_annotations:
+              summary: "Only 0% of the members of etcd answer, which is no majority."
+
+  - name: EtcdQuorumLost in a job that is shared with other pods
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", namespace="shop", instance="sick"}', values: "1 1 0x9" }
+      - { series: 'etcd_server_has_leader{job="pods", namespace="shop", instance="sick"}', values: "1 1 stale" }
+      - { series: 'up{job="pods", namespace="shop", instance="web"}', values: "1x11" }
+      - { series: 'up{job="pods", namespace="shop", instance="cron"}', values: "0x11" }
+      - { series: 'up{job="pods", namespace="mail", instance="well"}', values: "1x11" }
+      - { series: 'etcd_server_has_leader{job="pods", namespace="mail", instance="well"}', values: "1x11" }
+    alert_rule_test:
+      - alertname: EtcdQuorumLost
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: pods, namespace: shop }
+            exp_annotations:
+              summary: "Only 0% of the members of pods answer, which is no majority."
+
+  - name: EtcdMemberDown in a job that is shared with other pods
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", namespace="shop", instance="sick"}', values: "1 1 0x9" }
+      - { series: 'etcd_server_has_leader{job="pods", namespace="shop", instance="sick"}', values: "1 1 stale" }
+      - { series: 'up{job="pods", namespace="shop", instance="web"}', values: "1x11" }
+      - { series: 'up{job="pods", namespace="shop", instance="cron"}', values: "0x11" }
+      - { series: 'up{job="pods", namespace="mail", instance="well"}', values: "1x11" }
+      - { series: 'etcd_server_has_leader{job="pods", namespace="mail", instance="well"}', values: "1x11" }
+    alert_rule_test:
+      - alertname: EtcdMemberDown
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: pods, namespace: shop, instance: sick }
+            exp_annotations:
+              summary: "sick of pods does not answer."
+
+  - name: EtcdDescriptorsAlmostUsedUp in a job that is shared with other pods
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_has_leader{job="pods", namespace="shop", instance="sick"}', values: "1x9" }
+      - { series: 'process_open_fds{job="pods", namespace="shop", instance="sick"}', values: "90x9" }
+      - { series: 'process_max_fds{job="pods", namespace="shop", instance="sick"}', values: "100x9" }
+      - { series: 'process_open_fds{job="pods", namespace="shop", instance="web"}', values: "90x9" }
+      - { series: 'process_max_fds{job="pods", namespace="shop", instance="web"}', values: "100x9" }
+    alert_rule_test:
+      - alertname: EtcdDescriptorsAlmostUsedUp
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: pods, namespace: shop, instance: sick }
+            exp_annotations:
+              summary: "sick uses 90% of its file descriptors."
+
+  - name: EtcdClusterMissing
+    interval: 1m
+    input_series:
+      - { series: 'up{job="pods", namespace="shop", instance="sick"}', values: "1 1 stale" }
+      - { series: 'etcd_server_has_leader{job="pods", namespace="shop", instance="sick"}', values: "1 1 stale" }
+      - { series: 'up{job="pods", namespace="shop", instance="web"}', values: "1x11" }
+      - { series: 'up{job="pods", namespace="shop", instance="cron"}', values: "0x11" }
+      - { series: 'up{job="pods", namespace="mail", instance="well"}', values: "1x11" }
+      - { series: 'etcd_server_has_leader{job="pods", namespace="mail", instance="well"}', values: "1x11" }
+    alert_rule_test:
+      - { alertname: EtcdClusterMissing, eval_time: 3m }
+      - alertname: EtcdClusterMissing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: pods, namespace: shop }
+            exp_annotations:
+              summary: "Prometheus finds no member of pods any more."
+
+  - name: QuorateMemoryAlmostFull
+    interval: 1m
+    input_series:
+      - { series: 'process_resident_memory_bytes{job="etcd", instance="sick"}', values: "95x9" }
+      - { series: 'quorate_process_memory_limit_bytes{job="etcd", instance="sick"}', values: "100x9" }
+      - { series: 'process_resident_memory_bytes{job="etcd", instance="well"}', values: "80x9" }
+      - { series: 'quorate_process_memory_limit_bytes{job="etcd", instance="well"}', values: "100x9" }
+      - { series: 'process_resident_memory_bytes{job="etcd", instance="unlimited"}', values: "80x9" }
+      - { series: 'quorate_process_memory_limit_bytes{job="etcd", instance="unlimited"}', values: "0x9" }
+    alert_rule_test:
+      - { alertname: QuorateMemoryAlmostFull, eval_time: 4m }
+      - alertname: QuorateMemoryAlmostFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "sick uses 95% of its memory limit."
+
+  - name: QuorateDiskAlmostFull
+    interval: 1m
+    input_series:
+      - { series: 'quorate_disk_available_bytes{job="etcd", instance="sick"}', values: "1073741824x9" }
+      - { series: 'quorate_disk_size_bytes{job="etcd", instance="sick"}', values: "2e10x9" }
+      - { series: 'quorate_disk_available_bytes{job="etcd", instance="small"}', values: "1073741824x9" }
+      - { series: 'quorate_disk_size_bytes{job="etcd", instance="small"}', values: "4e9x9" }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="small"}', values: "2e9x9" }
+      - { series: 'quorate_disk_available_bytes{job="etcd", instance="well"}', values: "5e10x9" }
+      - { series: 'quorate_disk_size_bytes{job="etcd", instance="well"}', values: "1e12x9" }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="well"}', values: "2e9x9" }
+    alert_rule_test:
+      - { alertname: QuorateDiskAlmostFull, eval_time: 4m }
+      - alertname: QuorateDiskAlmostFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "The disk of sick has 1GiB left."
+          - exp_labels: { severity: warning, job: etcd, instance: small }
+            exp_annotations:
+              summary: "The disk of small has 1GiB left."
+
+  - name: QuorateCertificateExpiresSoon
+    interval: 1m
+    input_series:
+      - {
+          series: 'quorate_certificate_expiration_timestamp_seconds{job="etcd", instance="sick", use="peer"}',
+          values: "865200x30",
+        }
+      - {
+          series: 'quorate_certificate_expiration_timestamp_seconds{job="etcd", instance="sick", use="client"}',
+          values: "86400x30",
+        }
+      - {
+          series: 'quorate_certificate_expiration_timestamp_seconds{job="etcd", instance="sick", use="peer-ca"}',
+          values: "60x30",
+        }
+      - {
+          series: 'quorate_certificate_expiration_timestamp_seconds{job="etcd", instance="well", use="peer"}',
+          values: "2505600x30",
+        }
+    alert_rule_test:
+      - { alertname: QuorateCertificateExpiresSoon, eval_time: 14m }
+      - alertname: QuorateCertificateExpiresSoon
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick, use: peer }
+            exp_annotations:
+              summary: "The peer certificate of sick expires in 10d 0h 0m 0s."
+
+  - name: QuorateCertificateExpires
+    interval: 1m
+    input_series:
+      - {
+          series: 'quorate_certificate_expiration_timestamp_seconds{job="etcd", instance="sick", use="peer"}',
+          values: "865200x30",
+        }
+      - {
+          series: 'quorate_certificate_expiration_timestamp_seconds{job="etcd", instance="sick", use="client"}',
+          values: "86400x30",
+        }
+      - {
+          series: 'quorate_certificate_expiration_timestamp_seconds{job="etcd", instance="sick", use="peer-ca"}',
+          values: "60x30",
+        }
+      - {
+          series: 'quorate_certificate_expiration_timestamp_seconds{job="etcd", instance="well", use="peer"}',
+          values: "2505600x30",
+        }
+    alert_rule_test:
+      - alertname: QuorateCertificateExpires
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, instance: sick, use: client }
+            exp_annotations:
+              summary: "The client certificate of sick expires within three days, or has expired."
+          - exp_labels: { severity: critical, job: etcd, instance: sick, use: peer-ca }
+            exp_annotations:
+              summary: "The peer-ca certificate of sick expires within three days, or has expired."
+
+  - name: QuorateMemberRepaired
+    interval: 1m
+    input_series:
+      - { series: 'quorate_repairs_total{job="etcd", instance="sick", cause="log"}', values: "0x69 1x80" }
+      - { series: 'process_start_time_seconds{job="etcd", instance="sick"}', values: "0x150" }
+      - { series: 'quorate_repairs_total{job="etcd", instance="well", cause="log"}', values: "0x150" }
+      - { series: 'process_start_time_seconds{job="etcd", instance="well"}', values: "0x150" }
+    alert_rule_test:
+      - { alertname: QuorateMemberRepaired, eval_time: 69m }
+      - alertname: QuorateMemberRepaired
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick, cause: log }
+            exp_annotations:
+              summary: "sick needed a repair within the last hour: log."
+      - alertname: QuorateMemberRepaired
+        eval_time: 125m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick, cause: log }
+            exp_annotations:
+              summary: "sick needed a repair within the last hour: log."
+      - { alertname: QuorateMemberRepaired, eval_time: 135m }
+
+  - name: QuorateMemberRepaired at a start, with the same count as before it
+    interval: 1m
+    input_series:
+      - { series: 'quorate_repairs_total{job="etcd", instance="sick", cause="log"}', values: "1x150" }
+      - { series: 'process_start_time_seconds{job="etcd", instance="sick"}', values: "0x79 4800x70" }
+    alert_rule_test:
+      - { alertname: QuorateMemberRepaired, eval_time: 75m }
+      - alertname: QuorateMemberRepaired
+        eval_time: 85m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick, cause: log }
+            exp_annotations:
+              summary: "sick needed a repair within the last hour: log."
+      - { alertname: QuorateMemberRepaired, eval_time: 145m }
+
+  - name: QuorateRepairStuck
+    interval: 1m
+    input_series:
+      - { series: 'quorate_repair_in_progress{job="etcd", instance="sick"}', values: "1x20" }
+      - { series: 'quorate_repair_in_progress{job="etcd", instance="well"}', values: "1x9 0x10" }
+    alert_rule_test:
+      - { alertname: QuorateRepairStuck, eval_time: 14m }
+      - alertname: QuorateRepairStuck
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "sick has been repairing itself for 15 minutes."
+
+  - name: QuorateDamageFound
+    interval: 1m
+    input_series:
+      - { series: 'quorate_scrub_damaged_files_total{job="etcd", instance="sick"}', values: "0x69 1x80" }
+      - { series: 'process_start_time_seconds{job="etcd", instance="sick"}', values: "0x150" }
+      - { series: 'quorate_scrub_damaged_files_total{job="etcd", instance="well"}', values: "0x150" }
+      - { series: 'process_start_time_seconds{job="etcd", instance="well"}', values: "0x150" }
+    alert_rule_test:
+      - { alertname: QuorateDamageFound, eval_time: 69m }
+      - alertname: QuorateDamageFound
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "The scrub found a damaged file on sick within the last hour."
+      - { alertname: QuorateDamageFound, eval_time: 135m }
+
+  - name: QuorateScrubOverdue
+    interval: 1m
+    input_series:
+      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="sick"}', values: "60x10300" }
+      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="well"}', values: "0+60x10300" }
+      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="new"}', values: "0x10300" }
+    alert_rule_test:
+      - { alertname: QuorateScrubOverdue, eval_time: 168h }
+      - alertname: QuorateScrubOverdue
+        eval_time: 170h
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "sick has not checked all its files for a week."
+
+  - name: QuorateBackupFailing
+    interval: 1m
+    input_series:
+      - { series: 'quorate_backup_failures_total{job="etcd", instance="sick"}', values: "0+3x15" }
+      - { series: 'quorate_backup_failures_total{job="etcd", instance="well"}', values: "0 1x14" }
+    alert_rule_test:
+      - { alertname: QuorateBackupFailing, eval_time: 5m }
+      - alertname: QuorateBackupFailing
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "sick keeps failing to write or verify its backup."
+
+  - name: QuorateBackupStale
+    interval: 1m
+    input_series:
+      - { series: 'quorate_backup_enabled{job="sick", instance="a"}', values: "1x20" }
+      - { series: 'quorate_backup_last_success_timestamp_seconds{job="sick", instance="a"}', values: "60x20" }
+      - { series: 'quorate_backup_enabled{job="well", instance="a"}', values: "1x20" }
+      - { series: 'quorate_backup_last_success_timestamp_seconds{job="well", instance="a"}', values: "0+60x20" }
+      - { series: 'quorate_backup_last_success_timestamp_seconds{job="well", instance="b"}', values: "0x20" }
+      - { series: 'quorate_backup_enabled{job="without", instance="a"}', values: "0x20" }
+      - { series: 'quorate_backup_last_success_timestamp_seconds{job="without", instance="a"}', values: "0x20" }
+    alert_rule_test:
+      - { alertname: QuorateBackupStale, eval_time: 16m }
+      - alertname: QuorateBackupStale
+        eval_time: 18m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: sick }
+            exp_annotations:
+              summary: "The backup of sick is more than 10 minutes old."
+
+  - name: QuorateBackupUnverified
+    interval: 1m
+    input_series:
+      - { series: 'quorate_backup_verify_interval_seconds{job="sick", instance="a"}', values: "600x90" }
+      - { series: 'quorate_backup_last_verified_timestamp_seconds{job="sick", instance="a"}', values: "0x90" }
+      - { series: 'quorate_backup_verify_interval_seconds{job="well", instance="a"}', values: "600x90" }
+      - { series: 'quorate_backup_last_verified_timestamp_seconds{job="well", instance="a"}', values: "0+60x90" }
+      - { series: 'quorate_backup_verify_interval_seconds{job="without", instance="a"}', values: "0x90" }
+      - { series: 'quorate_backup_last_verified_timestamp_seconds{job="without", instance="a"}', values: "0x90" }
+    alert_rule_test:
+      - { alertname: QuorateBackupUnverified, eval_time: 80m }
+      - alertname: QuorateBackupUnverified
+        eval_time: 85m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: sick }
+            exp_annotations:
+              summary: "The backup of sick has missed two test restores."

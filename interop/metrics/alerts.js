@@ -1,19 +1,21 @@
 /**
- * `node interop/metrics/alerts.js`: three members get into every trouble that we have an alert for, and Prometheus must
+ * `node interop/metrics/alerts.js`: members get into the troubles that we have alerts for, and Prometheus must
  * notice. Afterwards every metric of the alerts and of the dashboard must have existed, and have changed.
  */
 import { equal, ok } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parse } from 'yaml';
 import { startCluster } from '../../bench/cluster.js';
 import { Cluster, KV, Maintenance } from '../../dist/gen/etcdserverpb/rpc_pb.js';
 import { Client } from '../../tests/harness/client.js';
 import { dashboard, dashboardFile, dashboardText } from '../../tools/docs/dashboard.js';
 import { root } from '../../tools/run.js';
+import { startLoneMember } from './lone-member.js';
 import { raiseAlarm, useEverything } from './ordinary-use.js';
 import { Prometheus } from './prometheus.js';
 
@@ -30,9 +32,25 @@ const constant = new Set([
   'quorate_heap_limit_bytes',
   'etcd_debugging_mvcc_slow_watcher_total',
   'etcd_debugging_server_alarms',
+  'quorate_process_memory_limit_bytes',
+  'quorate_disk_size_bytes',
+  'quorate_repair_in_progress',
+  'quorate_repairs_total',
+  'quorate_scrub_damaged_files_total',
+  'quorate_scrub_last_completed_timestamp_seconds',
+  'quorate_backup_enabled',
+  'quorate_backup_verify_interval_seconds',
 ]);
-/** `promtool` tests this one. To fill a heap is to risk that the member ends first. */
-const uncaused = ['QuorateHeapAlmostFull'];
+/** Only `promtool` tests these. They need a member near its end, a small disk, service discovery, or much time. */
+const uncaused = [
+  'QuorateHeapAlmostFull',
+  'QuorateMemoryAlmostFull',
+  'QuorateDiskAlmostFull',
+  'EtcdClusterMissing',
+  'QuorateRepairStuck',
+  'QuorateDamageFound',
+  'QuorateScrubOverdue',
+];
 
 const work = mkdtempSync(join(tmpdir(), 'quorate-alerts-'));
 const quotaBytes = 8 << 20;
@@ -46,11 +64,11 @@ const cluster = await startCluster('quorate', {
   memberOptions: () => ({ flags: [`--quota-backend-bytes=${quotaBytes}`] }),
 });
 const { members } = cluster;
-const prometheus = await Prometheus.start(
-  work,
-  rulesFile,
-  members.map(({ port }) => port),
-);
+const lone = await startLoneMember(work);
+const prometheus = await Prometheus.start(work, rulesFile, {
+  quorate: members.map(({ port }) => port),
+  'quorate-lone': [lone.metricsPort],
+});
 
 /** A request may fail, because the leader may be changing. */
 const useAll = async () => {
@@ -72,6 +90,7 @@ slowDown(200);
 await trouble(['EtcdDiskSlow'], () => put(members[0].port, 1));
 slowDown(0);
 await trouble(['QuorateConnectionsRefused', 'EtcdDescriptorsAlmostUsedUp'], connectOften);
+await trouble(['QuorateMemberRepaired'], once(damageCatalog));
 await trouble(['EtcdDatabaseAlmostFull', 'EtcdNoSpace'], fill);
 await trouble(
   ['EtcdCorrupt'],
@@ -82,27 +101,37 @@ await trouble(
   once(() => members[2].stop('SIGKILL')),
 );
 await trouble(
-  ['EtcdNoLeader'],
+  ['EtcdNoLeader', 'EtcdQuorumLost'],
   once(() => members[1].stop('SIGKILL')),
 );
 // A full member refuses a put before it is proposed, but not a deletion.
 await trouble(['EtcdProposalsFail'], () => remove(members[0].port));
+await trouble(
+  ['QuorateCertificateExpiresSoon'],
+  once(() => lone.expireIn(10)),
+);
+await trouble(
+  ['QuorateCertificateExpires'],
+  once(() => lone.expireIn(1)),
+);
+await trouble(['QuorateBackupFailing', 'QuorateBackupStale', 'QuorateBackupUnverified'], once(lone.loseStore));
 
-const rules = [...readFileSync(rulesFile, 'utf8').matchAll(/alert: (\w+)\n +expr: (.*)/g)];
+const rules = parse(readFileSync(rulesFile, 'utf8')).groups.flatMap((group) => group.rules);
 equal(
   [...caused, ...uncaused].sort().join(),
   rules
-    .map(([, alert]) => alert)
+    .map(({ alert }) => alert)
     .sort()
     .join(),
 );
-const metrics = new Set([...expressions, ...rules.map(([, , expression]) => expression)].flatMap(metricsOf));
+const metrics = new Set([...expressions, ...rules.map(({ expr }) => expr)].flatMap(metricsOf));
 for (const metric of metrics)
   await prometheus.has(constant.has(metric) ? `count_over_time(${metric}[1h])` : hasChanged(metric));
 console.log(`  all ${metrics.size} metrics of the dashboard and the alerts exist and change`);
 
 prometheus.child.kill();
 await members[0].stop();
+await lone.stop();
 rmSync(work, { recursive: true, force: true });
 console.log(`alerts: ${rules.length} passed, 0 failed`);
 process.exit(0);
@@ -145,6 +174,13 @@ async function moveLeader() {
   if (header.memberId === leader)
     await client.call(Maintenance.method.moveLeader, { targetID: target.ID }).catch(() => {});
   client.close();
+}
+
+async function damageCatalog() {
+  const { options } = members[2];
+  await members[2].stop();
+  truncateSync(join(options.dir, 'member', 'snap', 'values', 'book.lmdb'), 5000);
+  await members[2].start();
 }
 
 /** Freezes a member in the middle of its work: its network and its clients seem slow. */

@@ -10,14 +10,17 @@ const patienceMs = 600_000;
 const pollMs = 500;
 
 export class Prometheus {
-  static async start(work, rulesFile, ports) {
+  /** `jobs` has the ports of each cluster by the name of its job. */
+  static async start(work, rulesFile, jobs) {
     const rules = readFileSync(rulesFile, 'utf8').replace(/^ +for: .*\n/gm, '');
     writeFileSync(join(work, 'rules.yml'), rules);
-    const targets = ports.map((port) => `127.0.0.1:${port}`);
     const config = {
       global: { scrape_interval: '1s', scrape_timeout: '1s', evaluation_interval: '1s' },
       rule_files: ['rules.yml'],
-      scrape_configs: [{ job_name: 'quorate', static_configs: [{ targets }] }],
+      scrape_configs: Object.entries(jobs).map(([name, ports]) => ({
+        job_name: name,
+        static_configs: [{ targets: ports.map((port) => `127.0.0.1:${port}`) }],
+      })),
     };
     // JSON is YAML, too.
     writeFileSync(join(work, 'prometheus.yml'), JSON.stringify(config));

@@ -14,6 +14,8 @@ const rate = (metric) => `rate(${each(metric)}[$__rate_interval])`;
 const slowest = (metric) => `histogram_quantile(0.99, ${rate(`${metric}_bucket`)})`;
 /** Kinds that nobody has used lately have no number, and would only fill the legend. */
 const kinds = (metric, kind) => `histogram_quantile(0.99, sum by (le, ${kind}) (${rate(`${metric}_bucket`)})) > 0`;
+/** A time of 0 means never. */
+const age = (metric) => `time() - max by (job) (${each(metric)} > 0)`;
 /** A client that leaves a watch cancels it, so that is no failure. */
 const failures = `grpc_server_handled_total{${members},grpc_code!~"OK|Canceled"}`;
 
@@ -157,6 +159,52 @@ const rows = [
         'percentunit',
         [[`sum by (instance) (${rate('quorate_gc_pause_seconds_sum')})`, '{{instance}}']],
       ],
+      [
+        'Memory against its limit',
+        'percentunit',
+        [[`${each('process_resident_memory_bytes')} / ${each('quorate_process_memory_limit_bytes')}`, '{{instance}}']],
+      ],
+      [
+        'Free disk',
+        'bytes',
+        [
+          [each('quorate_disk_available_bytes'), '{{instance}}'],
+          [each('quorate_disk_size_bytes'), '{{instance}} in all'],
+        ],
+      ],
+      [
+        'Time until certificates expire',
+        's',
+        [[`${each('quorate_certificate_expiration_timestamp_seconds')} - time()`, '{{instance}} {{use}}']],
+      ],
+    ],
+  ],
+  [
+    'Repairs and backups (only Quorate)',
+    [
+      [
+        'Repairs and damaged files',
+        'short',
+        [
+          [each('quorate_repair_in_progress'), '{{instance}} repairs now'],
+          [`sum by (instance) (${each('quorate_repairs_total')})`, '{{instance}} repairs'],
+          [each('quorate_scrub_damaged_files_total'), '{{instance}} damaged files'],
+        ],
+      ],
+      [
+        'Time since the last scrub',
+        's',
+        [[`time() - (${each('quorate_scrub_last_completed_timestamp_seconds')} > 0)`, '{{instance}}']],
+      ],
+      [
+        'Age of the backup',
+        's',
+        [
+          [age('quorate_backup_last_success_timestamp_seconds'), '{{job}}'],
+          [age('quorate_backup_last_verified_timestamp_seconds'), '{{job}} last test restore'],
+        ],
+      ],
+      ['Failed backups per second', 'short', [[rate('quorate_backup_failures_total'), '{{instance}}']]],
     ],
   ],
 ];

@@ -1,0 +1,21 @@
+// Proves: each alert has a section in the manual, and a case for promtool in which it fires. The suite `alerts` runs those.
+import { deepEqual } from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { parse } from 'yaml';
+import { root } from './run.js';
+
+const read = (path) => readFileSync(join(root, path), 'utf8');
+const rules = parse(read('deploy/prometheus/alerts.yml')).groups.flatMap((group) => group.rules);
+const alerts = rules.map(({ alert }) => alert).sort();
+
+test('each alert is explained', () => {
+  deepEqual([...read('docs/alerts.md').matchAll(/^### (\w+)$/gm)].map(([, name]) => name).sort(), alerts);
+});
+
+test('each alert fires in a test', () => {
+  const cases = parse(read('deploy/prometheus/alerts.test.yml')).tests.flatMap((each) => each.alert_rule_test);
+  const firing = cases.filter((each) => each.exp_alerts !== undefined).map(({ alertname }) => alertname);
+  deepEqual([...new Set(firing)].sort(), alerts);
+});

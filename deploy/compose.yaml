@@ -8,7 +8,9 @@ name: quorate
 
 x-member: &member
   image: quorate
-  build: { context: .., dockerfile: deploy/Dockerfile }
+  # The image is built here. A registry may have somebody else's under that name.
+  pull_policy: never
+  user: "65532:65532"
   restart: on-failure
   environment:
     ETCD_DATA_DIR: /var/lib/quorate
@@ -19,6 +21,8 @@ x-member: &member
 services:
   m1:
     <<: *member
+    # Only one service builds the image. Several would write the same tag at once, and all but one would fail.
+    build: { context: .., dockerfile: deploy/Dockerfile }
     command:
       - --name=m1
       - --advertise-client-urls=http://m1:2379
@@ -27,6 +31,7 @@ services:
     volumes: ["m1:/var/lib/quorate"]
   m2:
     <<: *member
+    depends_on: [m1]
     command:
       - --name=m2
       - --advertise-client-urls=http://m2:2379
@@ -35,6 +40,7 @@ services:
     volumes: ["m2:/var/lib/quorate"]
   m3:
     <<: *member
+    depends_on: [m1]
     command:
       - --name=m3
       - --advertise-client-urls=http://m3:2379

@@ -23,10 +23,10 @@ export const node = (script, args = [], options = {}) => run(process.execPath, [
 /** Runs a program of a dependency. On Windows, `.bin` has batch files, which only a shell can start. */
 export function tool(name, args) {
   if (process.platform !== 'win32') return run(join(root, 'node_modules', '.bin', name), args);
-  const [place, { bin }] = Object.entries(packagesOf(join(root, 'package-lock.json'))).find(
-    ([, { bin }]) => bin?.[name],
-  );
-  return node(join(root, place, bin[name]), args);
+  const packages = packagesOf(join(root, 'package-lock.json'));
+  const direct = Object.keys(packages[''].devDependencies).map((dependency) => `node_modules/${dependency}`);
+  const place = direct.find((each) => packages[each].bin?.[name] !== undefined);
+  return node(join(root, place, packages[place].bin[name]), args);
 }
 
 /**

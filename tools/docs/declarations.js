@@ -4,7 +4,7 @@
  * The compiler's output is regular: declarations begin at the start of a line, and their members are indented once.
  */
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join, posix } from 'node:path';
 import { root } from '../run.js';
 
 const texts = new Map();
@@ -19,7 +19,7 @@ function* namesFrom(module, statement) {
   const pattern = new RegExp(`^${statement} (?:type )?\\{([^}]*)\\} from '(\\..*)\\.js';$`, 'gm');
   for (const [, names, target] of textOf(module).matchAll(pattern))
     for (const name of names.split(',').map((each) => each.trim().replace(/^type /, '')))
-      if (name !== '') yield { name, module: join(dirname(module), `${target}.d.ts`) };
+      if (name !== '') yield { name, module: posix.join(posix.dirname(module), `${target}.d.ts`) };
 }
 
 /** What an entry such as `client/index.d.ts` exports. */

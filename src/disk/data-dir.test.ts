@@ -18,7 +18,7 @@ after(() => rmSync(home, { recursive: true }));
 test('a directory is created with private permissions, locked and released', async () => {
   const dir = join(home, 'a', 'b');
   const lock = await takeDataDir(dir, silentLogger, 0);
-  equal(statSync(dir).mode & 0o777, 0o700);
+  if (process.platform !== 'win32') equal(statSync(dir).mode & 0o777, 0o700);
   ok(!existsSync(join(dir, '.touch')));
   await rejects(takeDataDir(dir, silentLogger, 0), /is in use by this process already: db file is flocked/);
   lock.release();
@@ -55,7 +55,8 @@ test('a path that is a file is refused', async () => {
   await rejects(takeDataDir(path, silentLogger, 0), /^Error: cannot access data directory: /);
 });
 
-test('a link to a volume that is not there is named', async () => {
+// Windows allows links only to some users.
+test('a link to a volume that is not there is named', { skip: process.platform === 'win32' }, async () => {
   symlinkSync(join(home, 'unmounted'), join(home, 'link'));
   for (const dir of [join(home, 'link'), join(home, 'link', 'data')])
     await rejects(takeDataDir(dir, silentLogger, 0), /link is a link to .*unmounted, which does not exist/);

@@ -86,11 +86,12 @@ test('only Windows repeats a rename that was refused', (t) => {
   throws(() => renameNow('a', 'b'), /EPERM/);
 });
 
-/** These tests look at the process's descriptors and locks as Linux shows them. */
-const linuxOnly = { skip: process.platform !== 'linux' };
+const isLinux = process.platform === 'linux';
 
 /** As Windows does, refuses to rename a folder with an open file in it, or to replace an open file. */
 function refuseOpenFiles(t: TestContext): void {
+  // Only Linux lists a process's open files.
+  if (!isLinux) return;
   const { renameSync } = fs;
   const targetOf = (descriptor: string) => (fs.existsSync(descriptor) ? [fs.readlinkSync(descriptor)] : []);
   t.mock.method(fs, 'renameSync', (from: string, to: string) => {
@@ -100,7 +101,7 @@ function refuseOpenFiles(t: TestContext): void {
   });
 }
 
-test('on Windows, a snapshot replaces values that a view still reads, and the view is lost', linuxOnly, async (t) => {
+test('on Windows, a snapshot replaces values that a view still reads, and the view is lost', async (t) => {
   const folder = join(
     on(t, 'win32', () => refuseOpenFiles(t)),
     'values',
@@ -119,7 +120,7 @@ test('on Windows, a snapshot replaces values that a view still reads, and the vi
   await values.close();
 });
 
-test("on Windows, etcd's database can be rewritten in place", linuxOnly, (t) => {
+test("on Windows, etcd's database can be rewritten in place", (t) => {
   const path = join(
     on(t, 'win32', () => refuseOpenFiles(t)),
     'db',
@@ -134,7 +135,7 @@ test("on Windows, etcd's database can be rewritten in place", linuxOnly, (t) => 
   deepEqual(metaRecord(path, utf8('key')), utf8('value'));
 });
 
-test("on Windows, a lock keeps other locks out, but leaves the file's content readable", linuxOnly, (t) => {
+test("on Windows, a lock keeps other locks out, but leaves the file's content readable", { skip: !isLinux }, (t) => {
   // The library must be loaded for the real platform.
   equal(whyNoLocks(), undefined);
   const path = join(

@@ -66,8 +66,10 @@ test('everything reported durable is there after a restart', async () => {
   await first.reach(200);
   await new Promise<void>((resolve) => first.stop(resolve));
   ok(logExists(directory));
-  equal(statSync(join(directory, '0000000000000000-0000000000000000.wal')).mode & 0o777, 0o600);
-  equal(statSync(directory).mode & 0o777, 0o700);
+  if (process.platform !== 'win32') {
+    equal(statSync(join(directory, '0000000000000000-0000000000000000.wal')).mode & 0o777, 0o600);
+    equal(statSync(directory).mode & 0o777, 0o700);
+  }
 
   const second = start(directory);
   equal(second.wal.entries.length, 200);

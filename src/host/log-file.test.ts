@@ -50,8 +50,9 @@ test('a file is rotated when it is full', async () => {
   const path = join(dir, 'rotated', 'q.log');
   const rotation = { bytesMax: 2000, filesMax: 2, daysMax: 0, localTime: false, compress: false };
   const log = openLogger(settings(path, { rotation }));
-  equal(statSync(path).mode & 0o777, 0o600);
-  chmodSync(path, 0o640);
+  const hasModes = process.platform !== 'win32';
+  if (hasModes) equal(statSync(path).mode & 0o777, 0o600);
+  if (hasModes) chmodSync(path, 0o640);
   const old = () => readdirSync(join(dir, 'rotated')).filter((name) => name !== 'q.log');
   for (const line of numbers(0, 100)) {
     log.info(line);
@@ -62,7 +63,7 @@ test('a file is rotated when it is full', async () => {
   for (const name of old()) match(name, /^q-\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}\.log$/);
   const kept = [...old().sort(), 'q.log'].flatMap((name) => messages(join(dir, 'rotated', name)));
   deepEqual(kept, numbers(100 - kept.length, 100));
-  equal(statSync(path).mode & 0o777, 0o640);
+  if (hasModes) equal(statSync(path).mode & 0o777, 0o640);
 });
 
 /** Runs `code` in a process of its own, with `log` writing to `path`. */

@@ -5,7 +5,8 @@ import { test } from 'node:test';
 import { Random } from '../../../src/base/random';
 import { readScript } from './shell';
 
-const skip = spawnSync('bash', ['-c', ':']).status !== 0 && 'bash is not installed';
+// On Windows, `bash` may be a program that starts a Linux machine.
+const skip = process.platform === 'win32' || (spawnSync('bash', ['-c', ':']).status !== 0 && 'bash is not installed');
 
 test('words are those that a shell would pass on', { skip }, () => {
   const random = new Random(1);

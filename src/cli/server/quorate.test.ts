@@ -46,9 +46,11 @@ async function end(child: ChildProcess, act: () => void = () => {}, mark = ready
 const failing = (error: string) => `await Promise.reject(Object.assign(new Error('node says'), ${error}))`;
 const lastError = (ended: Ended): unknown => JSON.parse(ended.stderr.trim().split('\n').at(-1) ?? '').error;
 
+const withSignals = { skip: process.platform === 'win32' && 'Windows has no signals' };
+
 describe('the program', { concurrency: true }, () => {
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
-    test(`${signal}: the program stops cleanly, then ends by the signal`, async () => {
+    test(`${signal}: the program stops cleanly, then ends by the signal`, withSignals, async () => {
       const child = launch([`--name=${signal}`]);
       const ended = await end(child, () => child.kill(signal));
       deepEqual([ended.status, ended.signal], [null, signal]);
@@ -59,11 +61,19 @@ describe('the program', { concurrency: true }, () => {
     });
   }
 
-  test('a second signal ends the program even if the member does not stop', async () => {
+  test('a second signal ends the program even if the member does not stop', withSignals, async () => {
     const child = launch(['--name=slow'], member.replace("log.info('stopped')", 'new Promise(() => {})'));
     void end(child, () => child.kill('SIGTERM'));
     const ended = await end(child, () => child.kill('SIGINT'), 'received signal');
     equal(ended.signal, 'SIGINT');
+  });
+
+  test('on Windows, the program stops cleanly on a signal from itself', async () => {
+    const signals = new URL('../../host/signals.js', import.meta.url);
+    const raising = `import('${signals}').then(({ raise }) => setImmediate(raise, 'SIGTERM'))`;
+    const start = `(Object.defineProperty(process, 'platform', { value: 'win32' }), ${raising}, ${member})`;
+    const ended = await end(launch(['--name=windows'], start));
+    deepEqual([ended.status, ended.stderr.includes('"msg":"stopped"')], [143, true]);
   });
 
   test('a busy port', async () => {
@@ -85,7 +95,8 @@ describe('the program', { concurrency: true }, () => {
     writeFileSync(join(dir, 'file'), '');
     const ended = await end(launch(['--data-dir=file']));
     equal(ended.status, 1);
-    equal(lastError(ended), 'readdirent file: not a directory');
+    // On Windows, Node's errors name the whole path.
+    match(String(lastError(ended)), /^readdirent (.:\\.*\\)?file: not a directory$/);
   });
 
   test('a data directory of both a member and a proxy is refused', async () => {
@@ -108,9 +119,10 @@ describe('the program', { concurrency: true }, () => {
   });
 
   test('a log file that cannot be opened is reported', async () => {
-    const ended = await end(launch(['--log-outputs=/proc/nope']));
+    const path = join(dir, 'missing', 'log');
+    const ended = await end(launch([`--log-outputs=${path}`]));
     equal(ended.status, 1);
-    equal(lastError(ended), 'open sink "/proc/nope": open /proc/nope: no such file or directory');
+    equal(lastError(ended), `open sink ${JSON.stringify(path)}: open ${path}: no such file or directory`);
   });
 
   test('unknown flags are refused', async () => {

@@ -50,7 +50,8 @@ test('a generated certificate is reused until it expires', (t) => {
   const made = new X509Certificate(readFileSync(cert));
   equal(made.subjectAltName, 'IP Address:10.0.0.1, DNS:localhost');
   ok(Math.abs(Date.parse(made.validTo) - Date.now() - 2 * 365 * 86_400_000) < 600_000);
-  deepEqual([statSync(key).mode & 0o777, statSync(join(cert, '..')).mode & 0o777], [0o600, 0o700]);
+  if (process.platform !== 'win32')
+    deepEqual([statSync(key).mode & 0o777, statSync(join(cert, '..')).mode & 0o777], [0o600, 0o700]);
 
   const before = readFileSync(cert, 'utf8');
   settingsOf(config);

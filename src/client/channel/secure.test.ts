@@ -22,11 +22,13 @@ const mallory = stranger.issue({ commonName: 'mallory', ...validity });
 const folder = mkdtempSync(join(tmpdir(), 'quorate-channel-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
 
+const unixUrls = process.platform === 'win32' ? [] : [`unixs://${join(folder, 'etcd.example')}`];
+
 describe('a member that requires certificates', () => {
   let member: EmbeddedMember;
   before(async () => {
     member = await startMember({
-      listenClientUrls: `https://127.0.0.1:0,unixs://${join(folder, 'etcd.example')}`,
+      listenClientUrls: ['https://127.0.0.1:0', ...unixUrls].join(),
       tls: { cert: server.cert, key: server.key, ca: authority.cert },
     });
   });
@@ -46,7 +48,7 @@ describe('a member that requires certificates', () => {
 
   test('is reached with one, over TCP and a unix socket, and without a scheme', async () => {
     await put({ tls: ofAlice });
-    for (const endpoints of [member.clientUrls[1] ?? '', new URL(member.clientUrl).host])
+    for (const endpoints of [...member.clientUrls.slice(1), new URL(member.clientUrl).host])
       await put({ tls: ofAlice, endpoints });
   });
 

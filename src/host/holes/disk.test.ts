@@ -61,7 +61,7 @@ test('CVE-2020-15112', async () => {
 
 // Directories that existed before the first start kept their permissions, so other users of the machine could read the
 // data.
-test('CVE-2020-15113', async () => {
+test('CVE-2020-15113', { skip: process.platform === 'win32' && 'Windows has no modes' }, async () => {
   const { dir } = await stoppedMember();
   const modeOf = (path: string) => (statSync(path).mode & 0o777).toString(8);
   for (const name of readdirSync(dir, { recursive: true, encoding: 'utf8' })) {

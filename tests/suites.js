@@ -53,6 +53,31 @@ export const suites = [
     proves: 'directories of each release open whole, and no build touches a format that it does not know',
   },
   {
+    name: 'upgrade',
+    args: nodeTest('tests/e2e/upgrade.test.js'),
+    needs: ['git', 'npm'],
+    proves: 'a cluster upgrades from 9825c776 and rolls back as documented, under writes, and loses nothing',
+  },
+  {
+    name: 'platform',
+    args: nodeTest('tests/platforms/programs.test.js'),
+    needs: ['npm'],
+    proves: 'locks, kills, snapshots, signals and the tools work on this system',
+  },
+  {
+    name: 'wine',
+    args: nodeTest('tests/platforms/wine.test.js'),
+    needs: ['git', 'npm', 'wine', 'ld'],
+    proves: "with Node's Windows build under Wine, the project builds and packs, and its programs work",
+  },
+  {
+    name: 'workflow',
+    args: nodeTest('tests/platforms/workflow.test.js'),
+    needs: ['micromamba'],
+    parallel: true,
+    proves: 'actionlint accepts the GitHub workflow, and Docker Compose its file',
+  },
+  {
     name: 'damage',
     args: nodeTest('tests/chaos/damage.test.js'),
     needs: [],

@@ -43,8 +43,9 @@ export class TestProcess {
    * @param {ProcessOptions} [options]
    */
   constructor([program, ...args], { cwd, env, input = '', logFile, echo, group = false } = {}) {
-    this.#group = group;
-    this.#child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: group });
+    // Windows has no process groups.
+    this.#group = group && process.platform !== 'win32';
+    this.#child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: this.#group });
     running.add(this);
     for (const name of /** @type {const} */ (['stdout', 'stderr'])) {
       this.#child[name].setEncoding('utf8').on('data', (/** @type {string} */ text) => {
@@ -100,7 +101,7 @@ export class TestProcess {
   async stop(signal = 'SIGTERM') {
     this.signal(signal);
     // A paused process would not handle the signal.
-    this.signal('SIGCONT');
+    if (process.platform !== 'win32') this.signal('SIGCONT');
     const timer = setTimeout(() => this.signal('SIGKILL'), stopTimeoutMs);
     return this.exited.finally(() => clearTimeout(timer));
   }

@@ -61,7 +61,7 @@ export function commandOf(name, ...args) {
 }
 
 /**
- * Builds a release from git's history, once, and returns its folder. It uses today's dependencies.
+ * Builds a release from git's history, once, with its own dependencies, and returns its folder.
  *
  * @param {string} commit
  * @returns {string}
@@ -71,7 +71,8 @@ export function releaseFolder(commit) {
   const done = join(folder, 'built');
   if (existsSync(done)) return folder;
   mkdirSync(folder, { recursive: true });
-  const script = 'git archive "$1" | tar -x -C "$2" && node_modules/.bin/tsc -b "$2" && touch "$3"';
+  const install = 'npm ci --ignore-scripts --include=dev --prefix .';
+  const script = `git archive "$1" | tar -x -C "$2" && cd "$2" && ${install} && node_modules/.bin/tsc -b && touch "$3"`;
   const built = spawnSync('sh', ['-c', script, 'sh', commit, folder, done], { cwd: root, encoding: 'utf8' });
   if (built.status !== 0) throw new Error(`could not build ${commit}:\n${built.stdout}${built.stderr}`);
   return folder;

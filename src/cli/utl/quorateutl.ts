@@ -16,6 +16,7 @@ import { defragCommand } from './defrag-command.js';
 import { hashkvCommand } from './hashkv-command.js';
 import { migrateCommand } from './migrate-command.js';
 import { adoptCommand, exportCommand } from './move-commands.js';
+import { rollbackCommand } from './rollback-command.js';
 import { snapshotCommand } from './snapshot-command.js';
 import { verifyCommand } from './verify-command.js';
 import { walCommand } from './wal-command.js';
@@ -37,6 +38,7 @@ export const quorateutl: Command = {
     hashkvCommand,
     helpCommand('quorateutl'),
     migrateCommand,
+    rollbackCommand,
     snapshotCommand,
     verifyCommand,
     versionCommand('quorateutl'),

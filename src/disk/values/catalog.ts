@@ -12,11 +12,11 @@
  *
  * LMDB ends the process if its file is damaged, so a file from an earlier run must pass `checkCatalog` first.
  */
-import { chmodSync } from 'node:fs';
 import { type Database, open, type RootDatabase } from 'lmdb';
 import { type Bytes, equalBytes, plainBytes } from '../../base/bytes.js';
 import { Slab } from '../../base/slab.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
+import { makePrivate } from '../platform.js';
 import type { Room } from '../space/room.js';
 import { eachRow, readStoredFile, type StoredFile } from './catalog-entries.js';
 import { sealCatalog } from './catalog-migration.js';
@@ -56,7 +56,7 @@ export class Catalog {
     const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
     this.#root = open<Buffer, Buffer>({ path, noSubdir: true, maxDbs: 2, ...encoding });
     // LMDB lets everybody read its file, and the records include the hashes of passwords.
-    chmodSync(path, 0o600);
+    makePrivate(path);
     this.#records = this.#root.openDB('records', encoding);
     this.#valueFiles = this.#root.openDB('segments', encoding);
     this.#path = path;

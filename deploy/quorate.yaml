@@ -1,5 +1,7 @@
 # Settings of one member. All flags of docs/flags.md are also keys here. With this file, other flags and ETCD_* variables
 # have no effect. Durations are like 10m, or nanoseconds as in etcd.
+#
+# For the service, copy it to /etc/quorate.yaml and set ETCD_CONFIG_FILE in /etc/default/quorate.
 
 name: m1
 data-dir: /var/lib/quorate
@@ -24,12 +26,12 @@ auto-compaction-retention: "1"
 # At this size of the data, writes are refused until an operator makes room. This is 8 GiB.
 quota-backend-bytes: 8589934592
 
-# TLS, for example:
+# TLS. The group quorate must be able to read the files. Files that are replaced take effect without a restart.
 #
 #   client-transport-security:
-#     cert-file: /etc/ssl/certs/quorate.crt
-#     key-file: /run/credentials/quorate.service/tls.key
-#     trusted-ca-file: /etc/ssl/certs/our-authority.crt
+#     cert-file: /etc/quorate/tls.crt
+#     key-file: /etc/quorate/tls.key
+#     trusted-ca-file: /etc/quorate/ca.crt
 #     client-cert-auth: true
 #   peer-transport-security:
 #     (the same keys)

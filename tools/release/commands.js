@@ -1,0 +1,36 @@
+// @ts-check
+/** Runs the programs that build a release. */
+import { spawnSync } from 'node:child_process';
+
+/** A failure whose message says all that the user needs. */
+export class ReleaseError extends Error {}
+
+/**
+ * Returns the output. Throws unless the program succeeds.
+ *
+ * @param {string} program
+ * @param {readonly string[]} args
+ * @param {{ cwd?: string, env?: NodeJS.ProcessEnv }} [options]
+ * @returns {string}
+ */
+export function command(program, args, { cwd, env } = {}) {
+  const { error, status, signal, stdout, stderr } = spawnSync(program, args, {
+    cwd,
+    // These variables would change what is built.
+    env: { ...process.env, LC_ALL: 'C', NODE_OPTIONS: undefined, TAR_OPTIONS: undefined, GZIP: undefined, ...env },
+    encoding: 'utf8',
+  });
+  if (error !== undefined) throw new ReleaseError(`${program}: ${error.message}`);
+  if (status === 0) return stdout;
+  throw new ReleaseError(`${program} ${args.join(' ')} ended with ${status ?? signal}:\n${stdout}${stderr}`);
+}
+
+/** @param {string} program */
+export const isInstalled = (program) => spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined;
+
+export function requirePrograms() {
+  if (process.platform !== 'linux' || !isInstalled('apt-get'))
+    throw new ReleaseError('a release is built on Debian or Ubuntu, or in a container of either');
+  const missing = ['tar', 'gzip', 'patchelf'].filter((program) => !isInstalled(program));
+  if (missing.length > 0) throw new ReleaseError(`programs are missing: run "apt-get install ${missing.join(' ')}"`);
+}

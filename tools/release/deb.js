@@ -1,0 +1,97 @@
+// @ts-check
+/** The Debian package. Its settings and maintainer scripts are in `deploy/`. */
+import { createHash } from 'node:crypto';
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { root } from '../run.js';
+import { command } from './commands.js';
+import {
+  compress,
+  copy,
+  filesIn,
+  levelOf,
+  normalizeModes,
+  sourceDate,
+  sourceSeconds,
+  writeFile,
+  writeLink,
+} from './files.js';
+import { documentNames, runtimeNames } from './installation.js';
+import { programNames, systemFolder, version } from './targets.js';
+
+/** @import { Installation } from './installation.js' */
+
+const maintainer = process.env.DEBEMAIL
+  ? `${process.env.DEBFULLNAME ?? 'Quorate'} <${process.env.DEBEMAIL}>`
+  : 'The Quorate authors <quorate@example.org>';
+/** For dpkg, `1.0.0~rc.1` comes before `1.0.0`. */
+const debVersion = version.replaceAll('-', '~');
+const settingsFile = 'etc/default/quorate';
+
+const deployed = (/** @type {string} */ name) => readFileSync(join(root, 'deploy', name), 'utf8');
+
+/**
+ * @param {Installation} installation
+ * @param {{ output: string, work: string, quick: boolean }} options
+ */
+export function writeDeb(installation, { output, work, quick }) {
+  const { arch } = installation.target;
+  writeContent(installation.folder, work);
+  writeControl(arch, work);
+  normalizeModes(work);
+  const env = { SOURCE_DATE_EPOCH: String(sourceSeconds()) };
+  // dpkg-deb keeps times that are older than this one.
+  command('find', [work, '-exec', 'touch', '--no-dereference', `--date=@${env.SOURCE_DATE_EPOCH}`, '{}', '+']);
+  const file = join(output, `quorate_${debVersion}_${arch}.deb`);
+  command('dpkg-deb', ['--build', '--root-owner-group', '-Zgzip', `-z${levelOf({ quick })}`, work, file], { env });
+}
+
+/**
+ * @param {string} installed
+ * @param {string} folder
+ */
+function writeContent(installed, folder) {
+  for (const name of runtimeNames) copy(join(installed, name), join(folder, systemFolder, name));
+  // In /usr/bin, etcd's names belong to the packages etcd-server and etcd-client.
+  for (const name of programNames) writeLink(join(folder, 'usr/bin', name), `../lib/quorate/${name}`);
+  const unit = deployed('quorate.service').replace(/^ExecStart=quorate\b/m, 'ExecStart=/usr/bin/quorate');
+  writeFile(join(folder, 'usr/lib/systemd/system/quorate.service'), unit);
+  writeFile(join(folder, settingsFile), deployed('quorate.default'));
+  writeFile(join(folder, 'usr/share/lintian/overrides/quorate'), deployed('debian/lintian-overrides'));
+
+  const doc = join(folder, 'usr/share/doc/quorate');
+  for (const name of ['NOTICE', ...documentNames]) copy(join(installed, name), join(doc, name));
+  writeFile(join(doc, 'copyright'), deployed('debian/copyright'));
+  const date = sourceDate().toUTCString().replace('GMT', '+0000');
+  const entry = `quorate (${debVersion}) unstable; urgency=medium\n\n  * Release ${version}.\n\n -- ${maintainer}  ${date}\n`;
+  writeFile(join(doc, 'changelog'), entry);
+  compress(join(doc, 'changelog'), 9);
+}
+
+/**
+ * @param {string} arch
+ * @param {string} folder
+ */
+function writeControl(arch, folder) {
+  const files = filesIn(folder);
+  const kibibytes = files.reduce((sum, path) => sum + Math.ceil(statSync(join(folder, path)).size / 1024), 0);
+  const md5Of = (/** @type {string} */ path) =>
+    createHash('md5')
+      .update(readFileSync(join(folder, path)))
+      .digest('hex');
+  const sums = files.filter((path) => path !== settingsFile).map((path) => `${md5Of(path)}  ${path}\n`);
+  const fields = [
+    `Version: ${debVersion}`,
+    `Architecture: ${arch}`,
+    `Maintainer: ${maintainer}`,
+    `Installed-Size: ${kibibytes}`,
+  ];
+  const control = join(folder, 'DEBIAN');
+  writeFile(
+    join(control, 'control'),
+    deployed('debian/control').replace('\n', () => `\n${fields.join('\n')}\n`),
+  );
+  writeFile(join(control, 'md5sums'), sums.join(''));
+  writeFile(join(control, 'conffiles'), `/${settingsFile}\n`);
+  for (const name of ['postinst', 'prerm', 'postrm']) writeFile(join(control, name), deployed(`debian/${name}`), 0o755);
+}

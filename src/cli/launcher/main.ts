@@ -3,7 +3,7 @@
  * of the programs from the folder `lib` next to the executable, in this same process.
  */
 import { subscribe } from 'node:diagnostics_channel';
-import { existsSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { readyChannel } from '../../host/ready-channel.js';
@@ -12,6 +12,7 @@ import { healthCheckName, type Invocation, invocationOf, nameOf, programs } from
 
 const imageDataDir = '/var/lib/quorate';
 const etcdWorkDir = '/var/lib/etcd';
+const mountTable = '/proc/self/mounts';
 
 // etcd ignores this signal.
 process.on('SIGUSR1', () => {});
@@ -19,6 +20,8 @@ process.on('SIGUSR1', () => {});
 const calledAs = onPath(process.argv0);
 // Without /proc, Node knows only the name that it was called by.
 process.execPath = realpathSync(isAbsolute(process.execPath) ? process.execPath : calledAs);
+// `fork` would pass the executable's own flags to it again, as arguments.
+process.execArgv = [];
 const lib = join(dirname(process.execPath), 'lib');
 const load = createRequire(join(lib, 'package.json'));
 
@@ -32,7 +35,7 @@ async function main(name: string, args: readonly string[]): Promise<void> {
     process.exit(1);
   }
   const [script = ''] = args;
-  // `quorate dev` starts its members with what it takes for Node.
+  // Our code starts its child processes with `process.execPath` and a script, as it would with Node.
   if (name === 'quorate' && resolve(script) === script && script.startsWith(join(lib, 'dist') + sep)) {
     process.argv = [process.execPath, ...args];
     return void load('node:module').runMain(script);
@@ -42,6 +45,8 @@ async function main(name: string, args: readonly string[]): Promise<void> {
 
 async function run({ name, args, hasImageDefaults }: Invocation, given: readonly string[]): Promise<void> {
   const program = programs.get(name);
+  // Worker threads would still obey it. quoratectl has none, and passes its variables on to the user's commands.
+  if (program !== 'quoratectl') delete process.env.NODE_OPTIONS;
   const isMember = program === 'quorate' && (args[0] ?? '-').startsWith('-');
   // A tool from `docker exec` must not answer for a member that is not ready.
   const isMainProgram = program === 'quorate' || args.length < given.length;
@@ -58,7 +63,7 @@ async function run({ name, args, hasImageDefaults }: Invocation, given: readonly
 
 /** etcd's image keeps the data in its working directory. A volume that was mounted for that must keep its use. */
 function imageDefaults(): ImageDefaults {
-  const isMounted = statSync(etcdWorkDir).dev !== statSync('/').dev;
+  const isMounted = existsSync(mountTable) && readFileSync(mountTable, 'utf8').includes(` ${etcdWorkDir} `);
   const isInUse =
     process.cwd() === etcdWorkDir && (isMounted || readdirSync('.').some((name) => name.endsWith('.etcd')));
   return { dataDir: isInUse && !existsSync(join(imageDataDir, 'member')) ? undefined : imageDataDir };

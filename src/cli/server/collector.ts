@@ -9,6 +9,8 @@
  */
 import { availableParallelism } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
+import { memoryLimitBytes } from '../../host/memory-limit.js';
+import { collectBufferGarbage } from './buffer-garbage.js';
 
 /** With fewer cores, waiting for the helper threads costs a collection more time than they save. */
 const coresForHelpers = 4;
@@ -17,4 +19,5 @@ export function tuneCollector(cores = availableParallelism()): void {
   // Start marking when the heap has doubled.
   setFlagsFromString('--heap-growing-percent=100');
   if (cores < coresForHelpers) setFlagsFromString('--no-parallel-scavenge');
+  collectBufferGarbage(memoryLimitBytes());
 }

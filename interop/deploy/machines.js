@@ -19,7 +19,7 @@ const callMs = 60_000;
 /** With the default, a busy machine may make a cluster elect another leader while it is checked. */
 const calm = { ETCD_ELECTION_TIMEOUT: '10000' };
 const address = /(?<=\/\/)([\w.-]+):(\d+)/g;
-const directory = /(?<=^|[\s="])\/(?=(?:etc|var|tls)\/)/gm;
+const directory = /(?<=^|[\s="])\/(?=(?:etc|var)\/)/gm;
 /** With these names, a machine means itself. */
 const itself = new Set(['0.0.0.0', '127.0.0.1', 'localhost']);
 
@@ -87,10 +87,10 @@ export class Machines {
   }
 
   /** Checks that the machines, and no others, are one cluster: each takes a write, and each has the writes of all. */
-  async checkCluster(hosts, { scheme = 'http', tls } = {}) {
+  async checkCluster(hosts) {
     const clients = [];
     for (const host of hosts) {
-      clients.push(await UnaryClient.dial(`${scheme}://127.0.0.1:${await this.portOf(host, 2379)}`, tls));
+      clients.push(await UnaryClient.dial(`http://127.0.0.1:${await this.portOf(host, 2379)}`));
     }
     for (const [i, client] of clients.entries()) await call(client, KV.method.put, { key: utf8(hosts[i]) });
     for (const client of clients) {

@@ -15,14 +15,15 @@ sharedFiles.push('sa.key', 'sa.pub');
 /**
  * @param {Scope} scope
  * @param {{ watchCache: boolean }[]} apiServers Without its cache, an API server hands each watch to its member.
+ * @param {string} [settings] More lines for kubeadm's `ClusterConfiguration`.
  */
-export async function startControlPlane(scope, apiServers) {
+export async function startControlPlane(scope, apiServers, settings = '') {
   /** @type {Machine[]} */
   const machines = [];
   for (const { watchCache } of apiServers) {
     const machine = await Machine.start(scope, machines.length + 1);
     const [first = machine] = machines;
-    writeFileSync(machine.path('/etc/kubeadm.yaml'), configuration(machine, first, watchCache));
+    writeFileSync(machine.path('/etc/kubeadm.yaml'), configuration(machine, first, watchCache) + settings);
     await (machine === first ? init(machine) : join(machine, first));
     await register(machine);
     if (machine === first) await phases(machine, 'upload-config all', 'bootstrap-token');

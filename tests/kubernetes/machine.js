@@ -10,9 +10,10 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { outputOf, run, TestProcess } from '../harness/processes.js';
-import { commandOf, goProgram } from '../harness/programs.js';
+import { goProgram } from '../harness/programs.js';
 import { defer, tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
+import { archiveFolder, copyImageRoot } from '../release/artifacts.js';
 import { kubernetesPrograms } from './programs.js';
 
 /** @import { Command } from '../harness/programs.js' */
@@ -61,10 +62,9 @@ export class Machine {
       mkdirSync(this.path(folder), { recursive: true });
     writeFileSync(this.path('etc/hosts'), '127.0.0.1 localhost\n');
     symlinkSync(goProgram('etcd-3.5'), this.path('bin/etcd'));
-    for (const name of ['quoratectl', 'quorateutl']) {
-      const words = commandOf(name).map((word) => `'${word}'`);
-      writeFileSync(this.path(`bin/${name}`), `#!/bin/sh\nexec ${words.join(' ')} "$@"\n`, { mode: 0o755 });
-    }
+    for (const name of ['quoratectl', 'quorateutl', 'etcdctl'])
+      symlinkSync(join(archiveFolder, name), this.path(`bin/${name}`));
+    copyImageRoot(this.path('var/image'));
     const PATH = [this.path('bin'), kubernetesPrograms(), dirname(process.execPath), process.env.PATH].join(':');
     this.#env = { PATH, HOME: this.path('root'), KUBECONFIG: '/etc/kubernetes/admin.conf' };
     const namespaces = ['--net', '--mount', '--uts', '--pid', '--mount-proc', '--kill-child'];
@@ -148,10 +148,10 @@ export class Machine {
 
   /** The member's process: whether it is ours, and its resident memory now and at its peak. */
   async member() {
-    const status = await this.shell('cd /proc/$(pgrep -f -- --data-dir=/var/lib/etcd); cat cmdline status');
+    const status = await this.shell('cd /proc/$(pgrep -f -- --data-dir=/var/lib/etcd); readlink exe; cat status');
     const mib = (/** @type {string} */ name) =>
       Math.round(Number(new RegExp(`${name}:\\s+(\\d+)`).exec(status)?.[1]) / 1024);
-    return { program: status.includes('quorate.js') ? 'quorate' : 'etcd', mib: mib('VmRSS'), peakMib: mib('VmHWM') };
+    return { program: /\/quorate$/m.test(status) ? 'quorate' : 'etcd', mib: mib('VmRSS'), peakMib: mib('VmHWM') };
   }
 
   get #tail() {

@@ -6,6 +6,7 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { goProgram } from '../harness/programs.js';
+import { prepareRelease } from '../release/artifacts.js';
 import { kubernetesPrograms } from './programs.js';
 
 const [name = 'kubeadm'] = process.argv.slice(2);
@@ -17,6 +18,7 @@ if (!['kubeadm', 'memory'].includes(name)) {
 // These may need the network.
 goProgram('etcd-3.5');
 kubernetesPrograms();
+prepareRelease();
 
 const node = [process.execPath, '--test-reporter=spec', fileURLToPath(new URL(`${name}.test.js`, import.meta.url))];
 const { error, status } = spawnSync('unshare', ['--map-root-user', '--net', ...node], { stdio: 'inherit' });

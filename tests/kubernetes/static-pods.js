@@ -1,17 +1,18 @@
 // @ts-check
 /**
  * Stands in for the kubelet of one node: runs the command of each manifest in `/etc/kubernetes/manifests`, and stops it
- * when the file changes or goes away. There are no containers, so users, volumes and resources have no effect.
+ * when the file changes or goes away. Our image runs in a read-only root with the pod's volumes. For other images, the
+ * command runs on the node. Security contexts and resources have no effect.
  *
  * Unlike a kubelet, it does not restart a command that ends by itself. It exits, so that no crash goes unnoticed.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
-import { root } from '../harness/programs.js';
+import { imageConfig, imageEnv } from '../release/artifacts.js';
+import { sandboxed } from '../release/sandbox.js';
 
 /** @param {string} name */
 function manifestOf(name) {
@@ -23,15 +24,31 @@ function manifestOf(name) {
   }
 }
 
+/**
+ * @param {{
+ *   containers: [{ image: string, command: string[], volumeMounts: { name: string, mountPath: string }[] }],
+ *   volumes: { name: string, hostPath: { path: string } }[],
+ * }} pod
+ */
+function commandOf({ containers: [{ image, command, volumeMounts }], volumes }) {
+  if (!image.includes('quorate')) return command;
+  const mounts = volumes.flatMap(({ name, hostPath }) => {
+    mkdirSync(hostPath.path, { recursive: true });
+    return volumeMounts
+      .filter((mount) => mount.name === name)
+      .map(({ mountPath }) => ({ from: hostPath.path, to: mountPath }));
+  });
+  const { WorkingDir, User } = imageConfig();
+  const settings = { env: imageEnv(), cwd: WorkingDir, ...(User && { user: User }) };
+  return sandboxed({ root: '/var/image', readOnly: true, sharesProcesses: true, mounts, ...settings }, command);
+}
+
 /** @param {string} name */
 async function supervise(name) {
   for (; ; await sleep(100)) {
     const manifest = manifestOf(name);
     if (manifest === '') continue;
-    /** @type {string[]} */
-    const command = parse(manifest).spec.containers[0].command;
-    // Our image has the package in /quorate.
-    const [program = '', ...args] = command.map((word) => word.replace(/^\/quorate\//, () => join(root, '/')));
+    const [program = '', ...args] = commandOf(parse(manifest).spec);
     const log = openSync(`/var/log/${name}.log`, 'a');
     const child = spawn(program, args, { stdio: ['ignore', log, log] });
     closeSync(log);

@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { chmodSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../dist/client/index.js';
 import { Certificates } from '../harness/certificates.js';
 import { defer, tempDir } from '../harness/scope.js';
@@ -108,7 +109,7 @@ function controlGroup(t, bytes) {
   return { from, to: '/sys/fs/cgroup' };
 }
 
-test('with a limit of 256 MiB, a member stays within it under 400 writes of 1 MiB at once', async (t) => {
+test('with a limit of 256 MiB, a member stays within it while 200 callers write values of 1 MiB', async (t) => {
   const member = await runImage(t, { address, mounts: [controlGroup(t, 256 * mib)] }).ready();
   equal(await metricOf(url, 'quorate_process_memory_limit_bytes'), 256 * mib);
   ok((await metricOf(url, 'quorate_heap_limit_bytes')) < 160 * mib);
@@ -120,10 +121,22 @@ test('with a limit of 256 MiB, a member stays within it under 400 writes of 1 Mi
   const timer = setInterval(() => (peakBytes = Math.max(peakBytes, measure())), 5);
   defer(t, () => clearInterval(timer));
   const value = new Uint8Array(mib);
-  const writes = await Promise.allSettled(Array.from({ length: 400 }, (_, i) => clients[i % 8].put(`key-${i}`, value)));
-  const written = writes.filter(({ status }) => status === 'fulfilled').length;
-  for (const text of new Set(writes.flatMap(({ reason }) => reason?.message ?? []))) t.diagnostic(text);
-  t.diagnostic(`${written} writes succeeded; peak ${Math.round(peakBytes / mib)} MiB`);
-  ok(written > 0 && peakBytes < 256 * mib);
+  let written = 0;
+  let refused = 0;
+  const write = async (client) => {
+    while (written < 200) {
+      await client.put(`key-${written}`, value).then(
+        () => written++,
+        ({ message }) => {
+          match(message, /too many requests|exhausted|memory|timed out|deadline/i);
+          refused++;
+          return sleep(1000);
+        },
+      );
+    }
+  };
+  await Promise.all(Array.from({ length: 200 }, (_, i) => write(clients[i % clients.length])));
+  t.diagnostic(`${written} writes succeeded and ${refused} were refused; peak ${Math.round(peakBytes / mib)} MiB`);
+  ok(peakBytes < 256 * mib);
   equal(await member.exec('etcdctl', 'put', 'a', 'b'), 'OK\n');
 });

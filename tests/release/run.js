@@ -2,6 +2,8 @@
 /**
  * `node tests/release/run.js [NAME...]`: builds a release, and tests it on systems without Node. It needs root. Each
  * test file runs in a network namespace of its own, which reaches no other machine.
+ *
+ * `emulated` runs only if it is named. It needs QEMU, and `RELEASE=dist/release` with both architectures.
  */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
@@ -16,8 +18,9 @@ const files = {
   image: [],
   kubeadm: [kubernetesPrograms, () => goProgram('etcd-3.5')],
   files: [],
+  emulated: [],
 };
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(files);
+const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(files).filter((name) => name !== 'emulated');
 if (!names.every((name) => name in files) || process.getuid?.() !== 0) {
   console.error(`usage, as root: node tests/release/run.js [${Object.keys(files).join('|')}]...`);
   process.exit(2);

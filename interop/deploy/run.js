@@ -39,7 +39,10 @@ async function systemd() {
   process.on('exit', () => supervisor.kill());
   const lines = createInterface({ input: supervisor.stdout })[Symbol.asyncIterator]();
   equal((await lines.next()).value, 'listening');
-  const member = await machines.start('service', [join(prefix, 'bin', command)], { ...variables, NOTIFY_SOCKET: socket });
+  const member = await machines.start('service', [join(prefix, 'bin', command)], {
+    ...variables,
+    NOTIFY_SOCKET: socket,
+  });
   const { value: message } = await lines.next();
   match(message, /\bREADY=1\b/);
   match(message, new RegExp(`MAINPID=${member.child.pid}\\b`));

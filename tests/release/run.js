@@ -20,7 +20,8 @@ const files = {
   files: [],
   emulated: [],
 };
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(files).filter((name) => name !== 'emulated');
+const names =
+  process.argv.length > 2 ? process.argv.slice(2) : Object.keys(files).filter((name) => name !== 'emulated');
 if (!names.every((name) => name in files) || process.getuid?.() !== 0) {
   console.error(`usage, as root: node tests/release/run.js [${Object.keys(files).join('|')}]...`);
   process.exit(2);

@@ -63,6 +63,10 @@ test("etcd's command for a single node", async (t) => {
   const list = runImage(t, {}, ['etcdctl', `--endpoints=${url}`, 'member', 'list']).process;
   equal(await list.exited, 0);
   match(list.stdout, /started, node1/);
+  await member.exec('etcdctl', 'put', 'foo', 'bar');
+  const watch = runImage(t, {}, ['etcdctl', `--endpoints=${url}`, 'watch', '--rev=1', 'foo']);
+  await waitFor('the event', () => watch.process.stdout.includes('bar'));
+  equal(await watch.stop(), 143);
   await untilHealthy(member);
 });
 

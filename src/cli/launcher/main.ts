@@ -16,6 +16,11 @@ const mountTable = '/proc/self/mounts';
 
 // etcd ignores this signal.
 process.on('SIGUSR1', () => {});
+// The kernel does not end the first process of a container for a signal that it has no handler for.
+if (process.pid === 1) {
+  for (const [signal, code] of Object.entries({ SIGINT: 130, SIGTERM: 143 }))
+    process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(code));
+}
 
 const calledAs = onPath(process.argv0);
 // Without /proc, Node knows only the name that it was called by.

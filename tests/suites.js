@@ -16,6 +16,9 @@
 /** @param {string} file */
 const nodeTest = (file) => ['--test', '--test-reporter=spec', file];
 
+const clusterTools = ['go', 'micromamba', 'unshare', 'nsenter', 'ip', 'mount', 'curl', 'pgrep'];
+const releaseTools = ['npm', 'patchelf', 'umoci'];
+
 /** @type {Suite[]} */
 export const suites = [
   {
@@ -262,9 +265,15 @@ export const suites = [
     proves: 'the commands of docs/moving.md work as they are written',
   },
   {
+    name: 'release',
+    args: ['tests/release/run.js'],
+    needs: [...clusterTools, ...releaseTools, 'debootstrap', 'skopeo', 'systemd-analyze', 'chromium'],
+    proves: 'archive, Debian package and image run a member without Node, also for kubeadm, and build reproducibly',
+  },
+  {
     name: 'kubernetes',
     args: ['tests/kubernetes/run.js'],
-    needs: ['go', 'micromamba', 'unshare', 'nsenter', 'ip', 'mount', 'curl', 'pgrep'],
+    needs: [...clusterTools, ...releaseTools],
     proves: "kubeadm's control plane moves from etcd 3.5 and back as its page says, and no watcher misses an event",
   },
   {
@@ -492,8 +501,8 @@ export const suites = [
   {
     name: 'deploy',
     args: ['interop/deploy/run.js'],
-    needs: ['npm', 'openssl', 'python3', 'systemd-notify'],
-    proves: 'members start and form clusters as the files for systemd, Docker, Compose and Kubernetes say',
+    needs: ['npm', 'python3', 'systemd-notify'],
+    proves: 'members start and form clusters as the files for systemd and Compose say',
   },
   {
     name: 'packages',

@@ -1,0 +1,37 @@
+/** Rules about the backups of `--backup-to`. One member does the work at a time, so the newest figure of any counts. */
+import { type Finding, risky } from './finding.js';
+import type { ClusterState } from './state.js';
+import { thresholds } from './thresholds.js';
+
+export interface BackupAges {
+  /** Undefined if no member knows of one. */
+  readonly backupSeconds: number | undefined;
+  readonly verifiedSeconds: number | undefined;
+  /** For how long backups could have been made: since the start of the oldest process. */
+  readonly enabledSeconds: number;
+  /** `Infinity` if verification is turned off. */
+  readonly verifiedSecondsMax: number;
+}
+
+/** Undefined if no member makes backups. */
+export function backupAgesOf({ members, now }: Pick<ClusterState, 'members' | 'now'>): BackupAges | undefined {
+  const all = members.flatMap(({ vitals }) => (vitals?.backupEnabled === 1 ? vitals : []));
+  if (all.length === 0) return undefined;
+  const ageOf = (times: readonly number[]) =>
+    Math.max(...times) > 0 ? Math.max(0, now - Math.max(...times)) : undefined;
+  return {
+    backupSeconds: ageOf(all.map(({ backedUpAt = 0 }) => backedUpAt)),
+    verifiedSeconds: ageOf(all.map(({ verifiedAt = 0 }) => verifiedAt)),
+    enabledSeconds: now - Math.min(...all.map(({ startedAt = now }) => startedAt)),
+    verifiedSecondsMax:
+      thresholds.verifyIntervals * Math.max(...all.map((each) => each.verifyIntervalSeconds || Infinity)),
+  };
+}
+
+export function backupFindings(cluster: ClusterState): Finding[] {
+  const ages = backupAgesOf(cluster);
+  if (ages === undefined) return [];
+  const { enabledSeconds, backupSeconds = enabledSeconds, verifiedSeconds = enabledSeconds } = ages;
+  if (backupSeconds > thresholds.backupSeconds) return [risky('backupLate', { agoSeconds: backupSeconds })];
+  return verifiedSeconds > ages.verifiedSecondsMax ? [risky('backupUnverified', { agoSeconds: verifiedSeconds })] : [];
+}

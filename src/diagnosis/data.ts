@@ -1,0 +1,40 @@
+/** Rules about whether the data is right: members that differ, damaged files, and repairs. */
+import { type Finding, risky } from './finding.js';
+import { majorityOf } from './groups.js';
+import { repairAdvice } from './repair.js';
+import type { ClusterState, MemberState, Members } from './state.js';
+
+export function dataFindings({ members, data }: ClusterState): Finding[] {
+  if (data === undefined) return [];
+  // A member may have been replaced since the comparison.
+  const withIds = (ids: readonly string[]) => members.filter(({ id }) => ids.includes(id));
+  const groups = data.groups.map(withIds).filter(({ length }) => length > 0);
+  const right = majorityOf(groups, members);
+  const findings: Finding[] = [];
+  if (right === undefined && groups.length > 1) findings.push({ kind: 'splitData', level: 'broken', groups });
+  for (const wrong of groups)
+    if (right !== undefined && wrong !== right) findings.push({ kind: 'otherData', level: 'broken', right, wrong });
+  for (const fault of new Set(data.unknown.map((each) => each.fault))) {
+    const ids = data.unknown.filter((each) => each.fault === fault).map(({ member }) => member);
+    findings.push({ kind: 'notCompared', level: 'risky', members: withIds(ids), fault });
+  }
+  return findings;
+}
+
+export function integrityFindings({ members, alarms }: ClusterState): Finding[] {
+  const corrupt = alarms
+    .filter(({ alarm }) => alarm === 'CORRUPT')
+    .map(({ member: id }): Finding => {
+      return { kind: 'corrupt', level: 'broken', id, member: members.find((member) => member.id === id) };
+    });
+  return [...corrupt, ...members.flatMap((member) => damageFindings(member, members))];
+}
+
+function damageFindings(member: MemberState, members: Members): Finding[] {
+  const { name, answers, repair, behindEntries = 0, vitals: { damagedFiles = 0 } = {} } = member;
+  if (repair === undefined) return damagedFiles > 0 ? [risky('damaged', { name, n: damagedFiles })] : [];
+  const { phase, detail, receivedBytes } = repair;
+  const totalBytes = Math.max(receivedBytes, ...members.map(({ database }) => database?.inUseBytes ?? 0));
+  const values = { name, detail, receivedBytes, totalBytes, n: behindEntries };
+  return [{ kind: repairAdvice[phase], level: answers ? 'risky' : 'broken', values }];
+}

@@ -1,0 +1,125 @@
+// Proves: each rule is silent below its threshold and without its figures, and reports from the threshold on.
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { advice, filled } from './advice.js';
+import { diagnose } from './diagnose.js';
+import { isAdvised } from './finding.js';
+import { repairIn } from './repair.js';
+import { secondsUntilFull } from './space.js';
+import type { ClusterState, MemberState } from './state.js';
+import { samplesIn, type Vitals, vitalsOf } from './vitals.js';
+
+const now = 1_800_000_000;
+const [hour, day, GiB] = [3600, 86_400, 2 ** 30];
+
+const member = (id: number, change: Partial<MemberState> = {}): MemberState => ({
+  ...{ id: String(id), name: `m${id}`, isLearner: false, isStarted: true, endpoint: '', peerUrls: [], answers: true },
+  ...change,
+});
+
+/** The kinds that are found in a cluster of three, of which the first members differ from the plain ones. */
+function kinds(changes: readonly Partial<MemberState>[], rest: Partial<ClusterState> = {}): string {
+  const findings = diagnose({ now, alarms: [], members: [1, 2, 3].map((id) => member(id, changes[id - 1])), ...rest });
+  for (const finding of findings.filter(isAdvised)) {
+    const words = filled(JSON.stringify(advice[finding.kind]), finding.values);
+    equal(/\{\w+\}/.exec(words)?.[0], undefined, `${finding.kind} has all its values`);
+  }
+  return findings.map(({ kind }) => kind).join();
+}
+
+const ofVitals = (...all: Vitals[]) => kinds(all.map((vitals) => ({ vitals })));
+const database = (sizeBytes: number, inUseBytes = sizeBytes) => ({ sizeBytes, inUseBytes, quotaBytes: 1e9 });
+const disk = (diskAvailableBytes: number, diskSizeBytes: number) => ({ diskAvailableBytes, diskSizeBytes });
+
+test('members that tell nothing are well', () => equal(kinds([]), ''));
+
+const limits: readonly (readonly [kind: string, fine: number, bad: number, (value: number) => string])[] = [
+  ['lagging', 5000, 5001, (behindEntries) => kinds([{ behindEntries }])],
+  ['nearlyFull', 8e8 - 1, 8e8, (bytes) => kinds([{ database: database(bytes, 5e8) }])],
+  ['unusedSpace', 1e8, 1e8 - 1, (bytes) => kinds([{ database: database(2e8, bytes) }])],
+  ['slowDisk', 100, 101, (syncMs) => kinds([{ syncMs }])],
+  ['slowAnswer', 500, 501, (answerMs) => kinds([{ answerMs }])],
+  ['slowFollower', 250, 251, (followerAnswerMs) => kinds([{ followerAnswerMs }])],
+  ['leaderChanges', 3, 4, (leaderChanges) => kinds([], { leaderChanges })],
+  ['failedWrites', 5, 6, (failedWrites) => kinds([], { failedWrites })],
+  ['diskLow', GiB + 1, GiB - 1, (free) => ofVitals(disk(free, 10 * GiB))],
+  ['diskLow', 5 * GiB, 5 * GiB - 1, (free) => ofVitals(disk(free, 1000 * GiB))],
+  ['diskLow', 7e8, 7e8 - 1, (free) => kinds([{ vitals: disk(free, 2e9), database: database(7e8) }])],
+  ['memoryHigh', 899, 900, (residentBytes) => ofVitals({ residentBytes, memoryLimitBytes: 1000 })],
+  ['heapHigh', 849, 850, (heapUsedBytes) => ofVitals({ heapUsedBytes, heapLimitBytes: 1000 })],
+  ['descriptorsHigh', 699, 700, (openFds) => ofVitals({ openFds, maxFds: 1000 })],
+  ['damaged', 0, 1, (damagedFiles) => ofVitals({ damagedFiles })],
+  ['certificateExpires', 28 * day, 28 * day - 1, (left) => ofVitals({ certificates: { 'peer-ca': now + left } })],
+  ['certificateExpired', day * 99, -1, (left) => ofVitals({ certificates: { client: now + left } })],
+  ['ownCertificateExpires', 28 * day, 0, (left) => kinds([], { ownCertificates: { '--cert': now + left } })],
+  ['ownCertificateExpired', 28 * day, -1, (left) => kinds([], { ownCertificates: { '--cert': now + left } })],
+  ['backupLate', 600, 601, (age) => ofVitals({ backupEnabled: 1, backedUpAt: now - age })],
+  ['backupLate', 600, 601, (age) => ofVitals({ backupEnabled: 1, backedUpAt: 0, startedAt: now - age })],
+];
+
+for (const [kind, fine, bad, found] of limits)
+  test(`${kind}: not at ${fine}, but at ${bad}`, () => deepEqual([found(fine), found(bad)], ['', kind]));
+
+test('a limit of 0 is unknown', () => {
+  equal(ofVitals({ ...disk(0, 0), residentBytes: 5, memoryLimitBytes: 0, openFds: 5, maxFds: 0 }), '');
+});
+
+test('the newest backup of any member counts, and verification is due by its own interval', () => {
+  const at = (backupAge: number, verifiedAge: number, verifyIntervalSeconds: number) => ({
+    ...{ backupEnabled: 1, verifyIntervalSeconds, backedUpAt: now - backupAge, verifiedAt: now - verifiedAge },
+  });
+  equal(ofVitals(at(day, day, hour), at(1, 2 * hour, hour)), '');
+  equal(ofVitals(at(1, 2 * hour + 1, hour)), 'backupUnverified');
+  equal(ofVitals(at(1, 99 * day, 0)), '');
+  equal(ofVitals({ ...at(day, day, hour), backupEnabled: 0 }), '');
+});
+
+test('a compaction is missing if many old revisions are kept and nobody drops them', () => {
+  const never = { compactRevision: -1, keys: 100, startedAt: now - 60, compactedAt: 0 };
+  const found = (revision: number, change: Vitals = {}) => kinds([{ revision, vitals: { ...never, ...change } }]);
+  deepEqual([found(10_101), found(10_102)], ['', 'noCompaction']);
+  equal(found(1e6, { keys: 1e6 }), '', 'each revision has created a key');
+  equal(found(1e6, { autoCompaction: 1 }), '');
+  const once = { compactRevision: 50, startedAt: now - 9 * day };
+  equal(found(1e6, { ...once, compactedAt: now - hour }), '');
+  equal(found(1e6, { ...once, compactedAt: now - 2 * day }), 'noCompaction');
+  equal(found(1e6, { compactRevision: 50 }), '', 'it may have been compacted just before the start');
+});
+
+test('the alarm NOSPACE is blamed on the disk if the database is far from its quota', () => {
+  const alarmed = (sizeBytes: number) =>
+    kinds([{ database: database(sizeBytes), vitals: disk(0, GiB) }], { alarms: [{ member: '1', alarm: 'NOSPACE' }] });
+  deepEqual([alarmed(1e6), alarmed(1e9)], ['diskFull', 'noSpace,diskLow']);
+});
+
+test('a member under repair is reported as that alone', () => {
+  const told = (phase: string) => repairIn({ repair: { phase, detail: 'so it says', receivedBytes: 7 } });
+  equal(kinds([{ answers: false, repair: told('receiving') }]), 'noSpare,repairReceiving');
+  equal(kinds([{ repair: told('catching-up'), behindEntries: 1e6, vitals: { damagedFiles: 1 } }]), 'repairCatchingUp');
+  deepEqual([told('done'), told('toString'), repairIn(null), repairIn({ repair: null })], Array(4).fill(undefined));
+});
+
+test('steady growth tells the seconds that are left, and a jump or a short record does not', () => {
+  const row = (length: number, at: (i: number) => number | null) => Array.from({ length }, (_, i) => at(i));
+  const steady = row(31, (i) => 1000 * i);
+  deepEqual([secondsUntilFull(steady, 630_000), secondsUntilFull(steady, 10_000)], [600, 0]);
+  const others = [row(31, (i) => (i < 20 ? 0 : 900)), row(31, (i) => 900 - i), steady.slice(1), row(31, () => null)];
+  for (const sizes of others) equal(secondsUntilFull(sizes, 1e6), Infinity);
+  const growing = (quotaBytes: number) =>
+    kinds([{ recentSizes: steady, database: { ...database(30_000), quotaBytes } }]);
+  deepEqual([growing(3_630_000), growing(3_629_000)], ['', 'filling']);
+});
+
+test('vitals are read from a page of metrics', () => {
+  const page = [
+    '# HELP process_open_fds Number of open file descriptors.',
+    'process_open_fds 12',
+    'process_open_fds_more 5',
+    'process_max_fds NaN',
+    'quorate_scrub_damaged_files_total{kind="a"} 1',
+    'quorate_scrub_damaged_files_total{kind="b"} 2',
+    'quorate_certificate_expiration_timestamp_seconds{use="peer"} 1.8e+09',
+    'quorate_certificate_expiration_timestamp_seconds{use="__proto__"} 1',
+  ];
+  deepEqual(vitalsOf(samplesIn(page.join('\n'))), { openFds: 12, damagedFiles: 3, certificates: { peer: 1.8e9 } });
+});

@@ -1,0 +1,45 @@
+/**
+ * The rules that find what is wrong with a cluster, for `quoratectl doctor`, `quoratectl top` and the dashboard.
+ *
+ * The most urgent comes first: members that are gone, then data and alarms, then what will become a problem.
+ */
+import { backupFindings } from './backups.js';
+import { certificateFindings } from './certificates.js';
+import { dataFindings, integrityFindings } from './data.js';
+import type { Finding } from './finding.js';
+import { clustersOf, majorityOf } from './groups.js';
+import { absence, leaderFindings, quorumAmong, quorumFindings, versionFindings } from './membership.js';
+import { resourceFindings } from './resources.js';
+import { spaceFindings } from './space.js';
+import { speedFindings } from './speed.js';
+import type { ClusterState } from './state.js';
+
+export function diagnose(cluster: ClusterState): readonly Finding[] {
+  const { members } = cluster;
+  const clusters = clustersOf(members);
+  if (clusters.length > 1 && majorityOf(clusters, members) === undefined) {
+    const absent = members.filter(({ clusterId }) => clusterId === undefined);
+    return [
+      { kind: 'splitClusters', level: 'broken', clusters },
+      ...absent.flatMap((member) => absence(member, false)),
+    ];
+  }
+  // Members of different clusters never work together, so the state of the others says nothing about this one.
+  const others = clusters.slice(1).flat();
+  const own = { ...cluster, members: members.filter((member) => !others.includes(member)) };
+  const quorum = quorumAmong(members, own.members);
+  return [
+    ...quorumFindings(quorum, members),
+    ...others.map((member): Finding => ({ kind: 'otherCluster', level: 'broken', member })),
+    ...own.members.flatMap((member) => absence(member, quorum.up >= quorum.needed)),
+    ...dataFindings(cluster),
+    ...integrityFindings(own),
+    ...leaderFindings(own),
+    ...certificateFindings(own),
+    ...spaceFindings(own),
+    ...own.members.flatMap(resourceFindings),
+    ...speedFindings(own),
+    ...backupFindings(own),
+    ...versionFindings(own),
+  ];
+}

@@ -1,0 +1,56 @@
+/**
+ * What the rules find. Most findings are a row of `advice.ts` with its values, and read the same everywhere. The others
+ * have a remedy that depends on where one looks from, so `quoratectl` and the dashboard each have their own words for them.
+ */
+import type { AdviceKind, Values } from './advice.js';
+import type { Database, MemberState, Members } from './state.js';
+
+/** `broken`: something does not work now. `risky`: it works, but not for long, or not after the next failure. */
+export type Level = 'broken' | 'risky';
+
+type OfMember = { readonly member: MemberState };
+type Quorum = { readonly up: number; readonly voters: number; readonly needed: number };
+
+/** What each of those other findings knows. */
+export interface Details {
+  splitClusters: { readonly clusters: readonly Members[] };
+  otherCluster: OfMember;
+  noQuorum: Quorum;
+  noSpare: Quorum;
+  neverStarted: OfMember;
+  notServing: OfMember;
+  handshakeFails: OfMember;
+  silent: OfMember & { readonly hasQuorum: boolean };
+  noLeader: { readonly members: Members };
+  /** A majority has the data of `right`. */
+  otherData: { readonly right: Members; readonly wrong: Members };
+  /** No majority agrees. */
+  splitData: { readonly groups: readonly Members[] };
+  notCompared: { readonly members: Members; readonly fault: string };
+  /** The member of an alarm may have been removed. */
+  corrupt: { readonly id: string; readonly member: MemberState | undefined };
+  /** `isLiveData`: it is the data in use that fills the quota, so defragmenting alone does not help. */
+  noSpace: { readonly name: string; readonly revision: number; readonly isLiveData: boolean };
+  nearlyFull: OfMember & Database & { readonly revision: number };
+  filling: OfMember & Database & { readonly revision: number; readonly seconds: number };
+  lagging: OfMember;
+  slowAnswer: OfMember;
+  slowDisk: { readonly members: Members; readonly syncMs: number };
+  stuckDisk: OfMember;
+}
+
+export type Detailed<Kind extends keyof Details = keyof Details> = {
+  [Each in Kind]: { readonly kind: Each; readonly level: Level } & Details[Each];
+}[Kind];
+
+export interface Advised {
+  readonly kind: AdviceKind;
+  readonly level: Level;
+  readonly values: Values;
+}
+
+export type Finding = Detailed | Advised;
+
+export const isAdvised = (finding: Finding): finding is Advised => 'values' in finding;
+export const risky = (kind: AdviceKind, values: Values = {}): Advised => ({ kind, level: 'risky', values });
+export const broken = (kind: AdviceKind, values: Values): Advised => ({ kind, level: 'broken', values });

@@ -1,0 +1,23 @@
+/** Members that agree with each other: on the cluster that they belong to, or on the data that they have. */
+
+type Groups<Member> = readonly (readonly Member[])[];
+
+/** Members with equal keys are in one group, those without a key in none. The largest group comes first. */
+export function groupedBy<Member>(
+  members: readonly Member[],
+  keyOf: (member: Member, i: number) => unknown,
+): Groups<Member> {
+  const groups = new Map<unknown, Member[]>();
+  for (const [i, member] of members.entries()) {
+    const key = keyOf(member, i);
+    if (key !== undefined) groups.set(key, [...(groups.get(key) ?? []), member]);
+  }
+  return [...groups.values()].sort((a, b) => b.length - a.length);
+}
+
+export const clustersOf = <Member extends { readonly clusterId?: unknown }>(members: readonly Member[]) =>
+  groupedBy(members, ({ clusterId }) => clusterId);
+
+/** With half of the members or fewer, nobody can tell who is wrong, and so whose data may be deleted. */
+export const majorityOf = <Member>(groups: Groups<Member>, members: readonly Member[]) =>
+  groups.find(({ length }) => length > members.length / 2);

@@ -1,0 +1,49 @@
+/** Rules about who is there: the quorum, members that do not answer, the leader, and versions. */
+import { type Details, type Finding, risky } from './finding.js';
+import { type ClusterState, type MemberState, type Members, quorumOf } from './state.js';
+import { thresholds } from './thresholds.js';
+
+type Quorum = Details['noQuorum'];
+
+/** Such a member runs, and may well work with the others. Only the asking program cannot talk to it. */
+export const failsHandshake = ({ fault = '' }: Pick<MemberState, 'fault'>): boolean => /\b(tls|x509): /.test(fault);
+
+/** `own` are the members that do not belong to another cluster. */
+export function quorumAmong(members: Members, own: Members): Quorum {
+  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  const up = own.filter((member) => !member.isLearner && (member.answers || failsHandshake(member))).length;
+  return { up, voters, needed: quorumOf(voters) };
+}
+
+export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
+  const { up, voters, needed } = quorum;
+  if (up < needed) return [{ kind: 'noQuorum', level: 'broken', ...quorum }];
+  if (up === needed && up < voters) return [{ kind: 'noSpare', level: 'risky', ...quorum }];
+  return voters === 2 && members.length === 2 ? [risky('twoMembers')] : [];
+}
+
+export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
+  // A repair is reported as such.
+  if (member.answers || member.repair !== undefined) return [];
+  if (!member.isStarted) return [{ kind: 'neverStarted', level: 'risky', member }];
+  if (failsHandshake(member)) return [{ kind: 'handshakeFails', level: 'broken', member }];
+  if (member.clusterId !== undefined) return [{ kind: 'notServing', level: 'broken', member }];
+  return [{ kind: 'silent', level: 'broken', member, hasQuorum }];
+}
+
+export function leaderFindings({ members, leaderChanges = 0 }: ClusterState): Finding[] {
+  const lost = members.filter(({ hasLeader }) => hasLeader === false);
+  return [
+    ...(lost.length === 0 ? [] : [{ kind: 'noLeader', level: 'broken', members: lost } as const]),
+    ...(leaderChanges > thresholds.leaderChanges ? [risky('leaderChanges', { n: leaderChanges })] : []),
+  ];
+}
+
+export function versionFindings({ members, downgradeTo, keptVersion }: ClusterState): Finding[] {
+  const versions = [...new Set(members.flatMap(({ version }) => version ?? []))].sort();
+  const findings: Finding[] = [];
+  if (versions.length > 1) findings.push(risky('mixedVersions', { versions: versions.join(', ') }));
+  if (downgradeTo !== undefined) findings.push(risky('downgrade', { version: downgradeTo }));
+  if (keptVersion !== undefined && versions.length <= 1) findings.push(risky('moveNotFinal', { version: keptVersion }));
+  return findings;
+}

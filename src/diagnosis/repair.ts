@@ -1,0 +1,30 @@
+/** How far a member has come with repairing its data, as it tells at `/quorate/repair`. `docs/repair.md` has the phases. */
+import type { AdviceKind } from './advice.js';
+
+export const repairAdvice = {
+  waiting: 'repairWaiting',
+  receiving: 'repairReceiving',
+  loading: 'repairLoading',
+  'catching-up': 'repairCatchingUp',
+} as const satisfies Record<string, AdviceKind>;
+
+export type RepairProgress = {
+  readonly phase: keyof typeof repairAdvice;
+  /** What it does or waits for, in its own words. */
+  readonly detail: string;
+  readonly receivedBytes: number;
+};
+
+/** Takes the parsed answer. Undefined unless a repair is under way. */
+export function repairIn(answer: unknown): RepairProgress | undefined {
+  const fieldOf = (json: unknown, name: string): unknown =>
+    typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;
+  const [phase, detail, received] = ['phase', 'detail', 'receivedBytes'].map((name) =>
+    fieldOf(fieldOf(answer, 'repair'), name),
+  );
+  if (!isPhase(phase)) return undefined;
+  return { phase, detail: typeof detail === 'string' ? detail : '', receivedBytes: Number(received) || 0 };
+}
+
+const isPhase = (phase: unknown): phase is RepairProgress['phase'] =>
+  typeof phase === 'string' && Object.hasOwn(repairAdvice, phase);

@@ -1,0 +1,105 @@
+/** Rules about space: the quota, the disk, and old revisions that nobody drops. */
+import { shellWord } from '../base/shell-word.js';
+import { broken, type Finding, risky } from './finding.js';
+import type { ClusterState, Database, MemberState, Members } from './state.js';
+import { thresholds } from './thresholds.js';
+
+export function spaceFindings(cluster: ClusterState): Finding[] {
+  const { members, alarms } = cluster;
+  const revision = Math.max(0, ...members.map((member) => member.revision ?? 0));
+  const full = alarms.filter(({ alarm }) => alarm === 'NOSPACE').map(({ member }) => member);
+  const quota = full.length > 0 ? full.map((id) => alarmFinding(id, members, revision)) : growth(members, revision);
+  const isToldFull = (member: MemberState) => full.includes(member.id) && isDiskToBlame(member);
+  return [
+    ...quota,
+    ...members.filter((each) => isDiskLow(each) && !isToldFull(each)).map((each) => risky('diskLow', diskValues(each))),
+    ...members.flatMap(unusedSpace),
+    ...missingCompaction(cluster, revision),
+  ];
+}
+
+/** The quota counts the whole file, whether it is in use or not. */
+export const quotaShareOf = (database: Database | undefined): number =>
+  database?.quotaBytes ? database.sizeBytes / database.quotaBytes : 0;
+
+/** A member raises the same alarm when its disk is full. */
+const isDiskToBlame = (member: MemberState): boolean =>
+  isDiskLow(member) && quotaShareOf(member.database) < thresholds.quotaShare;
+
+function alarmFinding(id: string, members: Members, revision: number): Finding {
+  const member = members.find((each) => each.id === id);
+  if (member !== undefined && isDiskToBlame(member)) return broken('diskFull', diskValues(member));
+  const isLiveData = members.some(
+    ({ database }) =>
+      database && quotaShareOf({ ...database, sizeBytes: database.inUseBytes }) >= thresholds.quotaShare,
+  );
+  return { kind: 'noSpace', level: 'broken', name: member?.name ?? id, revision, isLiveData };
+}
+
+/** All members have about the same amount of data, so only the worst is named. */
+function growth(members: Members, revision: number): Finding[] {
+  const known = members.flatMap((member) => (member.database === undefined ? [] : { member, ...member.database }));
+  const [fullest] = known.toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a));
+  if (fullest !== undefined && quotaShareOf(fullest) >= thresholds.quotaShare)
+    return [{ kind: 'nearlyFull', level: 'risky', revision, ...fullest }];
+  const [soonest] = known
+    .map((each) => ({ ...each, seconds: secondsUntilFull(each.member.recentSizes ?? [], each.quotaBytes) }))
+    .toSorted((a, b) => a.seconds - b.seconds);
+  const isSoon = soonest !== undefined && soonest.seconds < thresholds.fullWithinSeconds;
+  return isSoon ? [{ kind: 'filling', level: 'risky', revision, ...soonest }] : [];
+}
+
+const stepSeconds = 15;
+
+/** Goes by the slower of the last two steps, so that a single jump is no trend. `Infinity` if it does not grow. */
+export function secondsUntilFull(sizes: readonly (number | null)[], quotaBytes: number): number {
+  const [now, before, first] = [0, 1, 2].map((step) => sizes.at(-1 - step * stepSeconds) ?? null);
+  if (now == null || before == null || first == null || quotaBytes <= 0) return Infinity;
+  const bytesPerSecond = Math.min(now - before, before - first) / stepSeconds;
+  return bytesPerSecond > 0 ? Math.max(0, quotaBytes - now) / bytesPerSecond : Infinity;
+}
+
+/** Receiving a snapshot needs room for a second copy of the database. */
+export function isDiskLow({ vitals = {}, database }: Pick<MemberState, 'vitals' | 'database'>): boolean {
+  const { diskAvailableBytes: freeBytes, diskSizeBytes = 0 } = vitals;
+  if (freeBytes === undefined || diskSizeBytes <= 0) return false;
+  const wantedBytes = Math.min(thresholds.diskFreeShare * diskSizeBytes, thresholds.diskFreeBytes);
+  return freeBytes < Math.max(wantedBytes, database?.sizeBytes ?? 0);
+}
+
+const diskValues = ({ name, vitals }: MemberState) => ({
+  name,
+  freeBytes: vitals?.diskAvailableBytes ?? 0,
+  diskBytes: vitals?.diskSizeBytes ?? 0,
+});
+
+function unusedSpace({ name, endpoint, database }: MemberState): Finding[] {
+  const { sizeBytes = 0, inUseBytes = 0 } = database ?? {};
+  const unusedBytes = sizeBytes - inUseBytes;
+  if (sizeBytes <= thresholds.unusedFileBytes || unusedBytes <= sizeBytes * thresholds.unusedShare) return [];
+  return [risky('unusedSpace', { name, unusedBytes, endpoint: shellWord(endpoint) })];
+}
+
+/** The least number of revisions that a compaction would drop: each key may need one of those since the last. */
+export function oldRevisionsOf({
+  revision,
+  vitals = {},
+}: Pick<MemberState, 'revision' | 'vitals'>): number | undefined {
+  const { compactRevision, keys } = vitals;
+  if (revision === undefined || compactRevision === undefined || keys === undefined) return undefined;
+  return Math.max(0, revision - Math.max(1, compactRevision) - keys);
+}
+
+function missingCompaction({ members, now }: ClusterState, revision: number): Finding[] {
+  const n = Math.max(0, ...members.map((member) => oldRevisionsOf(member) ?? 0));
+  if (n <= thresholds.oldRevisions) return [];
+  const all = members.flatMap(({ vitals }) => (vitals?.compactRevision === undefined ? [] : vitals));
+  if (all.some(({ autoCompaction }) => autoCompaction === 1)) return [];
+  const hasCompacted = all.some(({ compactRevision = 0 }) => compactRevision > 0);
+  // A member forgets the time of a compaction when it restarts. So the oldest process tells how long there was none.
+  const firstStartedAt = Math.min(...all.map(({ startedAt = now }) => startedAt));
+  const lastAt = Math.max(firstStartedAt, ...all.map(({ compactedAt = 0 }) => compactedAt));
+  return hasCompacted && now - lastAt <= thresholds.compactionSeconds
+    ? []
+    : [risky('noCompaction', { n, revision: String(revision) })];
+}

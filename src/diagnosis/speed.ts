@@ -1,0 +1,31 @@
+/** Rules about members that are too slow to stand in for another. */
+import { type Finding, risky } from './finding.js';
+import type { ClusterState, MemberState } from './state.js';
+import { thresholds } from './thresholds.js';
+
+export function speedFindings({ members, failedWrites = 0 }: ClusterState): Finding[] {
+  const findings = members.flatMap(memberFindings);
+  const slow = members.filter(({ syncMs = 0 }) => syncMs > thresholds.syncMs);
+  const syncMs = Math.max(...slow.map((member) => member.syncMs ?? 0));
+  if (slow.length > 0) findings.push({ kind: 'slowDisk', level: 'risky', members: slow, syncMs });
+  if (failedWrites > thresholds.failedWrites) findings.push(risky('failedWrites', { n: failedWrites }));
+  return findings;
+}
+
+export const isLagging = (member: Pick<MemberState, 'behindEntries' | 'receivesSnapshot'>): boolean =>
+  (member.behindEntries ?? 0) > thresholds.lagEntries || member.receivesSnapshot === true;
+
+function memberFindings(member: MemberState): Finding[] {
+  const { name, answerMs = 0, followerAnswerMs = 0, repair } = member;
+  // A member under repair is behind on purpose.
+  if (!member.answers || repair !== undefined) return [];
+  const findings: Finding[] = [];
+  if (isLagging(member)) findings.push({ kind: 'lagging', level: 'risky', member });
+  if (answerMs > thresholds.answerMs) findings.push({ kind: 'slowAnswer', level: 'risky', member });
+  if (followerAnswerMs > thresholds.followerAnswerMs)
+    findings.push(risky('slowFollower', { name, n: followerAnswerMs }));
+  // Without a leader, writes wait whatever the disk does.
+  if ((member.stuckWrites ?? 0) > 0 && member.hasLeader !== false)
+    findings.push({ kind: 'stuckDisk', level: 'broken', member });
+  return findings;
+}

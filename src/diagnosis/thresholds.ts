@@ -1,0 +1,41 @@
+/**
+ * The limits from which `doctor`, `top` and the dashboard report a problem. `docs/diagnosis.md` lists them, and the alerts
+ * in `deploy/prometheus/` use the same numbers.
+ */
+const hour = 3600;
+const day = 24 * hour;
+
+export const thresholds = {
+  /** A leader keeps about this many entries for a follower. One that lacks more needs a snapshot. */
+  lagEntries: 5000,
+  /** The size of the database, as a share of its quota. */
+  quotaShare: 0.8,
+  /** Growth is reported if the quota would be reached within this time. */
+  fullWithinSeconds: hour,
+  /** The unused share of a database file. Small files are not worth defragmenting. */
+  unusedShare: 0.5,
+  unusedFileBytes: 100e6,
+  /** Old revisions are normal, unless there are many and nobody has compacted for this long. */
+  oldRevisions: 10_000,
+  compactionSeconds: day,
+  /** A write to the log. Slower ones delay heartbeats. */
+  syncMs: 100,
+  /** A member's answer to a client that asks for its status. */
+  answerMs: 500,
+  /** A follower's answer to the leader, which takes the network and its disk. */
+  followerAnswerMs: 250,
+  /** Both within the last ten minutes. */
+  leaderChanges: 3,
+  failedWrites: 5,
+  /** Free disk space is low if it is below both, because a tenth of a large disk is plenty. */
+  diskFreeShare: 0.1,
+  diskFreeBytes: 5 * 2 ** 30,
+  memoryShare: 0.9,
+  heapShare: 0.85,
+  descriptorShare: 0.7,
+  /** Less than the 30 days at which certificates of 90 days are commonly renewed. */
+  certificateSeconds: 28 * day,
+  backupSeconds: 600,
+  /** As a multiple of `--backup-verify-interval`, so that one verification may fail. */
+  verifyIntervals: 2,
+} as const;

@@ -1,0 +1,78 @@
+/**
+ * The figures that the rules need from a member's metrics. `quoratectl` takes them from the page `/metrics`, and a member
+ * takes its own from the same metrics for the dashboard. A figure is missing if the member has no such metric, as etcd has
+ * none of `quorate_*`.
+ */
+export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
+export type SamplesOf = (metric: string) => readonly Sample[];
+
+/** Fields that end in `At` are seconds since 1970, and 0 for never. */
+export const vitalMetrics = {
+  startedAt: 'process_start_time_seconds',
+  cpuSeconds: 'process_cpu_seconds_total',
+  residentBytes: 'process_resident_memory_bytes',
+  memoryLimitBytes: 'quorate_process_memory_limit_bytes',
+  heapUsedBytes: 'quorate_heap_used_bytes',
+  heapLimitBytes: 'quorate_heap_limit_bytes',
+  openFds: 'process_open_fds',
+  maxFds: 'process_max_fds',
+  diskAvailableBytes: 'quorate_disk_available_bytes',
+  diskSizeBytes: 'quorate_disk_size_bytes',
+  quotaBytes: 'etcd_server_quota_backend_bytes',
+  keys: 'etcd_debugging_mvcc_keys_total',
+  compactRevision: 'etcd_debugging_mvcc_compact_revision',
+  compactedAt: 'etcd_debugging_mvcc_db_compaction_last',
+  autoCompaction: 'quorate_auto_compaction_enabled',
+  repairing: 'quorate_repair_in_progress',
+  damagedFiles: 'quorate_scrub_damaged_files_total',
+  backupEnabled: 'quorate_backup_enabled',
+  backedUpAt: 'quorate_backup_last_success_timestamp_seconds',
+  verifiedAt: 'quorate_backup_last_verified_timestamp_seconds',
+  verifyIntervalSeconds: 'quorate_backup_verify_interval_seconds',
+} as const;
+
+export const certificateMetric = 'quorate_certificate_expiration_timestamp_seconds';
+
+/** The uses of a member's certificates, and the flag that names the file of each. */
+export const certificateFlags = {
+  client: '--cert-file',
+  'client-ca': '--trusted-ca-file',
+  peer: '--peer-cert-file',
+  'peer-client': '--peer-client-cert-file',
+  'peer-ca': '--peer-trusted-ca-file',
+} as const;
+export type CertificateUse = keyof typeof certificateFlags;
+/** When each certificate expires, in seconds since 1970. */
+export type Expirations = { readonly [Use in CertificateUse]?: number };
+
+export type Vitals = { readonly [Name in keyof typeof vitalMetrics]?: number } & {
+  readonly certificates?: Expirations;
+};
+
+export function vitalsOf(samplesOf: SamplesOf): Vitals {
+  const figures = Object.entries(vitalMetrics).flatMap(([name, metric]) => {
+    const total = totalOf(samplesOf(metric));
+    return total === undefined ? [] : [[name, total] as const];
+  });
+  const certificates = samplesOf(certificateMetric).flatMap(([{ use = '' }, expiresAt]) =>
+    Object.hasOwn(certificateFlags, use) && Number.isFinite(expiresAt) ? [[use, expiresAt] as const] : [],
+  );
+  return { ...Object.fromEntries<number>(figures), certificates: Object.fromEntries(certificates) };
+}
+
+/** The sum over all labels. Undefined without a sample, or if it is not a finite number. */
+export function totalOf(samples: readonly Sample[]): number | undefined {
+  const total = samples.reduce((sum, [, value]) => sum + value, 0);
+  return samples.length > 0 && Number.isFinite(total) ? total : undefined;
+}
+
+/** Reads Prometheus' text format. Label values keep their escapes. */
+export function samplesIn(page: string): SamplesOf {
+  return (metric) =>
+    [...page.matchAll(new RegExp(`^${metric}(?:\\{(.*)\\})? (\\S+)$`, 'gm'))].map(([, labels = '', value]) => [
+      Object.fromEntries(
+        [...labels.matchAll(/(\w{1,100})="([^"]*)"/g)].map(([, name = '', text = '']) => [name, text]),
+      ),
+      Number(value),
+    ]);
+}

@@ -1,21 +1,34 @@
 /** Reads what a member measures, for what no method of the API tells. */
+
+import { parseJson } from '../../base/json.js';
 import { silentLogger } from '../../base/logger.js';
 import { urlOf } from '../../base/urls.js';
+import { type RepairProgress, repairIn } from '../../diagnosis/repair.js';
+import { samplesIn, totalOf } from '../../diagnosis/vitals.js';
 import { securityOf } from './connect.js';
 import type { Session } from './session.js';
 
 export type Metrics = (name: string) => number | undefined;
 
+export const endpointUrl = (session: Session, endpoint: string): string =>
+  endpoint.includes('://') ? endpoint : urlOf(securityOf(session).tls === undefined ? 'http' : 'https', endpoint);
+
 /** Rejects if the member does not tell. */
-export async function metricsOf(session: Session, endpoint: string, timeoutMs: number): Promise<Metrics> {
+export async function pageAt(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
   const { get } = await import('../../net/ask.js');
   const { SecureDialing } = await import('../../net/secure-dialing.js');
-  const { tls } = securityOf(session);
-  const scheme = tls === undefined ? 'http' : 'https';
-  const url = endpoint.includes('://') ? endpoint : urlOf(scheme, endpoint);
-  const { body } = await get(url, '/metrics', { timeoutMs, dialing: new SecureDialing(tls ?? {}, silentLogger) });
-  return (name) => {
-    const found = new RegExp(`^${name} (\\S+)$`, 'm').exec(body)?.[1];
-    return found === undefined ? undefined : Number(found);
-  };
+  const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
+  return (await get(endpointUrl(session, endpoint), path, { timeoutMs, dialing })).body;
+}
+
+/** Undefined unless the member says that it is repairing its data. */
+export const repairAt = (session: Session, endpoint: string, timeoutMs: number): Promise<RepairProgress | undefined> =>
+  pageAt(session, endpoint, '/quorate/repair', timeoutMs).then(
+    (page) => repairIn(parseJson(page)),
+    () => undefined,
+  );
+
+export async function metricsOf(session: Session, endpoint: string, timeoutMs: number): Promise<Metrics> {
+  const samplesOf = samplesIn(await pageAt(session, endpoint, '/metrics', timeoutMs));
+  return (name) => totalOf(samplesOf(name));
 }

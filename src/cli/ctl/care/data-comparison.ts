@@ -7,12 +7,12 @@
  */
 import { setTimeout } from 'node:timers/promises';
 import { EtcdError } from '../../../client/errors.js';
+import { clustersOf, groupedBy } from '../../../diagnosis/groups.js';
 import { maintenanceService, type StatusResponse } from '../../../gen/api.js';
 import { errorText } from '../failure.js';
 import type { MemberCalls } from '../member-calls.js';
 import type { Session } from '../session.js';
 import type { MemberFacts } from './member-facts.js';
-import { clustersOf, groupedBy } from './member-groups.js';
 
 export interface Comparison {
   /** Members with the same data are in one group. The largest comes first. */

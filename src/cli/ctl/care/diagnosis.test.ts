@@ -52,12 +52,33 @@ test('a member that runs and does not serve may have the last copy of a change',
 });
 
 test('what will become a problem', () => {
-  deepEqual(texts(member(1), member(2), member(3, { raftAppliedIndex: 100 })), ['risky: m3 is 4900 entries behind.']);
-  match(texts(member(1, { dbSize: 1.9e9, dbSizeInUse: 1.8e9 }))[0] ?? '', /has 1.8 GB of 2.0 GB/);
+  deepEqual(texts(member(1), member(2), member(3, { raftIndex: 5001, raftAppliedIndex: 0 })), [
+    'risky: m3 is 5001 entries behind.',
+  ]);
+  match(texts(member(1, { dbSize: 1.9e9, dbSizeInUse: 1.8e9 }))[0] ?? '', /has 1.9 GB of 2.0 GB/);
   match(texts(member(1, { dbSize: 1e9, dbSizeInUse: 1e8 }))[0] ?? '', /900 MB of the file of m1 are empty/);
   match(texts(member(1), member(2, { version: '3.6.0' }), member(3))[0] ?? '', /different versions: 3.6.0, 3.7.1/);
   match(texts(member(1), member(2))[0] ?? '', /A cluster of two/);
   deepEqual(texts(member(1), member(2), { ...member(3), isLearner: true }), []);
+});
+
+test('a member with an expired certificate runs, and nobody is told to start it', () => {
+  const fault = 'tls: failed to verify certificate: x509: certificate has expired or is not yet valid';
+  const expired = (number: number) => ({ ...gone(number), fault, vitals: { certificates: { client: 1000 } } });
+  const findings = diagnose({ members: [member(1), expired(2), expired(3)], now: 1000 + 3 * 86_400 });
+  deepEqual(
+    findings.map(({ text }) => text.replace(fault, 'FAULT')),
+    [
+      'm2 runs, but the TLS handshake at http://10.0.0.2:2379 fails: FAULT.',
+      'm3 runs, but the TLS handshake at http://10.0.0.3:2379 fails: FAULT.',
+      'A certificate of m2, m3 expired 3 days ago. It is the one in --cert-file. New connections that depend on it are refused.',
+    ],
+  );
+});
+
+test('the quota of an etcd that does not tell it in its status comes from its metrics', () => {
+  const old = { ...member(1, { dbSize: 9e7, dbSizeInUse: 9e7, dbSizeQuota: 0 }), vitals: { quotaBytes: 1e8 } };
+  match(texts(old).join(), /has 90 MB of 100 MB/);
 });
 
 test('members that do not belong together', () => {

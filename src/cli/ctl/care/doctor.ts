@@ -1,14 +1,21 @@
 /** `quoratectl doctor`: asks every member, and says in plain words what is wrong and what mends it. */
+import { performance } from 'node:perf_hooks';
+import { setTimeout } from 'node:timers/promises';
+import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { Command } from '../../command-tree.js';
 import { colored } from '../color.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
-import { inSession } from '../session.js';
+import { inSession, type Session } from '../session.js';
 import { compareData } from './data-comparison.js';
-import { diagnose } from './diagnosis.js';
+import { diagnose, type Examined, stateOf } from './diagnosis.js';
+import { ownCertificatesOf } from './expirations.js';
+import { Measuring } from './measuring.js';
 import { factsOf, findMembers } from './member-facts.js';
+import { backupLine } from './wording.js';
 
 const patienceMs = 2_000;
+const betweenLooksMs = 1_000;
 
 export const doctorCommand: Command = {
   use: 'doctor',
@@ -21,15 +28,33 @@ It exits with 1 if something does not work.`,
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('doctor takes no arguments');
-    const members = await factsOf(session, await findMembers(session, patienceMs), patienceMs);
-    const findings = diagnose({ members, data: await compareData(session, members) });
+    const examined = await examine(session);
+    const { members } = examined;
+    const findings = diagnose(examined);
     for (const { level, text, remedy } of findings) {
       session.print([colored(level === 'broken' ? 'red' : 'yellow', text), '\n']);
       session.print(remedy.map((line) => `    ${line}\n`));
     }
     if (findings.length === 0) session.print(colored('green', `All is well with ${nameOf(members.length)}.\n`));
+    const backups = backupAgesOf(stateOf(examined));
+    if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
     if (findings.some(({ level }) => level === 'broken')) throw new Failure('', exitCode.error);
   }),
 };
+
+async function examine(session: Session): Promise<Examined> {
+  const measuring = new Measuring(session, patienceMs);
+  const facts = await factsOf(session, await findMembers(session, patienceMs), patienceMs);
+  const first = { members: await measuring.all(facts), atMs: performance.now() };
+  // It takes two looks to tell how a disk is now. They are worth the time only if it may be slow.
+  const isInDoubt = first.members.some(({ readings }) => (readings?.slowSyncs ?? 0) + (readings?.waiting ?? 0) > 0);
+  const members = isInDoubt ? await setTimeout(betweenLooksMs).then(() => measuring.all(facts)) : first.members;
+  return {
+    members,
+    earlier: isInDoubt ? [first] : [],
+    data: await compareData(session, members),
+    ownCertificates: await ownCertificatesOf(session),
+  };
+}
 
 const nameOf = (count: number): string => (count === 1 ? 'the only member' : `all ${count} members`);

@@ -1,15 +1,17 @@
 // Proves: the screen of `quoratectl top` fits into 80 columns, shows rates since the last look, and says what is wrong.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Disk } from './disk.js';
 import { frameOf, type Moment } from './frame.js';
 import type { MemberFacts } from './member-facts.js';
+import type { Readings as Disk } from './readings.js';
 import { gone, member } from './tested-members.js';
 
 const moment = (atMs: number, members: readonly MemberFacts[], disks: readonly [bigint, Disk][] = []): Moment => ({
   atMs,
-  members,
-  disks: new Map(disks),
+  members: members.map((each) => {
+    const readings = new Map(disks).get(each.id);
+    return { ...each, ...(readings && { readings }) };
+  }),
   silentSinceMs: new Map([[3n, 0]]),
 });
 const textOf = (moments: readonly Moment[], width?: number) => frameOf(moments, width).map(({ text }) => text);
@@ -46,6 +48,25 @@ test('a member that is gone, and a slow disk', () => {
   ok(stuck.includes('7 writes wait at m2, and its disk completes none.'), stuck.join('\n'));
 });
 
+test('CPU, memory, free disk and backups are shown as far as each member tells them', () => {
+  const now = Date.now() / 1000;
+  const ours = { residentBytes: 9e7, memoryLimitBytes: 2e9, diskAvailableBytes: 6e10, diskSizeBytes: 1e11 };
+  const backups = { backupEnabled: 1, startedAt: now - 400, backedUpAt: now - 300 };
+  const at = (cpuSeconds: number) => [
+    { ...member(1), vitals: { cpuSeconds, ...ours, ...backups } },
+    { ...member(2), vitals: { cpuSeconds: 2 * cpuSeconds, residentBytes: 5e7 } },
+    member(3),
+  ];
+  deepEqual(textOf([moment(0, at(1)), moment(2000, at(1.5))]).slice(-6), [
+    'All is well.',
+    'Last good backup: 5 min ago. Last verified: none yet.',
+    '',
+    'MEMBER           CPU    MEMORY     LIMIT  FREE DISK',
+    'm1               25%     90 MB    2.0 GB      60 GB',
+    'm2               50%     50 MB         –          –',
+  ]);
+});
+
 test('members with the same requests and other revisions have other data', () => {
   const at = (revision: number) => ({ header: { clusterId: 9n, memberId: 1n, revision, raftTerm: 3 } });
   const says = (first: readonly MemberFacts[], second: readonly MemberFacts[]) =>
@@ -70,9 +91,7 @@ test('long lines are broken between words, and no name is too long', () => {
 test('names, URLs and versions stay text, also in suggested commands', () => {
   const odd = { name: 'a\x1b[2J\u202e', peerUrls: ['http://h:1;reboot'], clusterId: 8n };
   const members = [member(1), member(2, { version: '\u009b1' }), { ...member(3), ...odd }];
-  const lines = frameOf([{ atMs: 0, members, disks: new Map(), silentSinceMs: new Map() }], 300).map(
-    ({ text }) => text,
-  );
+  const lines = frameOf([{ atMs: 0, members, silentSinceMs: new Map() }], 300).map(({ text }) => text);
   equal(/[\p{Cc}\p{Bidi_Control}]/u.test(lines.join('')), false);
   const command = String.raw`member add $'a\x1b[2J\xe2\x80\xae' --peer-urls='http://h:1;reboot'`;
   equal(lines.filter((line) => line.endsWith(command)).length, 1);

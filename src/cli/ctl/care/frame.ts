@@ -9,20 +9,18 @@
 
 import { printBytes } from '../../../base/go-text.js';
 import { visibleText } from '../../../base/visible-text.js';
+import { backupAgesOf } from '../../../diagnosis/backups.js';
 import { type Color, colored } from '../color.js';
 import { compareRevisions } from './data-comparison.js';
-import { diagnose, type Finding } from './diagnosis.js';
-import type { Disk } from './disk.js';
+import { behindOf, diagnose, type Look, memberIn, quotaOf, stateOf } from './diagnosis.js';
 import type { MemberFacts } from './member-facts.js';
+import { syncMsOf } from './readings.js';
+import { backupLine, type Finding } from './wording.js';
 
-/** The members at one moment. */
-export interface Moment {
-  readonly atMs: number;
-  readonly members: readonly MemberFacts[];
-  /** By the id of the member, for those that tell. */
-  readonly disks: ReadonlyMap<bigint, Disk>;
+export interface Moment extends Look {
   /** When each member that does not answer was last heard. */
   readonly silentSinceMs: ReadonlyMap<bigint, number>;
+  readonly ownCertificates?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface Line {
@@ -31,7 +29,8 @@ export interface Line {
 }
 
 const nameWidth = 13;
-const columns = [
+type Columns = readonly { readonly head: string; readonly width: number }[];
+const progress: Columns = [
   { head: 'MEMBER', width: -nameWidth },
   { head: 'ROLE', width: -8 },
   { head: 'BEHIND', width: 7 },
@@ -41,9 +40,24 @@ const columns = [
   { head: 'DATA', width: 7 },
   { head: 'FULL', width: 5 },
   { head: 'VERSION', width: 7 },
-] as const;
+];
+const resources: Columns = [
+  { head: 'MEMBER', width: -nameWidth },
+  { head: 'CPU', width: 6 },
+  { head: 'MEMORY', width: 9 },
+  { head: 'LIMIT', width: 9 },
+  { head: 'FREE DISK', width: 10 },
+];
 
-const row = (cells: readonly string[]): string =>
+const headOf = (columns: Columns): Line => ({
+  text: row(
+    columns.map(({ head }) => head),
+    columns,
+  ),
+  color: 'bold',
+});
+
+const row = (cells: readonly string[], columns = progress): string =>
   columns
     .map(({ width }, i) => {
       const cell = visibleText(cells[i] ?? '').slice(0, Math.abs(width));
@@ -51,9 +65,6 @@ const row = (cells: readonly string[]): string =>
     })
     .join(' ')
     .trimEnd();
-
-/** A write to the log waits for the disk. Slower ones delay heartbeats. */
-const slowDiskMs = 100;
 
 /** Terminals that do not know their size say 0. */
 const widthMin = 20;
@@ -64,14 +75,19 @@ export function frameOf(moments: readonly Moment[], width = 80): readonly Line[]
   const before = moments.at(-2);
   const { members } = now;
   const data = compareRevisions(before?.members ?? [], members);
-  const findings = [...diagnose({ members, data }), ...diskFindings(now, before)];
+  const examined = { members, data, earlier: moments.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
+  const findings = diagnose(examined);
+  const backups = backupAgesOf(stateOf(examined));
   const lines: readonly Line[] = [
     { text: summary(moments) },
     { text: '' },
-    { text: row(columns.map(({ head }) => head)), color: 'bold' },
+    headOf(progress),
     ...members.map((member) => memberLine(member, now, before)),
     { text: '' },
     ...(findings.length === 0 ? [{ text: 'All is well.', color: 'green' } as const] : findings.flatMap(findingLines)),
+    ...(backups === undefined ? [] : [{ text: backupLine(backups) }]),
+    // A small terminal cuts off the end, so this comes after the findings.
+    ...resourceLines(now, before),
   ];
   return lines.flatMap((line) =>
     wrapped(visibleText(line.text), Math.max(width, widthMin)).map((text) => ({ ...line, text })),
@@ -108,29 +124,29 @@ const changesPerSecond = (now: Moment, before: Moment): number =>
 function memberLine(member: MemberFacts, now: Moment, before: Moment | undefined): Line {
   const { id, name, status, tookMs, fault } = member;
   if (status === undefined) {
+    if (member.repair !== undefined) return { text: row([name, 'repairs']), color: 'yellow' };
     const silentMs = now.atMs - (now.silentSinceMs.get(id) ?? now.atMs);
     return {
       text: `${visibleText(name).slice(0, nameWidth).padEnd(nameWidth)} no answer for ${Math.round(silentMs / 1000)} s${fault === '' ? '' : `: ${fault}`}`,
       color: 'red',
     };
   }
-  const last = Math.max(...now.members.map((each) => each.status?.raftIndex ?? 0));
-  const earlier = before?.members.find((each) => each.id === id)?.status;
+  const earlier = memberIn(before, id)?.status;
   const seconds = (now.atMs - (before?.atMs ?? 0)) / 1000;
   const applied = earlier === undefined ? 0 : (status.raftAppliedIndex - earlier.raftAppliedIndex) / seconds;
-  const syncMs = syncMsOf(id, now, before);
-  const { dbSizeInUse, dbSizeQuota } = status;
+  const syncMs = syncMsOf(member.readings, memberIn(before, id)?.readings);
+  const quotaBytes = quotaOf(member);
   // A leader that was cut off may not know of the next one.
   const isLeader = status.leader === id && status.raftTerm === termOf(now);
   const text = row([
     name,
     isLeader ? 'leader' : status.isLearner ? 'learner' : 'follower',
-    String(Math.max(0, last - status.raftAppliedIndex)),
+    String(behindOf(member, now.members)),
     String(Math.round(applied)),
     milliseconds(tookMs),
     syncMs === undefined ? '–' : milliseconds(syncMs),
-    printBytes(dbSizeInUse),
-    dbSizeQuota > 0 ? `${Math.floor((dbSizeInUse / dbSizeQuota) * 100)}%` : '–',
+    printBytes(status.dbSizeInUse),
+    quotaBytes > 0 ? `${Math.floor((status.dbSize / quotaBytes) * 100)}%` : '–',
     status.version,
   ]);
   return { text };
@@ -138,37 +154,18 @@ function memberLine(member: MemberFacts, now: Moment, before: Moment | undefined
 
 const milliseconds = (ms: number): string => `${ms < 100 ? ms.toFixed(1) : Math.round(ms)} ms`;
 
-/** How long the writes to the log took since the last look. Undefined if there was none. */
-function syncMsOf(id: bigint, now: Moment, before: Moment | undefined): number | undefined {
-  const [disk, earlier] = [now.disks.get(id), before?.disks.get(id)];
-  if (disk === undefined || earlier === undefined || disk.syncs <= earlier.syncs) return undefined;
-  return ((disk.syncSeconds - earlier.syncSeconds) * 1000) / (disk.syncs - earlier.syncs);
-}
-
-function diskFindings(now: Moment, before: Moment | undefined): Finding[] {
-  const findings: Finding[] = [];
-  const remedy = ['Find out what else uses it, or move the data to a faster one.'];
-  const slow = now.members.filter(({ id }) => (syncMsOf(id, now, before) ?? 0) >= slowDiskMs);
-  if (slow.length > 0) {
-    const tookMs = Math.max(...slow.map(({ id }) => syncMsOf(id, now, before) ?? 0));
-    const names = slow.map(({ name }) => name).join(', ');
-    findings.push({
-      level: 'risky',
-      text: `Slow disk: a write to the log takes ${Math.round(tookMs)} ms at ${names}.`,
-      remedy,
-    });
-  }
-  for (const { id, name } of now.members) {
-    const [disk, earlier] = [now.disks.get(id), before?.disks.get(id)];
-    const isStuck = disk !== undefined && earlier !== undefined && disk.syncs === earlier.syncs;
-    if (!isStuck || disk.waiting === 0 || earlier.waiting === 0) continue;
-    findings.push({
-      level: 'broken',
-      text: `${disk.waiting} writes wait at ${name}, and its disk completes none.`,
-      remedy,
-    });
-  }
-  return findings;
+/** What the process of each member uses. Nothing if no member tells. */
+function resourceLines(now: Moment, before: Moment | undefined): Line[] {
+  const size = (bytes = 0) => (bytes > 0 ? printBytes(bytes) : '–');
+  const rows = now.members.flatMap(({ id, name, vitals }) => {
+    if (vitals?.cpuSeconds === undefined) return [];
+    const earlier = memberIn(before, id)?.vitals?.cpuSeconds ?? Infinity;
+    const cores = ((vitals.cpuSeconds - earlier) * 1000) / (now.atMs - (before?.atMs ?? 0));
+    const cpu = cores >= 0 ? `${Math.round(cores * 100)}%` : '–';
+    const freeDisk = vitals.diskSizeBytes ? printBytes(vitals.diskAvailableBytes ?? 0) : '–';
+    return { text: row([name, cpu, size(vitals.residentBytes), size(vitals.memoryLimitBytes), freeDisk], resources) };
+  });
+  return rows.length === 0 ? [] : [{ text: '' }, headOf(resources), ...rows];
 }
 
 const findingLines = ({ level, text, remedy }: Finding): Line[] => [

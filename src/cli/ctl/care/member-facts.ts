@@ -6,6 +6,8 @@ import { idToHex } from '../../../base/ids.js';
 import { silentLogger } from '../../../base/logger.js';
 import type { Method } from '../../../base/message-table.js';
 import type { CallOptions } from '../../../client/caller.js';
+import type { RepairProgress } from '../../../diagnosis/repair.js';
+import type { Vitals } from '../../../diagnosis/vitals.js';
 import {
   type AlarmMember,
   AlarmType,
@@ -21,8 +23,9 @@ import { SecureDialing } from '../../../net/secure-dialing.js';
 import { listBehindProxy } from '../../../proxy/grpc/member-list.js';
 import { endpointsOf, securityOf } from '../connect.js';
 import { errorText, exitCode, Failure, isUnanswered } from '../failure.js';
-import { metricsOf } from '../metrics.js';
 import type { Session } from '../session.js';
+import type { Readings } from './readings.js';
+import { whyUnanswered } from './unanswered.js';
 
 export interface MemberFacts {
   readonly id: bigint;
@@ -40,6 +43,10 @@ export interface MemberFacts {
   readonly fault: string;
   /** The cluster that it belongs to, if it answers clients, or at least other members. */
   readonly clusterId: bigint | undefined;
+  /** `Measuring` adds these. */
+  readonly repair?: RepairProgress | undefined;
+  readonly vitals?: Vitals;
+  readonly readings?: Readings;
 }
 
 /** Any member tells who belongs to the cluster, also without a leader. They are ordered by name. */
@@ -64,18 +71,6 @@ export async function findMembers(session: Session, patienceMs: number): Promise
   );
   const endpoints = await endpointsOf(session);
   return longestList(session, endpoints.length === 1 ? [] : endpoints, patienceMs, first);
-}
-
-/** A Go member without a leader cannot check a password. Its metrics, which need none, tell that it runs. */
-async function whyUnanswered(session: Session, timeoutMs: number): Promise<string> {
-  const endpoints = await endpointsOf(session);
-  const metrics = await Promise.all(
-    endpoints.map((each) => metricsOf(session, each, timeoutMs).catch(() => undefined)),
-  );
-  const leaderless = endpoints.filter((_, i) => metrics[i]?.('etcd_server_has_leader') === 0);
-  if (leaderless.length === 0)
-    return `nobody answers at ${session.text('endpoints')}: start a member there, or name another with --endpoints`;
-  return `a member runs at ${leaderless.join(',')}, but has no leader, and tells nothing more without a quorum. Start the members that are missing. If their disks are lost, see docs/recovery.md`;
 }
 
 /** Asks again whom the members know that were found before. */

@@ -2,13 +2,15 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 import type { Member } from '../../../gen/api.js';
+import { raise } from '../../../host/signals.js';
 import type { Command } from '../../command-tree.js';
 import { interruption } from '../concurrency/interruption.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
-import { type Disk, diskOf } from './disk.js';
+import { ownCertificatesOf } from './expirations.js';
 import { frameOf, type Moment, painted } from './frame.js';
+import { Measuring } from './measuring.js';
 import { factsOf, findMembers, followMembers } from './member-facts.js';
 
 const intervalMs = 1_000;
@@ -43,6 +45,8 @@ export const topCommand: Command = {
 class View {
   readonly #session: Session;
   #members: readonly Member[];
+  readonly #measuring: Measuring;
+  #ownCertificates: Moment['ownCertificates'];
   readonly #heardMs = new Map<bigint, number>();
   /** The last minute. */
   readonly moments: Moment[] = [];
@@ -50,23 +54,18 @@ class View {
   constructor(session: Session, members: readonly Member[]) {
     this.#session = session;
     this.#members = members;
+    this.#measuring = new Measuring(session, intervalMs);
   }
 
   async look(): Promise<void> {
     const asked = this.#members;
     void this.#follow();
-    const disks = new Map<bigint, Disk>();
-    const [members] = await Promise.all([
-      factsOf(this.#session, asked, intervalMs),
-      ...asked.map(async ({ ID, clientURLs: [endpoint] }) => {
-        const disk = endpoint === undefined ? undefined : await diskOf(this.#session, endpoint, intervalMs);
-        if (disk !== undefined) disks.set(ID, disk);
-      }),
-    ]);
+    const members = await this.#measuring.all(await factsOf(this.#session, asked, intervalMs));
+    this.#ownCertificates ??= await ownCertificatesOf(this.#session);
     const atMs = performance.now();
     for (const { id, status } of members)
       if (status !== undefined || !this.#heardMs.has(id)) this.#heardMs.set(id, atMs);
-    this.moments.push({ atMs, members, disks, silentSinceMs: new Map(this.#heardMs) });
+    this.moments.push({ atMs, members, ownCertificates: this.#ownCertificates, silentSinceMs: new Map(this.#heardMs) });
     if (this.moments.length > momentsMax) this.moments.shift();
   }
 
@@ -83,7 +82,7 @@ async function live(session: Session, view: View): Promise<void> {
   if (keys.isTTY) {
     keys.setRawMode(true).on('data', (typed: Buffer) => {
       // In raw mode, Ctrl-C is a letter.
-      if (['q', '\u0003'].includes(typed.toString())) process.kill(process.pid, 'SIGINT');
+      if (['q', '\u0003'].includes(typed.toString())) raise('SIGINT');
     });
   }
   const draw = () => {

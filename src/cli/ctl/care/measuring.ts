@@ -1,0 +1,52 @@
+/** Adds to the status of members what no method of the API tells: their metrics, their repairs, and when their certificates expire. */
+import { performance } from 'node:perf_hooks';
+import { type Expirations, samplesIn, vitalsOf } from '../../../diagnosis/vitals.js';
+import { pageAt, repairAt } from '../metrics.js';
+import type { Session } from '../session.js';
+import { presentedExpirations } from './expirations.js';
+import type { MemberFacts } from './member-facts.js';
+import { readingsOf } from './readings.js';
+
+/** A member may log each handshake that it refuses, so `top` does not try one every second. */
+const handshakeEveryMs = 15_000;
+const silentMs = 500;
+
+export class Measuring {
+  readonly #session: Session;
+  readonly #timeoutMs: number;
+  readonly #presented = new Map<bigint, { readonly atMs: number; readonly found: Promise<Expirations> }>();
+
+  constructor(session: Session, timeoutMs: number) {
+    this.#session = session;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** A member without metrics, for example because they have a port of their own, is judged without them. */
+  all(members: readonly MemberFacts[]): Promise<readonly MemberFacts[]> {
+    return Promise.all(members.map((member) => this.#one(member)));
+  }
+
+  async #one(member: MemberFacts): Promise<MemberFacts> {
+    const { status, endpoint, fault } = member;
+    const repairNow = (timeoutMs = this.#timeoutMs) => repairAt(this.#session, endpoint, timeoutMs);
+    // A member that rebuilds its data answers only HTTP. Any other silent one has used up its time already.
+    const rebuilding = status === undefined ? await repairNow(fault === '' ? silentMs : undefined) : undefined;
+    if (rebuilding !== undefined || (status === undefined && fault === '')) return { ...member, repair: rebuilding };
+    const page = status && (await pageAt(this.#session, endpoint, '/metrics', this.#timeoutMs).catch(() => undefined));
+    const samplesOf = samplesIn(page ?? '');
+    const vitals = vitalsOf(samplesOf);
+    const isTold = Object.keys(vitals.certificates ?? {}).length > 0;
+    const certificates = isTold ? (vitals.certificates ?? {}) : await this.#handshakes(member);
+    const repair = vitals.repairing === 1 ? await repairNow() : undefined;
+    return { ...member, repair, vitals: { ...vitals, certificates }, ...(page && { readings: readingsOf(samplesOf) }) };
+  }
+
+  /** etcd has no metric for its certificates, and a member whose certificate has expired tells nothing. */
+  #handshakes({ id, endpoint, peerUrls: [peerUrl] }: MemberFacts): Promise<Expirations> {
+    const [atMs, known] = [performance.now(), this.#presented.get(id)];
+    if (known !== undefined && atMs - known.atMs < handshakeEveryMs) return known.found;
+    const found = presentedExpirations(this.#session, { client: endpoint, peer: peerUrl }, this.#timeoutMs);
+    this.#presented.set(id, { atMs, found });
+    return found;
+  }
+}

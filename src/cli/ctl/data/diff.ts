@@ -12,7 +12,7 @@ import { groups } from '../groups.js';
 import { revisionOf } from '../ids.js';
 import { keyRange } from '../kv/key-range.js';
 import { inSession, type Session } from '../session.js';
-import { briefText } from './plain-text.js';
+import { briefValue, fieldLines, showSecretsFlag } from './kubernetes.js';
 
 export const diffCommand: Command = {
   use: 'diff <revision> [revision]',
@@ -22,7 +22,7 @@ export const diffCommand: Command = {
 Like diff, it exits with 1 if there are changes.`,
   group: groups.keyValue,
   isOwn: true,
-  flags: [text('prefix', 'only keys that begin with this')],
+  flags: [text('prefix', 'only keys that begin with this'), showSecretsFlag],
   run: inSession(async (session) => {
     const [from, to] = session.args;
     if (from === undefined || session.args.length > 2) throw badArguments('diff needs one revision, or two');
@@ -34,12 +34,13 @@ Like diff, it exits with 1 if there are changes.`,
       changes++;
       if (old !== undefined) session.print(colored('red', `- ${lineOf(old)}`));
       if (young !== undefined) session.print(colored('green', `+ ${lineOf(young)}`));
+      session.print(fieldLines(old, young, session.isOn('show-secrets')));
     }
     if (changes > 0) throw new Failure('', exitCode.error);
   }),
 };
 
-const lineOf = ({ key, value }: KeyValue): string => `${visibleText(key)}  ${briefText(value)}\n`;
+const lineOf = (pair: KeyValue): string => `${visibleText(pair.key)}  ${briefValue(pair)}\n`;
 
 async function* pairsAt(session: Session, request: Init<RangeRequest>): Pairs {
   for await (const { kvs } of pagesOf(await session.channel(), request, {})) yield* kvs;

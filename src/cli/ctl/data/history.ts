@@ -9,7 +9,7 @@ import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
 import { inSession, type Session } from '../session.js';
 import { cancellationOf, ResponseWatch } from '../watch/response-watch.js';
-import { briefText } from './plain-text.js';
+import { briefValue, fieldLines, showSecretsFlag } from './kubernetes.js';
 
 /** A member does not answer questions about progress until it has sent all old events. */
 const askAgainMs = 50;
@@ -19,19 +19,20 @@ export const historyCommand: Command = {
   short: 'Prints every change of a key since the last compaction',
   group: groups.keyValue,
   isOwn: true,
-  flags: [on('prefix', 'all keys that begin with this one')],
+  flags: [on('prefix', 'all keys that begin with this one'), showSecretsFlag],
   run: inSession(async (session) => {
     const key = session.onlyArgument('history needs one key');
     if (session.format !== 'simple') throw badFeature(`${session.format} not supported as output format`);
     const isPrefix = session.isOn('prefix');
-    for await (const event of eventsOf(session, key, isPrefix)) session.print(eventLine(event, isPrefix));
+    for await (const event of eventsOf(session, key, isPrefix))
+      session.print([eventLine(event, isPrefix), fieldLines(event.prevKv, event.kv, session.isOn('show-secrets'))]);
   }),
 };
 
 /** `revision 12  config/a  {"port":1}`. */
 function eventLine({ type, kv }: Event, withKey: boolean): string {
   const key = kv === undefined || !withKey ? '' : `${visibleText(kv.key)}  `;
-  const value = kv === undefined || type === EventEventType.DELETE ? '(deleted)' : briefText(kv.value);
+  const value = kv === undefined || type === EventEventType.DELETE ? '(deleted)' : briefValue(kv);
   return `revision ${kv?.modRevision}  ${key}${value}\n`;
 }
 
@@ -40,7 +41,7 @@ async function* eventsOf(session: Session, key: string, isPrefix: boolean): Asyn
   const channel = await session.channel();
   let startRevision = 1;
   for (;;) {
-    const watch = new ResponseWatch(channel, { ...range, startRevision });
+    const watch = new ResponseWatch(channel, { ...range, startRevision, prevKv: true });
     const asking = setInterval(() => watch.requestProgress(), askAgainMs);
     try {
       const response = await watch.next();

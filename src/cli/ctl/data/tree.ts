@@ -12,7 +12,7 @@
 import { type Bytes, noBytes } from '../../../base/bytes.js';
 import { visibleText } from '../../../base/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
-import { briefText } from './plain-text.js';
+import { briefValue } from './kubernetes.js';
 
 const slash = 0x2f;
 
@@ -51,7 +51,7 @@ export function treeText(pairs: readonly KeyValue[], withValues: boolean): strin
 
 function labelOf({ pairs: [first], isFolder, start, end }: Item, withValues: boolean): string {
   const name = visibleText(first?.key.subarray(start, end) ?? noBytes);
-  const value = withValues && !isFolder ? briefText(first?.value ?? noBytes) : '';
+  const value = withValues && !isFolder && first !== undefined ? briefValue(first) : '';
   return value === '' ? name : `${name}  ${value}`;
 }
 

@@ -11,6 +11,7 @@ import {
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
 import { int, on, text } from '../../flags.js';
 import { consistencyFlag, isSerializable } from '../consistency.js';
+import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { treeText } from '../data/tree.js';
 import { badArguments, badFeature } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
@@ -52,6 +53,7 @@ const getFlags: readonly CommandFlag[] = [
   int('max-mod-rev', 'Maximum modification revision'),
   on('stream', 'Use the RangeStream RPC'),
   on('tree', 'Print keys as a tree, with the beginnings of their values'),
+  ...decodeFlags,
 ];
 
 export const getCommand: Command = {
@@ -61,6 +63,7 @@ export const getCommand: Command = {
   flags: getFlags,
   run: inSession(async (session) => {
     const request = getRequest(session.args, session.flags);
+    const style = pairStyleOf(session);
     const response = await (session.isOn('stream')
       ? streamedRange(session, request)
       : session.call(kvService.range, request));
@@ -70,7 +73,7 @@ export const getCommand: Command = {
     if (valueOnly && session.format !== 'simple')
       throw badArguments('print-value-only is only for `--write-out=simple`');
     if (session.isOn('tree')) session.show({ simple: () => treeText(response.kvs, !session.isOn('keys-only')) });
-    else session.show(shownRange(response, { isHex: session.isHex, valueOnly }));
+    else session.show(shownRange(response, { ...style, valueOnly }));
   }),
 };
 

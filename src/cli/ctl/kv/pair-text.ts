@@ -5,12 +5,15 @@ import type { Text } from '../output-text.js';
 export interface PairStyle {
   readonly isHex: boolean;
   readonly valueOnly?: boolean;
+  /** What is printed in place of the stored value. */
+  readonly decode?: (pair: KeyValue) => Text;
 }
 
 /** The key and the value, each on a line of its own. */
-export function pairText({ key, value }: KeyValue, { isHex, valueOnly = false }: PairStyle): Text {
+export function pairText(pair: KeyValue, { isHex, valueOnly = false, decode }: PairStyle): Text {
   const show = (bytes: Uint8Array): Text => [isHex ? hexText(bytes) : bytes, '\n'];
-  return valueOnly ? show(value) : [show(key), show(value)];
+  const value = decode === undefined ? show(pair.value) : [decode(pair), '\n'];
+  return valueOnly ? value : [show(pair.key), value];
 }
 
 /** `\x66\x6f`, which shells and most languages can read. */

@@ -7,6 +7,7 @@ import { readFlags } from '../../command-flags.js';
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
 import { int, on } from '../../flags.js';
 import { runChild } from '../child.js';
+import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { badArguments, errorText, exitCode, Failure, invalidInput } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
@@ -29,7 +30,7 @@ export const watchCommand: Command = {
   use: 'watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]',
   short: 'Watches events stream on keys or prefixes',
   group: groups.keyValue,
-  flags: watchFlags,
+  flags: [...watchFlags, ...decodeFlags],
   run: inSession(async (session) => {
     const ofEnvironment = keysOfEnvironment();
     if (session.isOn('interactive')) return converse(session, ofEnvironment);
@@ -54,11 +55,12 @@ async function begin(session: Session, { keys }: WatchArguments, flags: FlagValu
 /** Prints all that happens, until the server ends the watch. */
 async function follow(session: Session, watch: ResponseWatch, program: readonly string[]): Promise<void> {
   try {
+    const style = pairStyleOf(session);
     for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
       const { events, canceled, header } = response;
       if (canceled) session.output.err(`watch was canceled (${reasonOf(response)})\n`);
       else if (events.length === 0) session.print(`progress notify: ${header?.revision}\n`);
-      session.show(shownWatch(response, session));
+      session.show(shownWatch(response, style));
       if (program.length > 0) await runForEach(session, response, program);
     }
   } finally {

@@ -1,0 +1,61 @@
+/** How commands print the objects of Kubernetes. */
+import { type Bytes, text } from '../../../base/bytes.js';
+import { visibleText } from '../../../base/visible-text.js';
+import type { KeyValue } from '../../../gen/api.js';
+import { changedFields, readStored, type Stored, shownFields } from '../../../kubernetes/stored.js';
+import { jsonOf } from '../../../kubernetes/tree.js';
+import type { CommandFlag } from '../../command-tree.js';
+import { on } from '../../flags.js';
+import { badArguments } from '../failure.js';
+import type { PairStyle } from '../kv/pair-text.js';
+import type { Session } from '../session.js';
+import { briefText } from './plain-text.js';
+
+export const showSecretsFlag = on('show-secrets', 'Print the data of Kubernetes Secrets, which decoding hides');
+export const decodeFlags: readonly CommandFlag[] = [on('decode', 'Print Kubernetes objects as JSON'), showSecretsFlag];
+
+const storedIn = ({ key, value }: KeyValue) => readStored(text(key), value);
+
+/** The style of `get` and `watch`. Without `--decode`, values are printed as they are stored. */
+export function pairStyleOf(session: Session): PairStyle {
+  session.configure();
+  const { isHex, format } = session;
+  const secrets = session.isOn('show-secrets');
+  if (!session.isOn('decode') && !secrets) return { isHex };
+  // Another format would print a Secret that the user expects to be hidden.
+  if (isHex || format !== 'simple') throw badArguments('--decode is only for `--write-out=simple`, without --hex');
+  return { isHex, decode: (pair) => decodedValue(pair, secrets) };
+}
+
+function decodedValue(pair: KeyValue, secrets: boolean): string | Bytes {
+  const stored = storedIn(pair);
+  if (stored === undefined) return pair.value;
+  if (stored.state === 'object') return jsonOf(shownFields(stored, { secrets, managedFields: true }));
+  return summaryOf(stored, pair.value);
+}
+
+/** `Pod default/web (v1)`, or the beginning of any other value. */
+export function briefValue(pair: KeyValue): string {
+  const stored = storedIn(pair);
+  return stored === undefined ? briefText(pair.value) : visibleText(summaryOf(stored, pair.value));
+}
+
+function summaryOf(stored: Stored, { length }: Bytes): string {
+  switch (stored.state) {
+    case 'object':
+      return `${[stored.kind, stored.name].join(' ').trim()} (${stored.apiVersion})`;
+    case 'encrypted':
+      return `(encrypted by Kubernetes with ${stored.provider}, key ${stored.keyName}, ${length} bytes)`;
+    case 'malformed':
+      return `(${length} bytes that cannot be read as a Kubernetes object: ${stored.fault})`;
+  }
+}
+
+/** An indented line for each field that differs. Nothing unless both values are objects. */
+export function fieldLines(old: KeyValue | undefined, fresh: KeyValue | undefined, secrets: boolean): string {
+  const [before, after] = [old && storedIn(old), fresh && storedIn(fresh)];
+  if (before?.state !== 'object' || after?.state !== 'object') return '';
+  return changedFields(before, after, { secrets, managedFields: false })
+    .map(({ path, was = '(none)', is = '(none)' }) => `    ${visibleText(path)}: ${was} -> ${is}\n`)
+    .join('');
+}

@@ -1,0 +1,154 @@
+/**
+ * Decodes the objects that kube-apiserver stores as protobuf: an envelope with the API version and the kind, around a
+ * message of that kind. Names and types come from `messages.ts`. A field that is not known there is shown by its number,
+ * as `#7`, and its type is guessed.
+ */
+import { decoded, printDuration } from '../base/go-text.js';
+import { parseJson } from '../base/json.js';
+import { kinds, messages } from './messages.js';
+import { base64Of, depthMax, type Fields, integerOf, isFields, Malformed, type Tree } from './tree.js';
+import { type WireFields, type WireValue, wireFieldsOf } from './wire-fields.js';
+
+/** Throws `Malformed`. */
+export function decodeProtobuf(envelope: Uint8Array): Fields {
+  const outer = wireFieldsOf(envelope);
+  const type = wireFieldsOf(bytesIn(outer, 1));
+  const [apiVersion, kind] = [textOf(bytesIn(type, 1)), textOf(bytesIn(type, 2))];
+  const content = bytesIn(outer, 2);
+  const known = kinds.get(`${apiVersion} ${kind}`);
+  return { apiVersion, kind, ...(known === undefined ? unknownObject(content) : messageOf(known, content, 0)) };
+}
+
+/** Nearly all kinds begin with their metadata. */
+function unknownObject(content: Uint8Array): Fields {
+  return unlessMalformed(() => messageOf('Object', content, 0)) ?? messageOf('', content, 0);
+}
+
+function unlessMalformed<T>(decode: () => T): T | undefined {
+  try {
+    return decode();
+  } catch (cause) {
+    if (cause instanceof Malformed) return undefined;
+    throw cause;
+  }
+}
+
+interface Field {
+  /** Empty if its fields stand among those of the message around it. */
+  readonly name: string;
+  readonly shape: string;
+  readonly type: string;
+  readonly showsZero: boolean;
+}
+
+const parsedMessages = new Map<string, ReadonlyMap<number, Field>>();
+
+function fieldsOfMessage(name: string): ReadonlyMap<number, Field> {
+  const known = parsedMessages.get(name);
+  if (known !== undefined) return known;
+  const rows = [...(messages[name] ?? '').matchAll(/(\d+):([\w-]*):([[{]?)([\w.]+)(!?)/g)];
+  const fields = new Map(
+    rows.map(([, number, field = '', shape = '', type = '', zero]) => [
+      Number(number),
+      { name: field, shape, type, showsZero: zero === '!' },
+    ]),
+  );
+  parsedMessages.set(name, fields);
+  return fields;
+}
+
+function messageOf(name: string, bytes: Uint8Array, depth: number): Fields {
+  if (depth > depthMax) throw new Malformed('it is nested too deeply');
+  const known = fieldsOfMessage(name);
+  const entries = [...wireFieldsOf(bytes)].flatMap(([number, values]): (readonly [string, Tree])[] => {
+    const field = known.get(number);
+    if (field === undefined) {
+      const guesses = values.map((value) => guessed(value, depth + 1));
+      return [[`#${number}`, guesses.length === 1 ? (guesses[0] ?? null) : guesses]];
+    }
+    const value = fieldValue(field, values, depth + 1);
+    if (field.name === '' && isFields(value)) return Object.entries(value);
+    // Protobuf has most fields even if they are not set, where JSON leaves them out.
+    return value === null || (!value && !field.showsZero) ? [] : [[field.name, value]];
+  });
+  return Object.fromEntries(entries);
+}
+
+function fieldValue({ shape, type }: Field, values: readonly WireValue[], depth: number): Tree {
+  if (shape === '[') return values.map((value) => typed(type, value, depth));
+  if (shape !== '{') return typed(type, values.at(-1), depth);
+  const pairs = values.map((value) => wireFieldsOf(asBytes(value)));
+  return Object.fromEntries(pairs.map((pair) => [textOf(bytesIn(pair, 1)), typed(type, pair.get(2)?.at(-1), depth)]));
+}
+
+function typed(type: string, value: WireValue | undefined, depth: number): Tree {
+  if (type === 'int') return integerOf(asNumber(value));
+  if (type === 'bool') return asNumber(value) !== 0n;
+  if (type === 'string') return textOf(asBytes(value));
+  if (type === 'bytes') return base64Of(asBytes(value));
+  const special = specials[type];
+  return special === undefined ? messageOf(type, asBytes(value), depth) : special(wireFieldsOf(asBytes(value)));
+}
+
+/** Messages that JSON writes as something other than an object with their fields. */
+const specials: Readonly<Record<string, (fields: WireFields) => Tree>> = {
+  Time: (fields) => timeOf(fields, ''),
+  MicroTime: (fields) => timeOf(fields, `.${String(numberIn(fields, 2) / 1000n).padStart(6, '0')}`),
+  Duration: (fields) => printDuration(Number(numberIn(fields, 1)) / 1e6),
+  Quantity: (fields) => textOf(bytesIn(fields, 1)),
+  IntOrString: (fields) => (numberIn(fields, 1) === 0n ? integerOf(numberIn(fields, 2)) : textOf(bytesIn(fields, 3))),
+  Strings: (fields) => (fields.get(1) ?? []).map((value) => textOf(asBytes(value))),
+  Json: (fields) => {
+    const raw = bytesIn(fields, 1);
+    return (parseJson(textOf(raw)) as Tree | undefined) ?? base64Of(raw);
+  },
+};
+
+const daySeconds = 86_400;
+
+/** RFC 3339 in UTC. The core has no `Date`, so this counts days in eras of 400 years that begin with March. */
+function timeOf(fields: WireFields, fraction: string): string | null {
+  if (fields.size === 0) return null;
+  const seconds = Number(numberIn(fields, 1));
+  const days = Math.floor(seconds / daySeconds);
+  const era = Math.floor((days + 719_468) / 146_097);
+  const ofEra = days + 719_468 - era * 146_097;
+  const part = (count: number, length: number) => Math.floor(count / length);
+  const year = part(ofEra - part(ofEra, 1460) + part(ofEra, 36_524) - part(ofEra, 146_096), 365);
+  const ofYear = ofEra - (365 * year + part(year, 4) - part(year, 100));
+  const month = part(5 * ofYear + 2, 153);
+  const ofDay = seconds - days * daySeconds;
+  const two = (count: number) => String(count).padStart(2, '0');
+  const date = [
+    year + era * 400 + part(month, 10),
+    two(((month + 2) % 12) + 1),
+    two(ofYear - part(153 * month + 2, 5) + 1),
+  ];
+  return `${date.join('-')}T${[part(ofDay, 3600), part(ofDay, 60) % 60, ofDay % 60].map(two).join(':')}${fraction}Z`;
+}
+
+/** Text if it looks like text, else a message if it is one, else base64. */
+function guessed(value: WireValue, depth: number): Tree {
+  if (typeof value === 'bigint') return integerOf(value);
+  const text = decoded(value);
+  // A message that begins with field 1 begins with a line feed, so that is a sign of a message here.
+  const isText = text !== undefined && !/[^\P{Cc}\t\r\n]/u.test(text);
+  if (isText && !text.startsWith('\n')) return text;
+  return unlessMalformed(() => messageOf('', value, depth)) ?? (isText ? text : base64Of(value));
+}
+
+function asBytes(value: WireValue = new Uint8Array()): Uint8Array {
+  if (typeof value === 'bigint') throw new Malformed('a field has the wrong type');
+  return value;
+}
+
+function asNumber(value: WireValue = 0n): bigint {
+  if (typeof value !== 'bigint') throw new Malformed('a field has the wrong type');
+  return value;
+}
+
+const bytesIn = (fields: WireFields, number: number): Uint8Array => asBytes(fields.get(number)?.at(-1));
+const numberIn = (fields: WireFields, number: number): bigint => asNumber(fields.get(number)?.at(-1));
+
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+const textOf = (bytes: Uint8Array): string => decoder.decode(bytes);

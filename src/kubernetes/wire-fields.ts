@@ -1,0 +1,43 @@
+/** Splits a protobuf message into its fields, without knowing their types. */
+import { Malformed } from './tree.js';
+
+/** A number for varints and fixed-width fields, and bytes for all that have a length. */
+export type WireValue = bigint | Uint8Array;
+/** By field number, in the order of their first appearance. */
+export type WireFields = ReadonlyMap<number, readonly WireValue[]>;
+
+const wireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
+
+/** Throws `Malformed`. */
+export function wireFieldsOf(bytes: Uint8Array): WireFields {
+  let at = 0;
+  const take = (length: number) => {
+    if (length > bytes.length - at) throw new Malformed('it ends in the middle of a field');
+    at += length;
+    return bytes.subarray(at - length, at);
+  };
+  const varint = () => {
+    for (let [value, shift] = [0n, 0n]; shift < 70n; shift += 7n) {
+      const [byte = 0] = take(1);
+      value |= BigInt(byte & 0x7f) << shift;
+      if (byte < 0x80) return value;
+    }
+    throw new Malformed('a number is too long');
+  };
+  const valueOfType = (type: number): WireValue => {
+    if (type === wireType.varint) return BigInt.asIntN(64, varint());
+    if (type === wireType.bytes) return take(Number(varint()));
+    if (type !== wireType.fixed64 && type !== wireType.fixed32) throw new Malformed('a field has an unknown wire type');
+    return take(type === wireType.fixed64 ? 8 : 4).reduceRight((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
+  };
+  const fields = new Map<number, WireValue[]>();
+  while (at < bytes.length) {
+    const tag = varint();
+    const number = Number(tag >> 3n);
+    if (number === 0) throw new Malformed('a field has the number 0');
+    const values = fields.get(number) ?? [];
+    values.push(valueOfType(Number(tag & 7n)));
+    fields.set(number, values);
+  }
+  return fields;
+}

@@ -16,6 +16,9 @@ export const localLoginMethods: ReadonlySet<string> = new Set([
   '/etcdserverpb.Cluster/MemberList',
 ]);
 
+/** The routes from which the dashboard shows how the cluster is. */
+const localLoginRoutes: ReadonlySet<string> = new Set(['/quorate/cluster', '/quorate/events']);
+
 /** Beyond this, the session that was unused for longest ends. */
 const sessionsMax = 1000;
 const tokenDigits = 32;
@@ -54,9 +57,9 @@ export class LocalLogins {
     return token;
   }
 
-  /** Undefined unless the call has a valid local token, and a method that accepts one. */
+  /** Undefined unless the call has a valid local token, and a method or route that accepts one. */
   callerOf(call: Credentials & { readonly path: string }): Caller | undefined {
-    if (!localLoginMethods.has(call.path)) return undefined;
+    if (!localLoginMethods.has(call.path) && !localLoginRoutes.has(call.path)) return undefined;
     const token = call.metadata('token') ?? '';
     const session = this.#sessions.get(token);
     if (session === undefined) return undefined;

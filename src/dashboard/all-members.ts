@@ -55,7 +55,7 @@ export function askAll(
     else {
       peers.ask(id, request, (answer) => {
         const json = jsonIn(answer);
-        answered(id, answer === undefined ? 'silent' : json === undefined ? 'withoutFigures' : 'answers', json);
+        answered(id, json !== undefined ? 'answers' : isUnavailable(answer) ? 'silent' : 'withoutFigures', json);
       });
     }
   }
@@ -64,6 +64,8 @@ export function askAll(
 /** The answers as a list of members, each with its own under `name`. */
 export const membersJson = (answers: readonly Answered[], name: string): string =>
   `[${answers.map(({ known, json }) => `${jsonText(known).slice(0, -1)},"${name}":${json}}`).join()}]`;
+
+const isUnavailable = (answer: PeerAnswer | undefined): boolean => answer === undefined || answer.status === 503;
 
 /** The text of an answer, if it is one. It is passed on as it is, so it must be JSON. */
 function jsonIn(answer: PeerAnswer | undefined): string | undefined {

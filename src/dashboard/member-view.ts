@@ -3,8 +3,10 @@
 import { idToHex, noMember } from '../base/ids.js';
 import { productVersion } from '../base/version.js';
 import { keptVersion } from '../cluster/version.js';
+import { repairIn } from '../diagnosis/repair.js';
 import type { Assembled } from '../member/assembly.js';
 import { keeperLease, storeLease } from '../v2/keeping.js';
+import type { Instruments } from './cluster-view.js';
 import { minutesKept, type Recorder, secondsKept } from './recorder.js';
 import type { SampleSeries } from './samples.js';
 import { type Follower, longPeriods, type Row, type Series, type View } from './views.js';
@@ -27,12 +29,13 @@ export function wantedOf(query: string): Wanted {
   return { seconds: count('seconds', secondsKept), minutes: count('minutes', minutesKept), period };
 }
 
-export function memberView(assembled: Assembled, recorder: Recorder, wanted: Wanted): View {
+export function memberView(assembled: Assembled, { recorder, vitalsReader }: Instruments, wanted: Wanted): View {
   const { member, store, hub, leases, members, options } = assembled;
   const { quotaBytes } = options;
   const internal = [storeLease, ...members.list().map(({ id }) => keeperLease(id))];
   const kept = keptVersion(members.version, members.downgrade);
   const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === wanted.period);
+  const { vitals, cpuCores } = vitalsReader.read(member.nowMs());
   return {
     program: `quorate ${productVersion}`,
     leader: member.leader === noMember ? null : idToHex(member.leader),
@@ -47,6 +50,10 @@ export function memberView(assembled: Assembled, recorder: Recorder, wanted: Wan
     inUseBytes: store.values.sizeInUseBytes(),
     quotaBytes: Number.isFinite(quotaBytes) ? quotaBytes : null,
     ...(kept !== undefined && { keptVersion: kept }),
+    ...(members.downgrade.enabled && { downgradeTo: members.downgrade.targetVersion }),
+    repair: repairIn({ repair: assembled.repair.status }),
+    vitals,
+    cpuCores: rounded(cpuCores ?? Number.NaN),
     followers: followersOf(assembled, recorder),
     seconds: seriesJson(recorder.seconds.newest(wanted.seconds)),
     minutes: seriesJson(recorder.minutes.newest(wanted.minutes)),

@@ -2,9 +2,11 @@
 // web page that a user did not mean to ask.
 import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
+import { LocalLogins } from '../auth/local-logins.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import { Chores } from '../base/chores.js';
 import { forSeeds } from '../base/seeds.js';
+import { samplesIn } from '../diagnosis/vitals.js';
 import { Permission_Type as Type } from '../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease } from '../gen/etcdserverpb/rpc_pb.js';
 import { hashKvHandler } from '../http/hash-kv-peers.js';
@@ -18,7 +20,8 @@ import { DataComparison } from './data-comparison.js';
 import { Recorder } from './recorder.js';
 import { peerViewRoutes, viewRoutes } from './routes.js';
 import { SlowRequests } from './slow-requests.js';
-import type { ClusterEvent, KeyChange, KeyHistory } from './views.js';
+import type { ClusterEvent, KeyChange, KeyHistory, View } from './views.js';
+import { VitalsReader } from './vitals-reader.js';
 
 const rules = { cors: ['*'], hostWhitelist: ['*'] };
 
@@ -26,6 +29,7 @@ const rules = { cors: ['*'], hostWhitelist: ['*'] };
 function served(count: number) {
   const chores = new Chores();
   const servers = new FewServers(count);
+  const localLoginsOf: LocalLogins[] = [];
   const routes = new Map(
     servers.members.map(({ id, parts }) => {
       const recorder = new Recorder(parts, () => 1_700_000_000_000 + servers.nowMs);
@@ -35,7 +39,11 @@ function served(count: number) {
       const slowRequests = new SlowRequests(() => servers.nowMs);
       slowRequests.add({ operation: 'put', details: [['key', 'a']], tookMs: 120, steps: [] });
       const settings = [{ flag: 'name', value: `m${id}`, origin: '--name', about: '' }];
-      const instruments = { recorder, comparison, slowRequests, settings, chores };
+      const vitalsReader = new VitalsReader(() => samplesIn(`process_cpu_seconds_total ${servers.nowMs / 4000}`));
+      const logins = { book: parts.auth, lifetimeMs: 300_000, nowMs: () => servers.nowMs, random: () => Number(id) };
+      const localLogins = new LocalLogins(logins);
+      localLoginsOf.push(localLogins);
+      const instruments = { recorder, comparison, slowRequests, settings, chores, vitalsReader, localLogins };
       const all = [
         ...viewRoutes(parts, instruments, rules),
         ...peerViewRoutes(parts, instruments),
@@ -69,7 +77,7 @@ function served(count: number) {
     }, target);
     return found as NonNullable<typeof found>;
   };
-  return { servers, get };
+  return { servers, get, localLoginsOf };
 }
 
 function connect(servers: FewServers, from: bigint, to: bigint): void {
@@ -383,4 +391,45 @@ test('compactions and new leaders are events', () => {
       .events.map(({ kind }: ClusterEvent) => kind);
   deepEqual(kinds(old), ['leaderless', 'compacted']);
   equal(kinds((old % 3) + 1)[0], 'leads');
+});
+
+test('each member tells its vitals, and the CPU that it has used since the question before', () => {
+  const { servers, get } = served(2);
+  const cores = () =>
+    get(1, '/quorate/cluster')
+      .json()
+      .members.map(({ view }: { view: View }) => view.cpuCores);
+  deepEqual(cores(), [null, null]);
+  servers.pass(1000);
+  deepEqual(cores(), [0.25, 0.25]);
+});
+
+test('a login without a quorum shows the cluster at its own member, and no keys', () => {
+  const { servers, get, localLoginsOf } = served(2);
+  servers.enableAuth('ada');
+  servers.pass(500);
+  servers.isolate(1);
+  const as = (name: string) => ({ headers: { authorization: localLoginsOf[0]?.issue(name) } });
+  const { user, isRoot, login } = get(1, '/quorate/cluster', as('ada')).json().access;
+  deepEqual([user, isRoot, login], ['ada', false, 'local']);
+  equal(get(1, '/quorate/cluster', as('root')).json().access.isRoot, true);
+  equal(get(1, '/quorate/events', as('ada')).status, 200);
+  for (const name of ['keys', 'size', 'history?key=a', 'locks', 'slow', 'configuration', 'member/slow'])
+    equal(get(1, `/quorate/${name}`, as('root')).status, 401, name);
+  equal(get(2, '/quorate/cluster', as('root')).status, 401);
+});
+
+test('a member that rebuilds its data is shown with its progress', () => {
+  const { servers, get } = served(2);
+  const repair = { phase: 'receiving', detail: 'from m1', receivedBytes: 5 };
+  servers.answer = (_, { path }, answered) =>
+    answered(
+      path === '/quorate/repair'
+        ? { status: 200, body: utf8(JSON.stringify({ repair })) }
+        : { status: 503, body: noBytes },
+    );
+  get(1, '/quorate/cluster');
+  servers.pass(1000);
+  const [, other] = get(1, '/quorate/cluster').json().members;
+  deepEqual([other.state, other.repair], ['silent', repair]);
 });

@@ -2,24 +2,13 @@
  * The endpoints below `/quorate/`, for the page and for everybody else. They only read, and each caller sees what its
  * user may see. `docs/http-api.md` describes them.
  */
-import type { Caller } from '../auth/caller.js';
-import type { KeyRange } from '../auth/key-range.js';
 import { type JsonOut, jsonText } from '../base/json.js';
 import type { AccessRules } from '../http/access.js';
-import {
-  errorResponse,
-  type Handler,
-  type HttpRequest,
-  type HttpResponse,
-  jsonResponse,
-  type Respond,
-} from '../http/message.js';
-import { credentialsOf } from '../http/root-refusal.js';
+import { errorResponse, type Handler, type HttpResponse, jsonResponse } from '../http/message.js';
 import { onlyGet } from '../http/router.js';
 import type { Assembled } from '../member/assembly.js';
-import { type ErrorName, errors } from '../wire/errors.js';
+import { accessOf, forUsers } from './admission.js';
 import { askAll, membersJson } from './all-members.js';
-import { foreignPage } from './browsers.js';
 import { ClusterViews, type Instruments, memberPath } from './cluster-view.js';
 import { folderView } from './folder-view.js';
 import { historyView } from './history-view.js';
@@ -39,13 +28,11 @@ const told: Readonly<Record<string, (instruments: Instruments) => JsonOut>> = {
 
 const keyViews = { keys: folderView, size: sizeView, history: historyView, locks: locksView };
 
-const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
-
 /** For other members. */
 export function peerViewRoutes(assembled: Assembled, instruments: Instruments): readonly HttpRoute[] {
   const { guard } = assembled;
-  const forRoot = forUsers(assembled, peerRules, (caller) => guard.root(caller) ?? []);
-  const view = (query: string) => jsonText(memberView(assembled, instruments.recorder, wantedOf(query)));
+  const forRoot = forUsers(assembled, 'peers', (caller) => guard.root(caller) ?? []);
+  const view = (query: string) => jsonText(memberView(assembled, instruments, wantedOf(query)));
   return [
     [memberPath, onlyGet(({ query }, respond) => respond(jsonResponse(view(query))))],
     ...Object.entries(told).map(
@@ -59,14 +46,18 @@ export function peerViewRoutes(assembled: Assembled, instruments: Instruments): 
 
 export function viewRoutes(assembled: Assembled, instruments: Instruments, rules: AccessRules): readonly HttpRoute[] {
   const { store, leases, restoring, member, guard } = assembled;
-  const { chores, recorder } = instruments;
+  const { chores, recorder, localLogins, settings } = instruments;
   const clusterViews = new ClusterViews(assembled, instruments);
-  const forReaders = forUsers(assembled, rules, (caller) => guard.readable(caller));
-  const forRoot = forUsers(assembled, rules, (caller) => guard.root(caller) ?? []);
+  const port = { rules, localLogins };
+  const forReaders = forUsers(assembled, port, (caller) => guard.readable(caller));
+  const forRoot = forUsers(assembled, port, (caller) => guard.root(caller) ?? []);
   return [
     [
       '/quorate/cluster',
-      forReaders(({ query }, respond) => clusterViews.get(query, (json) => respond(viewResponse(json)))),
+      forReaders((request, respond, { caller, login }) => {
+        const access = jsonText(accessOf({ guard, settings }, request, { caller, login }));
+        clusterViews.get(request.query, (json) => respond(viewResponse(`{"access":${access},${json.slice(1)}`)));
+      }),
     ],
     [
       '/quorate/events',
@@ -75,7 +66,7 @@ export function viewRoutes(assembled: Assembled, instruments: Instruments, rules
     ...Object.entries(keyViews).map(
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
-        forReaders(({ query }, respond, readable) => {
+        forReaders(({ query }, respond, { readable }) => {
           if (restoring.active) return respond(busyRestoring);
           const asked = new Query(query);
           if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));
@@ -102,36 +93,6 @@ export function viewRoutes(assembled: Assembled, instruments: Instruments, rules
     ),
   ];
 }
-
-type UserHandler = (request: HttpRequest, respond: Respond, readable: readonly KeyRange[]) => void;
-/** The keys that a caller may read, or why it may not ask. */
-type Allow = (caller: Caller) => readonly KeyRange[] | ErrorName;
-
-/** Handles requests of users, or of everybody while there are none. */
-function forUsers({ guard, member, members }: Assembled, rules: AccessRules, allow: Allow) {
-  return (handle: UserHandler): Handler =>
-    onlyGet((request, respond) => {
-      const clientUrls = members.list().flatMap((each) => (rules === peerRules ? each.peerUrls : each.clientUrls));
-      const foreign = foreignPage(request, { rules, hasUsers: !guard.isOpen, clientUrls });
-      if (foreign !== undefined) return respond(errorResponse(403, foreign));
-      // A browser presents its certificate whichever page asks, so it names no user here, nor in the JSON gateway.
-      const credentials = credentialsOf({ ...request, commonName: undefined });
-      const answer = () => {
-        const caller = guard.identify(credentials);
-        const readable = typeof caller === 'string' ? caller : allow(caller);
-        if (typeof readable === 'string') return respond(refusalOf(readable));
-        const { isOpen, revision } = guard;
-        // A search takes many turns. If permissions have changed meanwhile, it begins again with the new ones.
-        const isCurrent = () => guard.isOpen || (!isOpen && guard.revision === revision);
-        handle(request, (response) => (isCurrent() ? respond(response) : answer()), readable);
-      };
-      // This member may not have applied the user's login yet.
-      if (guard.loginEntry(credentials) <= member.applied) answer();
-      else member.readIndex({ confirmed: answer, failed: (error) => respond(errorResponse(503, errors[error].text)) });
-    });
-}
-
-const refusalOf = (error: ErrorName) => errorResponse(error === 'permissionDenied' ? 403 : 401, errors[error].text);
 
 const busyRestoring = errorResponse(503, 'this member is replacing its data with a snapshot');
 

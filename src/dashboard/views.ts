@@ -1,4 +1,6 @@
 /** The JSON of `/quorate/cluster`: members write it, and the page in `/dashboard` reads it. */
+import type { RepairProgress } from '../diagnosis/repair.js';
+import type { Vitals } from '../diagnosis/vitals.js';
 
 /** What a member records each second. Rates are per second, times in milliseconds. */
 export const recorded = [
@@ -57,6 +59,14 @@ export type View = {
   readonly quotaBytes: number | null;
   /** The version of an older etcd, such as `3.5`, while members can still go back to it. */
   readonly keptVersion?: string;
+  /** The version that a downgrade leads to, while there is one. */
+  readonly downgradeTo?: string;
+  /** Figures of its metrics. Members of earlier releases tell none. */
+  readonly vitals?: Vitals;
+  /** While it catches up after a repair. */
+  readonly repair?: RepairProgress | undefined;
+  /** The CPU that its process used in the last seconds. Null at the first question. */
+  readonly cpuCores?: number | null;
   /** Only a leader knows how far the others are. */
   readonly followers: readonly Follower[];
   readonly seconds: Series<Figure>;
@@ -75,6 +85,8 @@ export type Member = {
   readonly state: 'answers' | 'silent' | 'withoutFigures';
   /** A silent member that is connected may only be busy. */
   readonly isConnected: boolean;
+  /** Of a member that is silent because it rebuilds its data. */
+  readonly repair?: RepairProgress;
   readonly view: View | null;
 };
 
@@ -102,7 +114,22 @@ export type Told<T> = { readonly members: readonly (Omit<Member, 'view'> & { rea
 /** Hashes of the members' data at one revision, by member. */
 export type Compared = { readonly revision: number; readonly hashes: Readonly<Record<string, number>> };
 
+/** Who is asking, and how. */
+export type Access = {
+  /** Empty while there are no users. */
+  readonly user: string;
+  /** True for everybody while there are no users. */
+  readonly isRoot: boolean;
+  /** `local`: this member alone has checked the password, so the token opens no keys. */
+  readonly login: 'none' | 'token' | 'certificate' | 'local';
+  /** Whether clients must present a certificate. */
+  readonly needsCertificate: boolean;
+  /** False if this port serves only HTTP, so that commands need another. */
+  readonly servesGrpc: boolean;
+};
+
 export type Cluster = {
+  readonly access: Access;
   readonly clusterId: string;
   readonly seenFrom: string;
   readonly hasUsers: boolean;

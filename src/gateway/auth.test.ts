@@ -1,6 +1,6 @@
 // Proves: every path refuses exactly the callers that the same method refuses over gRPC. Tokens come from headers, and
 // a certificate makes nobody a user here.
-import { deepEqual, equal, notEqual } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromJson, type JsonValue } from '@bufbuild/protobuf';
 import { methodDemands } from '../auth/demands.js';
@@ -103,6 +103,30 @@ test('a certificate makes nobody a user', () => {
   const nameless = client.open('/v3/kv/range', {}, { commonName: '', secure: true }).say({ key }).finish();
   servers.pass(100);
   equal(nameless.json.message, 'etcdserver: user name is empty');
+});
+
+test('a certificate names the user of the dashboard, unless another page or a proxy asks', () => {
+  const { servers, client } = secured();
+  const page = { 'quorate-dashboard': '1', accept: '*/*', 'sec-fetch-site': 'same-origin' };
+  const answer = (commonName: string, headers: Record<string, string>) => {
+    const call = client.open('/v3/kv/range', headers, { commonName, secure: true }).say({ key }).finish();
+    servers.until(() => call.ended, 'the answer');
+    return call.status === 200 ? call.json.count : call.body;
+  };
+  equal(answer('root', page), '1');
+  match(answer('bob', page), /permission denied/);
+  match(answer('root', { ...page, authorization: servers.login(1, 'bob') }), /permission denied/);
+  for (const site of ['same-site', 'cross-site']) match(answer('root', { ...page, 'sec-fetch-site': site }), /ignored/);
+  match(answer('root', { ...page, 'x-forwarded-for': '10.0.0.1' }), /user name is empty/);
+});
+
+test('a login that one member has checked tells its status, and no keys', () => {
+  const { client } = secured();
+  const logIn = (password: string) => client.post('/v3/auth/authenticate-locally', { name: 'root', password });
+  match(logIn('wrong').body, /authentication failed/);
+  const headers = { 'grpc-metadata-token': logIn('root').json.token };
+  equal(client.post('/v3/maintenance/status', {}, headers).status, 200);
+  equal(client.post('/v3/kv/range', { key, serializable: true }, headers).status, 401);
 });
 
 test('without users, certificates do not matter', () => {

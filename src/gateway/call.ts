@@ -71,9 +71,8 @@ export class GatewayCall implements Call {
     this.#head.client = client;
   }
 
-  /** A certificate names no user here. Clients that would expect it to are refused: see `http/access.ts`. */
-  get commonName(): undefined {
-    return undefined;
+  get commonName(): string | undefined {
+    return this.#head.commonName;
   }
 
   get writable(): boolean {
@@ -81,6 +80,8 @@ export class GatewayCall implements Call {
   }
 
   metadata(name: string): string | undefined {
+    // The guard takes this for the sign of a gateway that calls with a certificate of its own.
+    if (name === 'grpcgateway-accept' && this.commonName !== undefined) return undefined;
     return metadataOf(this.#exchange.head.headers, name);
   }
 

@@ -7,21 +7,23 @@
  * back. So both pass the same checks, and there is no second connection as in etcd.
  */
 import type { DescMethod } from '@bufbuild/protobuf';
+import { localLoginPath } from '../auth/local-logins.js';
 import { bodiless, type Exchange, type Receiver, type Serve } from '../http/exchange.js';
 import { errorResponse } from '../http/message.js';
+import { isOfPage } from '../http/page-requests.js';
 import { type ApiError, errors } from '../wire/errors.js';
 import { grpcCode, type Services } from '../wire/grpc/service.js';
 import { Endpoint, type GatewayOptions, GatewayState } from './endpoint.js';
 import { GatewayHead } from './head.js';
 import { metadataFault } from './metadata.js';
 import { OneRequest } from './one-request.js';
-import { gatewayPaths } from './paths.js';
+import { gatewayPaths, ownPaths } from './paths.js';
 import { refuse } from './refusal.js';
 import { RequestStream } from './request-stream.js';
 import { asksForWebSocket } from './web-socket/handshake.js';
 import { overWebSocket } from './web-socket/web-socket.js';
 
-/** A client that is known by its certificate over gRPC would be nobody here, so it is told. */
+/** A client that is known by its certificate over gRPC would be nobody here, so it is told. The dashboard is known. */
 const nameText = 'CommonName of client sending a request against gateway will be ignored and not used as expected';
 const ignoredName = bodiless((_, respond) => respond(errorResponse(400, nameText)));
 
@@ -35,12 +37,14 @@ export class Gateway {
   constructor(methods: Services, options: GatewayOptions) {
     this.#state = new GatewayState(methods, options);
     const endpointOf = ([path, method]: [string, DescMethod]) => [path, new Endpoint(method, this.#state)] as const;
-    this.#endpoints = new Map(Object.entries(gatewayPaths).map(endpointOf));
+    const own = methods.has(localLoginPath) ? Object.entries(ownPaths) : [];
+    this.#endpoints = new Map([...Object.entries(gatewayPaths), ...own].map(endpointOf));
   }
 
   readonly serve: Serve = (exchange) => {
     const { headers, commonName = '' } = exchange.head;
-    if (commonName !== '' && !this.#state.options.guard.isOpen) return ignoredName(exchange);
+    if (commonName !== '' && !this.#state.options.guard.isOpen && !isOfPage(exchange.head))
+      return ignoredName(exchange);
     return asksForWebSocket(headers) ? overWebSocket(exchange, this.#call) : this.#call(exchange);
   };
 
@@ -51,7 +55,7 @@ export class Gateway {
     if (method !== 'POST') return refused(exchange, wrongMethod);
     const fault = metadataFault(headers);
     if (fault !== undefined) return refused(exchange, { code: grpcCode.invalidArgument, text: fault });
-    const head = new GatewayHead(endpoint, headers);
+    const head = new GatewayHead(endpoint, exchange.head);
     if (endpoint.method.kind === 'bidi') return new RequestStream(exchange, head);
     // A client with a certificate may be refused later, when users are enabled.
     if (commonName === '') exchange.keep((next) => new OneRequest(next, head));

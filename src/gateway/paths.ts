@@ -65,6 +65,15 @@ export const gatewayPaths: Readonly<Record<string, DescMethod>> = {
   '/v3/election/resign': Election.method.resign,
 };
 
+/** What only a Quorate member has. */
+export const ownPaths: Readonly<Record<string, DescMethod>> = {
+  '/v3/auth/authenticate-locally': {
+    ...Auth.method.authenticate,
+    parent: { ...Auth, typeName: 'quorate.Auth' },
+    name: 'AuthenticateLocally',
+  },
+};
+
 /** The path of a gRPC method: `/etcdserverpb.KV/Put`. */
 export function methodPathOf({ parent, name }: DescMethod): string {
   return `/${parent.typeName}/${name}`;

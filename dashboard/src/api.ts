@@ -1,6 +1,7 @@
 /** Requests to the member that serves this page, and to no other host. */
+import { pageHeader } from '../../src/http/page-requests';
 import { Refused } from './refused';
-import { mustLogIn, token, user } from './session';
+import { mustLogIn, token, user, wantsLogin } from './session';
 
 /** The page is at `.../ui/`, perhaps below the path of a proxy. The API is beside it. */
 const base = new URL('../', location.href.replace(/[?#].*/, ''));
@@ -10,13 +11,14 @@ export async function ask<Answer>(path: string, body?: unknown, signal?: AbortSi
   return (await response.json()) as Answer;
 }
 
-export async function send(path: string, body?: unknown, signal?: AbortSignal): Promise<Response> {
+export async function send(path: string, body?: unknown, signal?: AbortSignal, more = {}): Promise<Response> {
   const sent = token.value;
   const response = await fetch(new URL(path, base), {
     method: body === undefined ? 'GET' : 'POST',
-    headers: sent === '' ? {} : { Authorization: sent },
+    headers: { [pageHeader]: '1', ...(sent !== '' && { Authorization: sent }), ...more },
     body: body === undefined ? null : JSON.stringify(body),
-    credentials: 'omit',
+    // With 'omit', a browser would present no client certificate.
+    credentials: 'same-origin',
     cache: 'no-store',
     signal: signal ?? null,
   });
@@ -24,8 +26,12 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal): 
   const reason = reasonIn(await response.text());
   // Somebody may have logged in since this request was sent.
   const isOld = sent !== token.value;
-  if (!isOld && /invalid auth token|user name is empty|revision of auth store is old/.test(reason))
-    mustLogIn.value = true;
+  // Every user may see the cluster, so this certificate names none.
+  const isStranger = path.startsWith('quorate/cluster') && reason.includes('permission denied');
+  const isEnded = /invalid auth token|user name is empty|revision of auth store is old/.test(reason);
+  // A login without a quorum is refused for most things, and has not ended because of that.
+  const isLimited = sent.startsWith('local-') && !path.startsWith('quorate/cluster');
+  if (!isOld && (isStranger || (isEnded && !isLimited))) mustLogIn.value = true;
   throw new Refused(reason);
 }
 
@@ -56,12 +62,27 @@ function reasonIn(text: string): string {
   }
 }
 
+/** A leader that has lost its quorum takes seconds to notice. A busy cluster gets this long to answer. */
+const usualLogin = { 'Grpc-Metadata-Hasleader': 'true', 'Grpc-Timeout': '4S' };
+const withoutQuorum = /no leader|timed out|deadline exceeded|leader changed|not supported for learner/;
+
+/** A login is an entry of the log. If the cluster cannot write one, the member checks the password by itself. */
+async function tokenFor(account: { readonly name: string; readonly password: string }): Promise<string> {
+  const response = await send('v3/auth/authenticate', account, undefined, usualLogin).catch((cause) => {
+    if (cause instanceof Refused && withoutQuorum.test(cause.message))
+      return send('v3/auth/authenticate-locally', account);
+    throw cause;
+  });
+  return ((await response.json()) as { token: string }).token;
+}
+
 export async function logIn(name: string, password: string): Promise<void> {
-  const answer = await ask<{ token: string }>('v3/auth/authenticate', { name, password });
-  const isOther = user.value !== '' && user.value !== name;
-  token.value = answer.token;
+  const found = await tokenFor({ name, password });
+  const isOther = user.value === '' ? wantsLogin.value : user.value !== name;
+  token.value = found;
   user.value = name;
   // What the user before has seen must not stay in the page.
   if (isOther) location.reload();
   mustLogIn.value = false;
+  wantsLogin.value = false;
 }

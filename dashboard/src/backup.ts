@@ -1,4 +1,4 @@
-/** Downloads a snapshot: the same file as `etcdctl snapshot save` writes. */
+/** Downloads a snapshot: the same file as `quoratectl snapshot save` writes. */
 import { resultsIn, send } from './api';
 import { fromBase64 } from './bytes';
 import { download } from './download';
@@ -13,7 +13,7 @@ const hashBytes = 32;
 export const backup = (): Asked => ({
   title: t('Download a snapshot?'),
   cost: t('It holds all values, and the hashes of all passwords. Keep it as safe as the cluster.'),
-  command: 'etcdctl snapshot save backup.db',
+  command: 'quoratectl snapshot save backup.db',
   label: t('Download snapshot'),
   run: (_, running) => save(running),
 });

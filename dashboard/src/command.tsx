@@ -1,4 +1,6 @@
 import { useState } from 'preact/hooks';
+import { connection } from './access';
+import { completed } from './connection';
 import { t } from './texts';
 
 const thanksMs = 1500;
@@ -22,14 +24,29 @@ export function CopyButton({ text, kind = '' }: { text: string; kind?: string })
   );
 }
 
-/** A command line to copy. */
+/** A command line to copy. Each `quoratectl` in it gets the flags for this member and this user. */
 export function Command({ text }: { text: string }) {
   // A shell would cut the word there, and so name another key.
   if (/\$'[^']*\\x00/.test(text)) return <p class="quiet">{t('No shell can pass on a key with a zero byte.')}</p>;
+  const pieces = completed(text, connection.value);
   return (
     <div class="command">
-      <code>{text}</code>
-      <CopyButton text={text} />
+      <code>
+        {pieces.map((piece, at) => (
+          <span key={at} class={piece.isAdded ? 'added' : undefined}>
+            {piece.text.split(/(?<= )(--\S+)/).map((part, i) =>
+              i % 2 === 0 ? (
+                part
+              ) : (
+                <span key={i} class="word">
+                  {part}
+                </span>
+              ),
+            )}
+          </span>
+        ))}
+      </code>
+      <CopyButton text={pieces.map((piece) => piece.text).join('')} />
     </div>
   );
 }

@@ -2,12 +2,12 @@
 import { computed } from '@preact/signals';
 import { cluster, leader } from './cluster';
 import { lastOf, newestSecond } from './tapes';
-import type { Verdict } from './troubles/trouble';
-import { verdictOf } from './verdict';
+import { lacksQuorum } from './troubles/quorum';
+import { type Judgement, verdictOf } from './verdict';
 
 let ledAtMs = Date.now();
 
-export const verdict = computed<Verdict | undefined>(() => {
+export const verdict = computed<Judgement | undefined>(() => {
   if (cluster.value === undefined || newestSecond.value === 0) return undefined;
   if (leader.value !== undefined) ledAtMs = Date.now();
   return verdictOf({
@@ -17,6 +17,10 @@ export const verdict = computed<Verdict | undefined>(() => {
     leaderlessSeconds: (Date.now() - ledAtMs) / 1000,
   });
 });
+
+export const hasQuorum = computed(
+  () => cluster.value === undefined || !lacksQuorum({ cluster: cluster.value, leader: leader.value }),
+);
 
 function latencyNow() {
   const id = leader.value?.id;

@@ -1,4 +1,5 @@
 /** Figures as people read them. */
+import { durationParts } from '../../src/diagnosis/advice';
 import { t } from './texts';
 
 const none = '–';
@@ -34,10 +35,8 @@ export function sizeParts(value: number): readonly [figure: string, unit: string
 export const size = (value: number): string => sizeParts(value).join(' ');
 
 export function duration(seconds: number): string {
-  if (seconds < 90) return t('{n} s', { n: Math.max(0, Math.round(seconds)) });
-  if (seconds < 5400) return t('{n} min', { n: Math.round(seconds / 60) });
-  if (seconds < 129_600) return t('{n} h', { n: Math.round(seconds / 3600) });
-  return t('{n} days', { n: Math.round(seconds / 86_400) });
+  const [n, unit] = durationParts(seconds);
+  return t(`{n} ${unit}`, { n });
 }
 
 export const clock = (seconds: number): string => new Date(seconds * 1000).toTimeString().slice(0, 8);

@@ -1,26 +1,9 @@
 // Proves: a forecast follows steady growth, and stays silent where the figures do not support one.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forecastOf, fullSoonIn } from './forecast';
+import { forecastOf } from './forecast';
 
 const row = (length: number, at: (i: number) => number | null) => Array.from({ length }, (_, i) => at(i));
-
-test('steady growth tells the seconds that are left, if they are less than an hour', () => {
-  const sizes = row(31, (i) => 1000 * i);
-  equal(fullSoonIn(sizes, 630_000), 600);
-  equal(fullSoonIn(sizes, 10_000), 0);
-  equal(fullSoonIn(sizes, 30_000 + 3_600_000), undefined);
-});
-
-test('one jump, a shrinking size or a short record is no warning', () => {
-  const rows = [
-    row(31, (i) => (i < 20 ? 0 : 900)),
-    row(31, (i) => 900 - i),
-    row(30, (i) => 30 * i),
-    row(31, () => null),
-  ];
-  for (const sizes of rows) equal(fullSoonIn(sizes, 1000), undefined);
-});
 
 test('the line through the last day skips minutes without a size', () => {
   const minutes = row(40, (i) => (i % 2 === 0 ? null : 1000 * i));

@@ -4,19 +4,6 @@ import type { Row } from '../../src/dashboard/views';
 /** A shorter time says nothing: the size also moves with compactions. */
 const minutesNeeded = 10;
 
-/** For a warning that must come soon: the size now, and at two moments before. */
-const stepSeconds = 15;
-const soonSeconds = 3600;
-
-/** The seconds until the quota is reached, if that is within an hour and both last steps went there. */
-export function fullSoonIn(seconds: Row, quotaBytes: number): number | undefined {
-  const [now, before, first] = [0, 1, 2].map((step) => seconds.at(-1 - step * stepSeconds) ?? null);
-  if (now == null || before == null || first == null) return undefined;
-  const bytesPerSecond = Math.min(now - before, before - first) / stepSeconds;
-  const left = Math.max(0, quotaBytes - now) / bytesPerSecond;
-  return bytesPerSecond > 0 && left < soonSeconds ? left : undefined;
-}
-
 export interface Forecast {
   readonly bytesPerDay: number;
   /** How much time this rests on. */

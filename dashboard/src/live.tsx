@@ -1,6 +1,6 @@
 /** The first page: a sentence and a number; what to do; the picture of one write; the recorder. */
 import { useState } from 'preact/hooks';
-import { canChange } from './can-change';
+import { canManage } from './access';
 import { type Check, checksOf } from './checks';
 import { cluster, leader } from './cluster';
 import { Command } from './command';
@@ -12,7 +12,7 @@ import { linkTo } from './place';
 import { Recorder } from './recorder';
 import { Space } from './space';
 import { t } from './texts';
-import type { Remedy, Verdict } from './troubles/trouble';
+import type { Note, Remedy, Step, Verdict } from './troubles/trouble';
 
 export function Live() {
   const found = verdict.value;
@@ -27,9 +27,12 @@ export function Live() {
         </div>
         <aside class="todo">
           <h2>{t('What to do')}</h2>
-          <WhatToDo mood={found.mood} remedy={found.remedy} />
+          {(found.remedy !== undefined || found.notes.length === 0) && (
+            <WhatToDo mood={found.mood} remedy={found.remedy} />
+          )}
+          <Notes notes={found.notes} isOpen={found.remedy === undefined} />
           <Space />
-          <Checks found={checksOf(cluster.value, leader.value)} isTrouble={found.mood !== 'ok'} />
+          <Checks found={checksOf(cluster.value, leader.value, found)} isTrouble={found.mood !== 'ok'} />
         </aside>
       </div>
     </>
@@ -80,22 +83,43 @@ function WhatToDo({ mood, remedy }: { mood: Verdict['mood']; remedy: Remedy | un
   return (
     <div class="remedy" data-mood={mood}>
       <h3>{remedy.title}</h3>
-      <ol>
-        {remedy.steps.map(({ text, command, pagesOf = [] }) => (
-          <li key={text}>
-            <div>
-              <span>{text}</span>
-              {command !== undefined && <Command text={command} />}
-              {pagesOf.map((member) => (
-                <PageOf key={member.id} member={member} />
-              ))}
-            </div>
-          </li>
-        ))}
-      </ol>
-      {remedy.page !== undefined && canChange.value && <a href={linkTo(remedy.page)}>{t('Do it here')}</a>}
+      <Steps steps={remedy.steps} />
+      {remedy.page !== undefined && canManage.value && <a href={linkTo(remedy.page)}>{t('Do it here')}</a>}
       {remedy.after !== undefined && <p class="quiet">{remedy.after}</p>}
     </div>
+  );
+}
+
+function Steps({ steps }: { steps: readonly Step[] }) {
+  return (
+    <ol>
+      {steps.map(({ text, command, pagesOf = [] }) => (
+        <li key={text}>
+          <div>
+            {text !== '' && <span>{text}</span>}
+            {command !== undefined && <Command text={command} />}
+            {pagesOf.map((member) => (
+              <PageOf key={member.id} member={member} />
+            ))}
+          </div>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+/** Their titles change with their figures, so they are told apart by their place. */
+function Notes({ notes, isOpen }: { notes: readonly Note[]; isOpen: boolean }) {
+  return (
+    <>
+      {notes.map(({ title, text, steps }, at) => (
+        <details key={at} class="remedy note" data-mood="warn" open={isOpen && at === 0}>
+          <summary>{title}</summary>
+          {text !== '' && <p class="quiet">{text}</p>}
+          <Steps steps={steps} />
+        </details>
+      ))}
+    </>
   );
 }
 

@@ -1,7 +1,7 @@
 /** Asks for a user of etcd. The page can then do what that user may. */
 import { logIn } from './api';
 import { takeFocus } from './focus';
-import { user } from './session';
+import { mustLogIn, user, wantsLogin } from './session';
 import { useSubmission } from './submission';
 import { t } from './texts';
 
@@ -16,7 +16,7 @@ export function Login() {
           <path d="M2 6h5v16H2zM17 6h5v16h-5z" />
           <path class="leads" d="M9.5 2h5v20h-5z" />
         </svg>
-        <h1>{user.value === '' ? t('This cluster has users.') : t('The login has ended.')}</h1>
+        <h1>{user.value === '' || !mustLogIn.value ? t('This cluster has users.') : t('The login has ended.')}</h1>
         <p class="quiet">
           {t('Log in with a name and a password of etcd. You see and change here what that user may.')}
         </p>
@@ -36,6 +36,11 @@ export function Login() {
         <button type="submit" class="main" aria-disabled={isSending}>
           {t('Log in')}
         </button>
+        {!mustLogIn.value && (
+          <button type="button" onClick={() => (wantsLogin.value = false)}>
+            {t('Cancel')}
+          </button>
+        )}
       </form>
     </div>
   );

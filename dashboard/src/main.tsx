@@ -14,16 +14,17 @@ import { Login } from './login';
 import { pages } from './pages';
 import { linkTo, place } from './place';
 import { Question } from './question';
-import { mustLogIn } from './session';
+import { mustLogIn, wantsLogin } from './session';
 import { Side } from './side';
 import { t } from './texts';
+import { IfAvailable } from './unavailable';
 
 function App() {
   useEffect(() => {
     document.title = `${visibleText(verdict.value?.short ?? '…')} · Quorate`;
   });
   // A login that has expired must not cost anybody the text in an editor, so the page stays behind the question.
-  const isAsked = mustLogIn.value;
+  const isAsked = mustLogIn.value || wantsLogin.value;
   if (isAsked && cluster.value === undefined) return <Login />;
   const page = pages.find(({ id }) => id === place.value.page) ?? pages[0];
   return (
@@ -36,7 +37,11 @@ function App() {
       </div>
       <main tabIndex={-1} inert={isAsked} data-old={lost.value !== undefined}>
         <Notice isLive={page?.id === 'live'} />
-        {page !== undefined && <page.Content />}
+        {page !== undefined && (
+          <IfAvailable page={page}>
+            <page.Content />
+          </IfAvailable>
+        )}
       </main>
       <Opened />
       <Question />

@@ -1,10 +1,11 @@
 /** The database of each member to scale, and what frees its space. */
 import type { View } from '../../src/dashboard/views';
+import { canManage, isRoot } from './access';
 import { ask } from './api';
 import { backup } from './backup';
-import { canChange } from './can-change';
 import { cluster, ownMember } from './cluster';
 import { Command } from './command';
+import { hasQuorum } from './facts';
 import { size, whole } from './figures';
 import { decimalOf } from './ids';
 import { nameOf } from './membership';
@@ -20,6 +21,9 @@ interface Deed {
   /** It changes nothing, so a page that may only show offers it, too. */
   readonly onlyReads?: boolean;
 }
+
+const hasFullLogin = (): boolean => cluster.value?.access.login !== 'local';
+const mayAct = (): boolean => canManage.value && hasQuorum.value;
 
 export function Maintenance() {
   const members = cluster.value?.members ?? [];
@@ -37,6 +41,9 @@ export function Maintenance() {
           </li>
         ))}
       </ul>
+      {cluster.value !== undefined && !isRoot.value && (
+        <p class="quiet">{t('Only users with the role root may do these things.')}</p>
+      )}
       <ul class="deeds">
         {[...unfinishedMove(), ...deeds()].map(({ label, about, command, asked: deed, onlyReads }) => (
           <li key={label}>
@@ -45,7 +52,7 @@ export function Maintenance() {
               <p class="quiet">{about}</p>
             </div>
             <Command text={command} />
-            {(canChange.value || onlyReads) && deed !== undefined && (
+            {(onlyReads ? isRoot.value && hasFullLogin() : mayAct()) && deed !== undefined && (
               <button type="button" onClick={() => askFirst(deed)}>
                 {deed.label}…
               </button>
@@ -95,13 +102,13 @@ function deeds(): readonly Deed[] {
       about: t(
         'Each write keeps the value that it replaces. Compacting forgets these old values, and makes room for new ones.',
       ),
-      command: `etcdctl compact ${revision}`,
+      command: `quoratectl compaction ${revision}`,
       asked: {
         title: t('Forget the history before revision {n}?', { n: whole(revision) }),
         cost: t(
           'Values as they are now stay. Nobody can go back to an older one afterwards, and watchers that are further behind must start anew.',
         ),
-        command: `etcdctl compact ${revision}`,
+        command: `quoratectl compaction ${revision}`,
         label: t('Forget history'),
         isDanger: true,
         run: () => ask('v3/kv/compaction', { revision: String(revision) }),
@@ -112,13 +119,13 @@ function deeds(): readonly Deed[] {
       about: t(
         'Free space in the file is used again anyway. This makes the file smaller. Do one member after the other.',
       ),
-      command: 'etcdctl defrag --cluster',
+      command: 'quoratectl defrag --cluster',
       asked: {
         title: t('Give back the free space of {name}?', { name }),
         cost: t(
           'Nothing is lost. It takes a while and keeps the disk busy. The other members have this button on their own pages.',
         ),
-        command: 'etcdctl defrag',
+        command: 'quoratectl defrag',
         label: t('Defragment {name}', { name }),
         run: () => ask('v3/maintenance/defragment', {}),
       },
@@ -126,14 +133,14 @@ function deeds(): readonly Deed[] {
     {
       label: t('Disarm alarms'),
       about: alarms.length === 0 ? t('There is no alarm.') : alarms.map(({ alarm }) => alarm).join(', '),
-      command: 'etcdctl alarm disarm',
+      command: 'quoratectl alarm disarm',
       asked:
         alarms.length === 0
           ? undefined
           : {
               title: t('Disarm all alarms?'),
               cost: t('Writes are taken again. If the cause is still there, the alarm comes back.'),
-              command: 'etcdctl alarm disarm',
+              command: 'quoratectl alarm disarm',
               label: t('Disarm alarms'),
               run: () =>
                 Promise.all(
@@ -146,7 +153,7 @@ function deeds(): readonly Deed[] {
     {
       label: t('Back up'),
       about: t('All keys, leases and users in one file, as of one moment. The cluster goes on serving.'),
-      command: 'etcdctl snapshot save backup.db',
+      command: 'quoratectl snapshot save backup.db',
       asked: backup(),
       onlyReads: true,
     },

@@ -1,8 +1,8 @@
 /** A column for each member, so that a difference is seen; and what can be done with it. */
 import { useState } from 'preact/hooks';
 import type { Member } from '../../src/dashboard/views';
+import { canManage } from './access';
 import { ask } from './api';
-import { canChange } from './can-change';
 import { cluster, leader } from './cluster';
 import { Command } from './command';
 import { Events } from './events';
@@ -32,6 +32,13 @@ function facts(): readonly Fact[] {
     [t('Answers in'), (member) => withMs(followerOf(member)?.answerP50 ?? null)],
     [t('Disk sync, p99'), ({ id, view }) => withMs(view === null ? null : (lastOf(id, 'syncP99')?.value ?? null))],
     [t('Database'), ({ view }) => (view === null ? '–' : size(view.sizeBytes))],
+    ['CPU', ({ view }) => (view?.cpuCores == null ? '–' : `${whole(view.cpuCores * 100)} %`)],
+    [t('Memory'), ({ view }) => partOf(view?.vitals?.residentBytes, view?.vitals?.memoryLimitBytes)],
+    [
+      t('Free disk'),
+      ({ view }) =>
+        view?.vitals?.diskSizeBytes ? partOf(view.vitals.diskAvailableBytes, view.vitals.diskSizeBytes) : '–',
+    ],
     [t('Watchers'), ({ view }) => (view === null ? '–' : whole(view.watchers))],
     [t('Program'), ({ view, state }) => view?.program ?? (state === 'withoutFigures' ? 'etcd' : '–')],
     [t('For clients'), ({ clientUrls }) => clientUrls.join(' ') || '–', true],
@@ -40,8 +47,14 @@ function facts(): readonly Fact[] {
   ];
 }
 
+function partOf(bytes: number | undefined, allBytes = 0): string {
+  if (bytes === undefined) return '–';
+  return allBytes > 0 ? t('{unit} of {quota}', { unit: size(bytes), quota: size(allBytes) }) : size(bytes);
+}
+
 function roleOf(member: Member): string {
   const { id, isLearner } = member;
+  if ((member.repair ?? member.view?.repair) !== undefined) return t('repairs its data');
   if (isSilent(member)) return t('no answer');
   if (id === leader.value?.id) return t('leader');
   return isLearner ? t('learner') : t('follower');
@@ -83,7 +96,7 @@ export function Members() {
                 ))}
               </tr>
             ))}
-            {canChange.value && (
+            {canManage.value && (
               <tr>
                 <td />
                 {members.map((member) => (
@@ -102,13 +115,13 @@ export function Members() {
           </tbody>
         </table>
       </div>
-      {canChange.value && leader.value !== undefined && leader.value.id !== cluster.value?.seenFrom && (
+      {canManage.value && leader.value !== undefined && leader.value.id !== cluster.value?.seenFrom && (
         <p class="quiet">
           {t('Only the leader can hand over the lead. Do that on its page:')}{' '}
           <PageOf member={leader.value} hash="#/members" />
         </p>
       )}
-      {canChange.value && <Adding />}
+      {canManage.value && <Adding />}
       <Events />
     </div>
   );
@@ -124,7 +137,7 @@ function actionsFor(member: Member): readonly Asked[] {
     found.push({
       title: t('Let {name} vote?', { name }),
       cost: t('It counts for the quorum from then on. This is refused until it has caught up.'),
-      command: `etcdctl member promote ${id}`,
+      command: `quoratectl member promote ${id}`,
       label: t('Let {name} vote', { name }),
       run: () => ask('v3/cluster/member/promote', { ID: decimalOf(id) }),
     });
@@ -132,14 +145,14 @@ function actionsFor(member: Member): readonly Asked[] {
     found.push({
       title: t('Hand the lead to {name}?', { name }),
       cost: t('Writes pause for a moment. No data moves, and it can be handed back.'),
-      command: `etcdctl move-leader ${id}`,
+      command: `quoratectl move-leader ${id}`,
       label: t('Let {name} lead', { name }),
       run: () => ask('v3/maintenance/transfer-leadership', { targetID: decimalOf(id) }),
     });
   found.push({
     title: t('Remove {name} from the cluster?', { name }),
     cost: `${afterRemoval(member)} ${t('{name} ends by itself, and its data cannot be used again.', { name })}`,
-    command: `etcdctl member remove ${id}`,
+    command: `quoratectl member remove ${id}`,
     label: t('Remove {name}', { name }),
     isDanger: true,
     run: () => ask('v3/cluster/member/remove', { ID: decimalOf(id) }),
@@ -196,7 +209,7 @@ function Adding() {
         />
         <button type="submit">{t('Add as learner')}</button>
       </form>
-      {name !== '' && <Command text={`etcdctl member add ${quoted(name)} --learner --peer-urls=${quoted(url)}`} />}
+      {name !== '' && <Command text={`quoratectl member add ${quoted(name)} --learner --peer-urls=${quoted(url)}`} />}
       {refusal !== '' && (
         <p class="bad" role="alert">
           {refusal}

@@ -1,11 +1,12 @@
 /** What a list of members says: who votes, how many are a quorum, and who leads. */
 import type { Member, View } from '../../src/dashboard/views';
 
+export { quorumOf } from '../../src/diagnosis/state';
+
 /** A member that was added and has not started yet has no name. */
 export const nameOf = ({ name, id }: Pick<Member, 'name' | 'id'>): string => name || id;
 export const votersAmong = (members: readonly Member[]): readonly Member[] =>
   members.filter(({ isLearner }) => !isLearner);
-export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
 export const viewsOf = (members: readonly Member[]): readonly View[] =>
   members.flatMap(({ view }) => (view === null ? [] : [view]));
 const quotaShareOf = ({ sizeBytes, quotaBytes }: View): number => (quotaBytes ? sizeBytes / quotaBytes : 0);

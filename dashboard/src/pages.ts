@@ -18,6 +18,8 @@ export interface Page {
   readonly id: string;
   readonly letter: string;
   readonly Content: ComponentType;
+  /** `login`: one that a quorum has confirmed, if there are users. `quorum`: such a login, and a quorum now. */
+  readonly needs?: 'login' | 'quorum';
   name(): string;
   count?(): string;
 }
@@ -27,9 +29,16 @@ const ofOwn = (figure: 'keys' | 'leases') => counted(ownMember.value?.view?.[fig
 
 export const pages: readonly Page[] = [
   { id: 'live', letter: 'l', Content: Live, name: () => t('Live') },
-  { id: 'keys', letter: 'k', Content: Keys, name: () => t('Keys'), count: () => ofOwn('keys') },
-  { id: 'watch', letter: 'w', Content: Watch, name: () => t('Watch') },
-  { id: 'leases', letter: 'e', Content: Leases, name: () => t('Leases and locks'), count: () => ofOwn('leases') },
+  { id: 'keys', letter: 'k', Content: Keys, needs: 'login', name: () => t('Keys'), count: () => ofOwn('keys') },
+  { id: 'watch', letter: 'w', Content: Watch, needs: 'login', name: () => t('Watch') },
+  {
+    id: 'leases',
+    letter: 'e',
+    Content: Leases,
+    needs: 'quorum',
+    name: () => t('Leases and locks'),
+    count: () => ofOwn('leases'),
+  },
   {
     id: 'members',
     letter: 'm',
@@ -37,9 +46,9 @@ export const pages: readonly Page[] = [
     name: () => t('Members'),
     count: () => counted(cluster.value?.members.length),
   },
-  { id: 'users', letter: 'u', Content: Users, name: () => t('Users and roles') },
+  { id: 'users', letter: 'u', Content: Users, needs: 'quorum', name: () => t('Users and roles') },
   { id: 'maintenance', letter: 't', Content: Maintenance, name: () => t('Maintenance') },
-  { id: 'slow', letter: 's', Content: Slow, name: () => t('Slow requests') },
-  { id: 'configuration', letter: 'c', Content: Configuration, name: () => t('Configuration') },
-  { id: 'console', letter: 'o', Content: Console, name: () => t('Console') },
+  { id: 'slow', letter: 's', Content: Slow, needs: 'login', name: () => t('Slow requests') },
+  { id: 'configuration', letter: 'c', Content: Configuration, needs: 'login', name: () => t('Configuration') },
+  { id: 'console', letter: 'o', Content: Console, needs: 'login', name: () => t('Console') },
 ];

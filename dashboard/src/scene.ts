@@ -7,11 +7,12 @@
  *     follower     |████ disk ██████|
  */
 import type { Cluster, Follower, Member } from '../../src/dashboard/views';
+import { isLagging } from '../../src/diagnosis/speed';
 import { duration, ms, whole, withMs } from './figures';
 import { quorumOf, votersAmong } from './membership';
+import { progressOf } from './state';
 import { lastOf, rowOf } from './tapes';
 import { t } from './texts';
-import { laggardsOf } from './troubles/speed';
 
 export interface Bar {
   readonly fromMs: number;
@@ -86,7 +87,7 @@ function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): 
     };
   }
   const progress = leader?.view?.followers.find((each) => each.id === id);
-  const isSlow = laggardsOf(leader).some((each) => each.id === id);
+  const isSlow = isLagging(progressOf(id, leader));
   return {
     ...shared,
     role: isLearner ? t('learner') : t('follower'),

@@ -29,6 +29,12 @@ export const user = kept(() => sessionStorage, 'quorate.user');
 /** True when the cluster wants to know who this is. */
 export const mustLogIn = signal(false);
 
+/** Somebody wants another login, although the present one works. */
+export const wantsLogin = signal(false);
+export function askForLogin(): void {
+  wantsLogin.value = true;
+}
+
 const theme = kept(() => localStorage, 'quorate.theme');
 const systemIsLight = matchMedia('(prefers-color-scheme: light)');
 export const isLight = signal(false);

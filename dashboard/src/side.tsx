@@ -1,14 +1,15 @@
 /** At the left of every page: how the cluster is, where to go, and who is asking. */
-import { ownMember } from './cluster';
+import { cluster, ownMember } from './cluster';
 import { verdict } from './facts';
 import { opened } from './find';
 import { Mark } from './mark';
 import { pages } from './pages';
 import { linkTo, place } from './place';
-import { changeTheme, logOut, token, user } from './session';
+import { askForLogin, changeTheme, logOut, token } from './session';
 import { language, t } from './texts';
 
 export function Side() {
+  const { user = '', login } = cluster.value?.access ?? {};
   return (
     <>
       <a class="brand" href={linkTo('live')}>
@@ -37,7 +38,7 @@ export function Side() {
       <div class="foot">
         <span>
           {t('Seen from {name}', { name: ownMember.value?.name || '–' })}
-          {user.value !== '' && `, ${user.value}`}
+          {user !== '' && `, ${user}`}
         </span>
         <div>
           <button type="button" onClick={changeTheme}>
@@ -62,6 +63,11 @@ export function Side() {
           >
             {language.value === 'zh' ? 'English' : '中文'}
           </button>
+          {login === 'certificate' && (
+            <button type="button" onClick={askForLogin}>
+              {t('Other user')}
+            </button>
+          )}
           {token.value !== '' && (
             <button type="button" onClick={logOut}>
               {t('Log out')}

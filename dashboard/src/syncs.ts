@@ -1,8 +1,8 @@
 /** Whether the disk of a member is slow. One slow moment is not a slow disk, so it takes two seconds to tell. */
+import { thresholds } from '../../src/diagnosis/thresholds';
 import { rowOf } from './tapes';
 
-/** etcd's documents call a disk slow from here on. */
-export const syncMsMax = 100;
+const syncMsMax = thresholds.syncMs;
 const lookedSeconds = 5;
 
 /** The last two seconds in which something was written, newest first. */

@@ -1,5 +1,6 @@
 /** Texts in the reader's language, with values for the names in braces. */
 import { signal } from '@preact/signals';
+import { filled } from '../../src/diagnosis/advice';
 import { chinese } from './chinese';
 
 /** `session.ts` sets it when the page starts, and stores the reader's choice. */
@@ -9,7 +10,7 @@ export type Text = keyof typeof chinese;
 
 export function t(text: Text, values: Readonly<Record<string, string | number>> = {}): string {
   const shown: string = language.value === 'zh' ? chinese[text] : inNumber(text, values.n);
-  return shown.replace(/\{(\w+)\}/g, (all, name: string) => String(values[name] ?? all));
+  return filled(shown, values);
 }
 
 /** One key, two keys. */

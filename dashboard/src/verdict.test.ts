@@ -32,7 +32,13 @@ function up(n: number, { rows, ...reported }: Reported = {}): Member {
 }
 
 const silent = (n: number): Member => ({
-  ...{ id: `${n}`, name: `m${n}`, isLearner: false, clientUrls: [], peerUrls: [`http://m${n}:2380`] },
+  ...{
+    id: `${n}`,
+    name: `m${n}`,
+    isLearner: false,
+    clientUrls: [`http://m${n}:2379`],
+    peerUrls: [`http://m${n}:2380`],
+  },
   ...{ state: 'silent', isConnected: false, view: null },
 });
 const learner = (member: Member): Member => ({ ...member, isLearner: true });
@@ -47,12 +53,22 @@ const hashed = (...hashes: number[]) => ({
 });
 
 /** The verdict on the page of m1. */
-function judge(members: readonly Member[], rest: Partial<Cluster> = {}, leaderlessSeconds = 0): Verdict {
+function judge(members: readonly Member[], rest: Partial<Cluster> = {}, leaderlessSeconds = 0) {
   // Time moves on far enough that the figures of earlier tests are gone.
   const last = newestSecond.value + 2 * secondsShown;
   newestSecond.value = last;
   for (const { id, view } of members) if (view !== null) record(id, { ...view, seconds: { ...view.seconds, last } });
-  const cluster = { clusterId: 'c', seenFrom: '1', hasUsers: false, alarms: [], compared: null, members, ...rest };
+  const access = { user: '', isRoot: true, login: 'none', needsCertificate: false, servesGrpc: true } as const;
+  const cluster = {
+    access,
+    clusterId: 'c',
+    seenFrom: '1',
+    hasUsers: false,
+    alarms: [],
+    compared: null,
+    members,
+    ...rest,
+  };
   return verdictOf({ cluster, leader: leaderAmong(members), latency: undefined, leaderlessSeconds });
 }
 
@@ -110,8 +126,8 @@ test('the member whose data differ from those of a majority is replaced', () => 
   const found = judge(three, hashed(5, 6, 5));
   equal(found.title, 'm2 has other data than the rest.');
   deepEqual(commandsOf(found).slice(1, 3), [
-    'etcdctl member remove 2',
-    'etcdctl member add m2 --peer-urls=http://m2:2380',
+    'quoratectl member remove 2',
+    'quoratectl member add m2 --peer-urls=http://m2:2380',
   ]);
   equal(judge(three, { alarms: [{ member: '3', alarm: 'CORRUPT' }] }).remedy?.title, 'Replace m3 by a fresh member');
 });
@@ -127,12 +143,12 @@ test('the hash of a member that has left does not count', () => {
 
 test('a full database is compacted, defragmented and disarmed, in this order', () => {
   const found = judge(three, { alarms: [{ member: '2', alarm: 'NOSPACE' }] });
-  deepEqual(commandsOf(found), ['etcdctl compact 77', 'etcdctl defrag --cluster', 'etcdctl alarm disarm']);
+  deepEqual(commandsOf(found), ['quoratectl compaction 77', 'quoratectl defrag --cluster', 'quoratectl alarm disarm']);
 });
 
-test('nine tenths of the quota are nearly full', () => {
-  equal(judge([up(1, { sizeBytes: 899 })]).mood, 'ok');
-  equal(judge([up(1, { sizeBytes: 900 })]).short, 'nearly full');
+test('four fifths of the quota are nearly full', () => {
+  equal(judge([up(1, { sizeBytes: 799 })]).mood, 'ok');
+  equal(judge([up(1, { sizeBytes: 800 })]).short, 'nearly full');
   equal(judge([up(1, { sizeBytes: 900, quotaBytes: null })]).mood, 'ok');
 });
 
@@ -152,7 +168,10 @@ test('a disk is slow after two slow seconds, and a slow leader hands over to a v
   equal(judge([up(1, { rows: { syncP50: [1, 300], syncP99: [2, 400] } })]).mood, 'ok');
   deepEqual(commandsOf(judge([up(1), up(2, slow), up(3)])), ['iostat -x 1']);
   const found = judge([up(1, slow), learner(up(2)), up(3), up(4)]);
-  deepEqual([found.title, commandsOf(found).at(-1)], ['The disk of m1 is slow.', 'etcdctl move-leader 3']);
+  deepEqual(
+    [found.title, commandsOf(found).at(-1)],
+    ['The disk of m1 is slow.', 'quoratectl move-leader 3 --endpoints=http://m1:2379'],
+  );
 });
 
 test('writes wait for a slow disk if there is no quorum without it', () => {
@@ -193,6 +212,39 @@ test('of several troubles, that which costs clients most is shown', () => {
     verdicts.map(({ short }) => short),
     ['corrupt', 'data differ', 'no leader', 'no space', 'm3 silent', 'm2: slow disk', 'm2 behind'],
   );
+});
+
+test('findings that are not the verdict are noted below it, and minor ones leave the cluster healthy', () => {
+  const unused = { sizeBytes: 1e9, inUseBytes: 1e8, quotaBytes: null };
+  const calm = judge([up(1, unused), up(2), up(3)]);
+  deepEqual([calm.mood, calm.notes.map(({ title }) => title)], ['ok', ['858 MiB of the file of m1 are empty.']]);
+  const tight = { vitals: { residentBytes: 950 << 20, memoryLimitBytes: 1 << 30 } };
+  deepEqual(judge([up(1, tight), up(2), up(3)]).one, ['Memory', '950', 'MiB', 'of 1.0 GiB']);
+  const found = judge([up(1, tight), up(2), up(3), silent(4), silent(5)]);
+  deepEqual(
+    [found.title, ...found.notes.map(({ title }) => title)],
+    ['m4, m5 does not answer.', 'm1 is nearly out of memory.'],
+  );
+});
+
+test('without a quorum, nothing says that writes go on', () => {
+  deepEqual(judge([leaderless(1), silent(2), silent(3)]).notes, []);
+});
+
+test('a member that rebuilds its data is waited for, not started', () => {
+  const repair = { phase: 'receiving', detail: '', receivedBytes: 40 } as const;
+  const { mood, title, text, notes } = judge([up(1), up(2), { ...silent(3), repair }]);
+  deepEqual(
+    [mood, title, text, notes],
+    ['warn', 'm3 is repairing its data.', 'It has received 40 B of about 100 B from another member.', []],
+  );
+});
+
+test('the certificate of a member that has become silent is remembered', () => {
+  const expiresAt = newestSecond.value + 3 * secondsShown;
+  const members = [up(1), up(2), up(6, { vitals: { certificates: { peer: expiresAt } } })];
+  equal(judge(members).title, 'A certificate of m6 expires in 10 min.');
+  equal(judge([up(1), up(2), silent(6)]).title, 'A certificate of m6 expired 10 min ago.');
 });
 
 test("the verdict is in the reader's language", (t) => {

@@ -1,37 +1,99 @@
 /**
- * What an operator must know first: one sentence, one number, what to do. Worked out from the cluster as it answers now.
- * The first trouble that applies is the verdict; the order is that of their cost to clients.
+ * What an operator must know first: one sentence, one number, what to do. The rules of `src/diagnosis/` find what is wrong.
+ * The finding that costs clients most is the verdict, and the others are noted below it.
  */
 
+import { diagnose } from '../../src/diagnosis/diagnose';
+import { type Detailed, type Finding, isAdvised } from '../../src/diagnosis/finding';
+import type { ClusterState } from '../../src/diagnosis/state';
 import { duration, ms } from './figures';
 import { nameOf, quorumOf, votersAmong } from './membership';
+import { stateOf } from './state';
 import { t } from './texts';
+import { advisedVerdict, noteOf } from './troubles/advised';
 import { corrupt, parted } from './troubles/data';
-import { cutOff, noLeader, noQuorum, silentMember } from './troubles/quorum';
+import { noLeader, noQuorum, silentMember } from './troubles/quorum';
 import { filling, nearlyFull, noSpace } from './troubles/space';
 import { lagging, slowDisk } from './troubles/speed';
-import type { Facts, Trouble, Verdict } from './troubles/trouble';
+import type { Facts, Note, Verdict } from './troubles/trouble';
 
-const troubles: readonly Trouble[] = [
-  corrupt,
-  parted,
-  cutOff,
-  noQuorum,
-  noLeader,
-  noSpace,
-  silentMember,
-  slowDisk,
-  lagging,
-  nearlyFull,
-  filling,
+/** All others come after these. */
+const byCost: readonly Finding['kind'][] = [
+  ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'noSpace'] as const),
+  ...(['certificateExpired', 'silent', 'neverStarted'] as const),
+  ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged'] as const),
+  ...([
+    'slowDisk',
+    'lagging',
+    'diskLow',
+    'memoryHigh',
+    'heapHigh',
+    'descriptorsHigh',
+    'nearlyFull',
+    'filling',
+  ] as const),
+  'backupLate',
 ];
+const rankOf = ({ kind }: Finding): number => (byCost.includes(kind) ? byCost.indexOf(kind) : byCost.length);
 
-export function verdictOf(facts: Facts): Verdict {
-  for (const trouble of troubles) {
-    const found = trouble(facts);
-    if (found !== undefined) return found;
+export interface Judgement extends Verdict {
+  readonly state: ClusterState;
+  readonly findings: readonly Finding[];
+  readonly notes: readonly Note[];
+}
+
+export function verdictOf(facts: Facts): Judgement {
+  const state = stateOf(facts.cluster, facts.leader);
+  const findings = diagnose(state).toSorted((a, b) => rankOf(a) - rankOf(b));
+  const verdicts = findings.map((each) => (isAdvised(each) ? advisedVerdict(each) : troubleOf(each, facts)));
+  const first = verdicts.find((each) => each !== undefined) ?? healthy(facts);
+  const notes = findings.flatMap((finding, at): Note[] => {
+    const verdict = verdicts[at];
+    if (isAdvised(finding)) return [noteOf(finding)];
+    return verdict === undefined ? [] : [{ ...verdict, steps: verdict.remedy?.steps ?? [] }];
+  });
+  const isSame = (a: Pick<Note, 'title' | 'text'>, b: Note) => a.title === b.title && a.text === b.text;
+  const isNew = (note: Note, at: number) =>
+    !isSame(first, note) && notes.findIndex((each) => isSame(each, note)) === at;
+  return { ...first, state, findings, notes: notes.filter(isNew) };
+}
+
+function troubleOf(finding: Detailed, facts: Facts): Verdict | undefined {
+  switch (finding.kind) {
+    case 'corrupt':
+      return corrupt(finding, facts);
+    case 'splitData':
+    case 'otherData':
+      return parted(finding, facts);
+    case 'noQuorum':
+      return noQuorum(finding, facts);
+    case 'noLeader':
+      return noLeader(finding, facts);
+    case 'noSpace':
+      return noSpace(finding, facts);
+    case 'silent':
+    case 'neverStarted':
+      return silentMember(finding, facts);
+    case 'slowDisk':
+      return slowDisk(finding, facts);
+    case 'lagging':
+      return lagging(finding, facts);
+    case 'nearlyFull':
+      return nearlyFull(finding, facts);
+    case 'filling':
+      return filling(finding, facts);
+    // The verdict on a silent member says how many more may fail.
+    case 'noSpare':
+    // Only a client that asks each member by itself finds these.
+    case 'splitClusters':
+    case 'otherCluster':
+    case 'notServing':
+    case 'handshakeFails':
+    case 'notCompared':
+    case 'slowAnswer':
+    case 'stuckDisk':
+      return undefined;
   }
-  return healthy(facts);
 }
 
 function healthy({ cluster, leader, latency }: Facts): Verdict {

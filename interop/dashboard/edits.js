@@ -153,7 +153,7 @@ export const edits = {
   async 'a command line never names another key'(given) {
     for (const key of ['-x', 'nul\0x']) await given.root.put(key, '');
     const opened = await visit(given, 'root', '#/keys/-x');
-    await opened.page.getByText('etcdctl get -- -x').waitFor();
+    await opened.page.getByText(/^quoratectl .* get -- -x$/).waitFor();
     await opened.page.goto(`${given.cluster.url}/ui/#/keys/nul%5Cx00x`);
     await opened.page.getByText('No shell can pass on a key with a zero byte.').waitFor();
     for (const key of ['-x', 'nul\0x']) await given.root.remove(key);

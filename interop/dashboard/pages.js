@@ -15,7 +15,7 @@ export const pages = {
     await page.getByRole('img', { name: /^committed after [\d.]+ ms: 2 of 3 have it\./ }).waitFor();
     equal(await page.locator('.lane').count(), 3);
     await page.locator('.checks details').nth(9).waitFor();
-    equal(await page.locator('.checks details').count(), 10);
+    await page.locator('.checks').getByText('Old revisions').waitFor();
     await picture(page, given.shots, 'live');
     await end(opened);
   },
@@ -41,10 +41,10 @@ export const pages = {
   async 'a shell reads the command of a watch, whatever the key'({ browser, lone }) {
     const opened = await openPage(browser, `${lone.url}/ui/#/watch`);
     const { page } = opened;
-    await page.getByText('etcdctl watch --prefix "" --prev-kv').waitFor();
+    await page.getByText(`quoratectl --endpoints=${lone.url} watch --prefix "" --prev-kv`).waitFor();
     await page.getByRole('searchbox').fill("it's");
     await page.getByRole('searchbox').press('Enter');
-    await page.getByText(String.raw`etcdctl watch --prefix 'it'\''s' --prev-kv`).waitFor();
+    await page.getByText(String.raw` watch --prefix 'it'\''s' --prev-kv`).waitFor();
     await end(opened);
   },
 

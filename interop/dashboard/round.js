@@ -96,8 +96,8 @@ const uses = {
 
   async Maintenance({ operator, page, look }) {
     await look();
-    await operator.do('Forget history…', 'etcdctl compact');
-    await operator.do(/^Defragment/, 'etcdctl defrag');
+    await operator.do('Forget history…', ' compaction ');
+    await operator.do(/^Defragment/, ' defrag');
     await operator.ask('Download snapshot…', 'snapshot save');
     const [download] = await Promise.all([page.waitForEvent('download'), operator.submit()]);
     const file = await readFile(await download.path());
@@ -109,7 +109,7 @@ const uses = {
     const peerPort = await freePort();
     await operator.type(page.getByLabel('Name'), 'm4');
     await operator.type(page.getByLabel('Its URL for members'), `http://127.0.0.1:${peerPort}`);
-    await operator.sees('etcdctl member add m4 --learner');
+    await operator.sees(' member add m4 --learner');
     const start = page.getByText('--initial-cluster=');
     await operator.insist(() => operator.press('Add as learner'), start);
     const added = await troubled.join('m4', peerPort, (await start.textContent()).split('--initial-cluster=')[1]);
@@ -192,15 +192,15 @@ async function writeKey({ operator, page, client }) {
 
 async function restoreKey({ operator, page, client }) {
   await operator.press(page.getByRole('button', { name: 'daily: 5000 → 8000' }).first());
-  await operator.do('Put this value back…', 'etcdctl put');
+  await operator.do('Put this value back…', ' put');
   equal(await client.get(limitsKey), limits(8000));
   await operator.do('TTL…', 'lease grant 7200', { 'Seconds from now': '7200' });
   await operator.sees('ends in 2 h');
   await operator.do('TTL…', `--ignore-value ${limitsKey}`);
   await operator.sees('no lease');
-  await operator.do('Delete…', 'etcdctl del');
+  await operator.do('Delete…', ' del');
   equal(await client.get(limitsKey), undefined);
-  await operator.do('Put its last value back…', 'etcdctl put');
+  await operator.do('Put its last value back…', ' put');
   equal(await client.get(limitsKey), limits(8000));
 }
 

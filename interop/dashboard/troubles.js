@@ -15,7 +15,7 @@ export async function told(page, title, remedy) {
   // A locator would look only twice a second.
   await page.waitForFunction((wanted) => document.querySelector('h1')?.textContent.match(wanted) != null, title);
   console.log(`        "${title}" after ${((performance.now() - beganMs) / 1000).toFixed(1)} s`);
-  await page.locator('.remedy').getByText(remedy).waitFor();
+  await page.locator('.remedy:not(.note)').getByText(remedy).waitFor();
 }
 
 /** Each disk must have something to write. */

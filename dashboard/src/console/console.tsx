@@ -1,6 +1,8 @@
 /** A line for commands of `quoratectl`. They do what the user who is logged in may do, and nothing else. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { connection } from '../access';
+import { withoutConnection } from '../connection';
 import { takeFocus } from '../focus';
 import { reasonOf } from '../refused';
 import { t } from '../texts';
@@ -46,7 +48,7 @@ async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
   for (const [at, { text, words }] of script.commands.entries()) {
     echo(text);
     const first = program.test(text) ? words.findIndex((word) => program.test(word)) + 1 : 0;
-    const code = await run(words.slice(first), print, stopped);
+    const code = await run(withoutConnection(words.slice(first), connection.value), print, stopped);
     if (code !== 0 && at < script.commands.length - 1) throw new Error(t('The commands after it were not run.'));
   }
 }

@@ -13,7 +13,7 @@ export function deletion({ key, revision }: Version, onGone: () => void): Asked 
   return {
     title: t('Delete {name}?', { name }),
     cost: t('Programs that read it find nothing from then on. Its old values stay readable until the next compaction.'),
-    command: `etcdctl del ${keyArgument(name)}`,
+    command: `quoratectl del ${keyArgument(name)}`,
     label: t('Delete key'),
     isDanger: true,
     async run() {
@@ -26,13 +26,13 @@ export function deletion({ key, revision }: Version, onGone: () => void): Asked 
 
 export function restoring(old: Version, now: Version): Asked {
   const name = keyArgument(shownKey(now.key));
-  const value = `etcdctl get --rev=${old.revision} -w json ${name} | jq -j '.kvs[0].value // ""' | base64 -d`;
+  const value = `quoratectl get --rev=${old.revision} -w json ${name} | jq -j '.kvs[0].value // ""' | base64 -d`;
   return {
     title: t('Put back the value of revision {n}?', { n: whole(old.revision) }),
     cost: isDeletion(now)
       ? t('The key is created again, without a lease.')
       : t('It becomes a new version, to the byte. The present value stays in the history.'),
-    command: `${value} | etcdctl put${now.lease === '0' ? '' : ' --ignore-lease'} ${name}`,
+    command: `${value} | quoratectl put${now.lease === '0' ? '' : ' --ignore-lease'} ${name}`,
     label: t('Put it back'),
     run: async () => show(await put(now.key, old.value, isDeletion(now) ? 0 : now.revision)),
   };
@@ -50,8 +50,8 @@ export function expiry(now: Version): Asked {
       'It gets a lease of its own that nobody renews, and leaves the one that it has. Without a time, it stays for good.',
     ),
     command(form) {
-      const lease = ` --lease=$(etcdctl lease grant ${quoted(secondsIn(form))} | cut -d' ' -f2)`;
-      return `etcdctl put --ignore-value${secondsIn(form) === '' ? '' : lease} ${keyArgument(name)}`;
+      const lease = ` --lease=$(quoratectl lease grant ${quoted(secondsIn(form))} | cut -d' ' -f2)`;
+      return `quoratectl put --ignore-value${secondsIn(form) === '' ? '' : lease} ${keyArgument(name)}`;
     },
     label: t('Set TTL'),
     fields: [{ name: 'seconds', label: t('Seconds from now'), isOptional: true }],

@@ -13,8 +13,10 @@ import { t } from '../texts';
 import { drafts, ofNewKey } from './drafts';
 import { Joining } from './joining';
 import { compact, faultOf, isJson, laidOut } from './json';
+import { isHidden } from './kubernetes';
 import { mergedLines } from './line-merge';
 import { type Merge, merged } from './merge';
+import { RevealButton } from './object';
 import { keyArgument } from './quoted';
 import { put, type Version } from './store';
 import { ValueText } from './value-text';
@@ -120,9 +122,14 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
                   n: whole(theirs.revision),
                 })}
           </b>
-          <ValueText value={theirs.value} changes={new Map()} />
+          {isHidden(shownKey(theirs.key), theirs.value) ? (
+            <RevealButton name={shownKey(theirs.key)} />
+          ) : (
+            <ValueText value={theirs.value} changes={new Map()} />
+          )}
           <button
             type="button"
+            hidden={isHidden(shownKey(theirs.key), theirs.value)}
             onClick={() => {
               setEarlier(text);
               setVersion(theirs);
@@ -208,7 +215,7 @@ function asBefore(text: string, version: Version | undefined): string {
 }
 
 const putCommand = (key: string, over: number): string =>
-  `etcdctl put${over === 0 ? '' : ' --ignore-lease'} ${keyArgument(key)} < value  # ${t('overwrites without a check')}`;
+  `quoratectl put${over === 0 ? '' : ' --ignore-lease'} ${keyArgument(key)} < value  # ${t('overwrites without a check')}`;
 
 const savedHow = (revision: number): string =>
   revision === 0

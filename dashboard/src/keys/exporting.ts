@@ -15,7 +15,7 @@ export function exporting(folder: string, revision: number): Asked {
     command(form) {
       const prefix = keyArgument(textIn(form, 'prefix'));
       if (revision === 0) return `quoratectl export ${prefix} > keys.jsonl`;
-      return `etcdctl get --prefix --rev=${revision} -w json ${prefix} > keys.jsonl`;
+      return `quoratectl get --prefix --rev=${revision} -w json ${prefix} > keys.jsonl`;
     },
     label: t('Export'),
     fields: [{ name: 'prefix', label: t('Beginning of the keys'), value: folder, isOptional: true }],

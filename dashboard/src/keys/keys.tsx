@@ -2,6 +2,7 @@
 import { useEffect, useState } from 'preact/hooks';
 import { shownKey, typedKey } from '../bytes';
 import { canChange } from '../can-change';
+import { hasQuorum } from '../facts';
 import { go, place } from '../place';
 import { askFirst } from '../question';
 import { t } from '../texts';
@@ -45,10 +46,11 @@ export function Keys() {
       <header>
         <h1>{t('Keys')}</h1>
         <Search />
+        {!hasQuorum.value && <span class="old">▲ {t('As this member last had them')}</span>}
         <button type="button" class="plain" onClick={() => askFirst(exporting(folder, revision))}>
           {t('Export…')}
         </button>
-        {canChange.value && revision === 0 && (
+        {canChange.value && hasQuorum.value && revision === 0 && (
           <>
             <button type="button" class="plain" onClick={() => askFirst(importing())}>
               {t('Import…')}

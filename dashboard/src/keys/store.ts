@@ -3,6 +3,7 @@ import { rangeEndOfPrefix } from '../../../src/base/range-ends';
 import type { KeyHistory } from '../../../src/dashboard/views';
 import { ask } from '../api';
 import { fromBase64, percentEncoded, toBase64 } from '../bytes';
+import { hasQuorum } from '../facts';
 import { reasonOf } from '../refused';
 
 export interface Version {
@@ -39,9 +40,12 @@ const versionOf = (kv: KeyValue): Version => ({
   lease: kv.lease ?? '0',
 });
 
+/** Without a quorum, this member tells what it has, and the page says that it may be old. */
+const range = (request: object) => ask<RangeAnswer>('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
+
 /** The key as it was at a revision, or as it is. Undefined if there was none. */
 export async function get(key: Uint8Array, revision = 0): Promise<Version | undefined> {
-  const { kvs } = await ask<RangeAnswer>('v3/kv/range', { key: toBase64(key), revision: String(revision) });
+  const { kvs } = await range({ key: toBase64(key), revision: String(revision) });
   return kvs?.[0] && versionOf(kvs[0]);
 }
 
@@ -57,7 +61,7 @@ export async function* rangeOf(prefix: Uint8Array, revision: number): AsyncItera
   let pageKeys = pageKeysMin;
   for (let isMore = true; isMore; ) {
     const request = { key: toBase64(key), range_end: end, limit: String(pageKeys), revision: at };
-    const { header, kvs = [], more = false } = await ask<RangeAnswer>('v3/kv/range', request);
+    const { header, kvs = [], more = false } = await range(request);
     const page = kvs.map(versionOf);
     yield page;
     const bytes = page.reduce((sum, { value }) => sum + value.length, 0);

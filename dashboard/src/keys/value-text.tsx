@@ -4,11 +4,11 @@ import { duration, whole } from '../figures';
 import { newestSecond, timeOf } from '../tapes';
 import { t } from '../texts';
 import { type Change, plainField } from './changes';
+import { Hex } from './hex';
 import { isJson, linesOf, type Token } from './json';
 
 /** More would make the page slow. The rest can be copied. */
 const linesMax = 2000;
-const bytesInLine = 16;
 
 interface ShownLine {
   readonly tokens: readonly Token[];
@@ -17,7 +17,9 @@ interface ShownLine {
 }
 
 export function ValueText({ value, changes }: { value: Uint8Array; changes: ReadonlyMap<string, Change> }) {
-  const lines = shownLines(value);
+  const text = textOf(value);
+  if (text === undefined) return <Hex value={value} />;
+  const lines = shownLines(text);
   return (
     // It scrolls, so the keyboard must reach it.
     // biome-ignore lint/a11y/noNoninteractiveTabindex: see above.
@@ -64,27 +66,9 @@ export function timeAgoOf(revision: number): string | undefined {
   return t('{time} ago', { time: duration(now - second) });
 }
 
-function shownLines(value: Uint8Array): readonly ShownLine[] {
-  const text = textOf(value);
-  if (text === undefined) return inColumns(value);
+function shownLines(text: string): readonly ShownLine[] {
   if (isJson(text)) return linesOf(text).map(({ tokens, indent, path }) => ({ tokens, indent, name: path }));
   return text
     .split('\n')
     .map((line) => ({ tokens: [{ kind: 'string', text: line }], indent: 0, name: plainField(line)[0] }));
-}
-
-function inColumns(value: Uint8Array): readonly ShownLine[] {
-  const count = Math.min(Math.ceil(value.length / bytesInLine), linesMax + 1);
-  return Array.from({ length: count }, (_, at) => {
-    const part = value.subarray(at * bytesInLine, (at + 1) * bytesInLine);
-    const hex = Array.from(part, (byte) => byte.toString(16).padStart(2, '0')).join(' ');
-    const letters = Array.from(part, (byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '·')).join(
-      '',
-    );
-    const tokens: readonly Token[] = [
-      { kind: 'name', text: hex.padEnd(bytesInLine * 3 + 1) },
-      { kind: 'string', text: letters },
-    ];
-    return { tokens, indent: 0, name: undefined };
-  });
 }

@@ -3,6 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { shownKey, textOf } from '../bytes';
 import { canChange } from '../can-change';
 import { Command, CopyButton } from '../command';
+import { hasQuorum } from '../facts';
 import { duration, size, whole } from '../figures';
 import { hexOf } from '../ids';
 import { leaseOf, secondsLeft } from '../leases/book';
@@ -13,6 +14,8 @@ import { lastChanges } from './changes';
 import { deletion, expiry, restoring } from './deeds';
 import { drafts } from './drafts';
 import { Editor } from './editor';
+import { isHidden, recognized } from './kubernetes';
+import { ObjectValue } from './object';
 import { type OpenKey, reread, showNewest, shownRevision } from './open-key';
 import { keyArgument } from './quoted';
 import { isDeletion, type Version } from './store';
@@ -37,16 +40,18 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
   if (now === undefined || shown === undefined)
     return <Missing name={name} isReading={end === 'reading'} refusal={refusal} isPast={revision !== 0} />;
   const isPast = shown !== now || revision !== 0;
-  const text = isDeletion(shown) ? undefined : textOf(shown.value);
+  const found = recognized(name, shown.value);
+  const text = isDeletion(shown) || isHidden(name, shown.value) ? undefined : textOf(shown.value);
+  const older = versions.slice(Math.max(0, at) + 1);
   const restorable = isDeletion(shown) ? versions[versions.indexOf(shown) + 1] : isPast ? shown : undefined;
-  const mayChange = canChange.value && revision === 0;
+  const mayChange = canChange.value && hasQuorum.value && revision === 0;
   return (
     <section class="value" data-past={isPast}>
       <header>
         <h2>{name}</h2>
         {/* They stay while the editor is open, so that the focus can return to them. */}
         <div class="acts" hidden={isEditing}>
-          {text !== undefined && <CopyButton kind="plain" text={text} />}
+          {text !== undefined && found === undefined && <CopyButton kind="plain" text={text} />}
           {mayChange && restorable !== undefined && (
             <button type="button" onClick={() => askFirst(restoring(restorable, now))}>
               {isDeletion(shown) ? t('Put its last value back…') : t('Put this value back…')}
@@ -80,9 +85,15 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
         <p class="empty">{t('This key was deleted.')}</p>
       ) : (
         <>
-          <ValueText value={shown.value} changes={lastChanges(versions.slice(Math.max(0, at)))} />
+          {found === undefined ? (
+            <ValueText value={shown.value} changes={lastChanges([shown, ...older])} />
+          ) : (
+            <ObjectValue name={name} found={found} shown={shown} older={older} />
+          )}
           <div class="under">
-            <Command text={`etcdctl get${isPast ? ` --rev=${shown.revision}` : ''} ${keyArgument(name)}`} />
+            <Command
+              text={`quoratectl get${found === undefined ? '' : ' --decode'}${hasQuorum.value ? '' : ' --consistency=s'}${isPast ? ` --rev=${shown.revision}` : ''} ${keyArgument(name)}`}
+            />
           </div>
         </>
       )}

@@ -3,6 +3,7 @@ import { ask } from '../api';
 import { fromBase64 } from '../bytes';
 import { hexOf } from '../ids';
 import { newestSecond } from '../tapes';
+import { inParallel } from './in-parallel';
 
 export interface Lease {
   /** In hex, as etcdctl writes it. */
@@ -29,13 +30,15 @@ interface TimeToLive {
   readonly keys?: readonly string[];
 }
 
-/** The leases that have `part` in their ids. They are read one after the other, so that the member feels no burst. */
-export async function readLeases(part: string): Promise<Found> {
+/** The leases that have `part` in their ids. `progress` gets how many of those that will be shown are read. */
+export async function readLeases(part: string, progress: (done: number, all: number) => void): Promise<Found> {
   const { leases = [] } = await ask<{ leases?: { ID: string }[] }>('v3/lease/leases', {});
   const wanted = leases.filter(({ ID }) => hexOf(ID).padStart(16, '0').includes(part.trim().toLowerCase()));
-  const found: Lease[] = [];
+  const asked = wanted.slice(0, leasesMax);
   // Whoever may not read the keys may still know the time that is left.
-  for (const { ID } of wanted.slice(0, leasesMax)) found.push(await leaseOf(ID, true).catch(() => leaseOf(ID, false)));
+  const read = ({ ID }: { ID: string }) => leaseOf(ID, true).catch(() => leaseOf(ID, false));
+  progress(0, asked.length);
+  const found = await inParallel(asked, read, (done) => progress(done, asked.length));
   return { total: wanted.length, leases: found.filter(({ ttl }) => ttl >= 0).toSorted((a, b) => a.ttl - b.ttl) };
 }
 

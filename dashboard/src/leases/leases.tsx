@@ -22,12 +22,14 @@ type End = (lease: { readonly id: string; readonly name: string; readonly cost: 
 
 export function Leases() {
   const [part, setPart] = useState('');
-  const [all, held] = [usePolled(() => readLeases(part), part), usePolled(readLines)];
+  const [progress, setProgress] = useState<readonly [done: number, all: number]>([0, 0]);
+  const read = async () => ({ ...(await readLeases(part, (done, count) => setProgress([done, count]))), part });
+  const [all, held] = [usePolled(read, part), usePolled(readLines)];
   const end: End = ({ id, name, cost }) =>
     askFirst({
       title: t('End the lease of {name}?', { name }),
       cost,
-      command: `etcdctl lease revoke ${id}`,
+      command: `quoratectl lease revoke ${id}`,
       label: t('End the lease'),
       isDanger: true,
       async run() {
@@ -70,7 +72,22 @@ export function Leases() {
           {!isAll && <p class="quiet">{t('There are more than these.')}</p>}
         </section>
       )}
-      {all.found !== undefined && <All found={all.found} isFiltered={part !== ''} end={end} />}
+      {all.found?.part === part ? (
+        <All found={all.found} isFiltered={part !== ''} end={end} />
+      ) : (
+        all.refusal === '' && <Reading done={progress[0]} all={progress[1]} />
+      )}
+    </div>
+  );
+}
+
+function Reading({ done, all }: { done: number; all: number }) {
+  return (
+    <div class="reading quiet">
+      <span role="status">
+        {all === 0 ? t('Reading the leases') : t('Reading the leases: {done} of {all}', { done, all })}
+      </span>
+      <meter value={all === 0 ? 0 : done / all} />
     </div>
   );
 }
@@ -129,7 +146,7 @@ function All({ found: { total, leases }, isFiltered, end }: { found: Found; isFi
       {total === 0 && !isFiltered && (
         <div class="empty">
           <p>{t('There are no leases. Keys with a lease go when its time is over:')}</p>
-          <Command text="etcdctl lease grant 60" />
+          <Command text="quoratectl lease grant 60" />
         </div>
       )}
       <table>

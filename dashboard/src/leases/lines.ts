@@ -1,9 +1,11 @@
 /** Who holds, and who waits. Of the keys of a lock or an election, the oldest holds it, and the others wait in their order. */
 import { rangeEndOfPrefix } from '../../../src/base/range-ends';
 import type { Locks } from '../../../src/dashboard/views';
+import { encodingOf } from '../../../src/kubernetes/encoding';
 import { ask } from '../api';
 import { bytesOf, fromBase64, shownKey, toBase64 } from '../bytes';
 import { hexOf } from '../ids';
+import { inParallel } from './in-parallel';
 
 export interface Place {
   readonly lease: string;
@@ -31,16 +33,16 @@ const lettersMax = 60;
 
 export async function readLines(): Promise<{ readonly lines: readonly Line[]; readonly isAll: boolean }> {
   const { locks, queues, isAll } = await ask<Locks>(`quorate/locks?limit=${linesMax}`);
-  const lines: Line[] = [];
-  for (const name of locks) {
+  const held = await inParallel(locks, async (name): Promise<Line> => {
     const { places, more } = await placesIn(`${name}/`);
-    lines.push({ name, holders: places.slice(0, 1), waiting: places.slice(1), more });
-  }
-  for (const name of queues) {
+    return { name, holders: places.slice(0, 1), waiting: places.slice(1), more };
+  });
+  const worked = await inParallel(queues, async (name): Promise<Line> => {
     const { places, more } = await placesIn(`${name}/worker/`);
     const { count = '0' } = await rangeOf(`${name}/ready/`, { count_only: true });
-    lines.push({ name, holders: places, waiting: [], more, items: Number(count) });
-  }
+    return { name, holders: places, waiting: [], more, items: Number(count) };
+  });
+  const lines = [...held, ...worked];
   return { lines: lines.filter(({ holders }) => holders.length > 0), isAll };
 }
 
@@ -55,7 +57,9 @@ async function placesIn(folder: string) {
     // A lock whose name is below this one stands in its line, too.
     const inner = shownKey(fromBase64(key)).slice(0, -hexOf(lease).length);
     const isInner = !folder.endsWith('/worker/') && inner !== folder && inner.endsWith('/');
-    const who = shownKey(fromBase64(value)).slice(0, lettersMax) || hexOf(lease);
+    // An object of Kubernetes is nobody's name, and may be a Secret.
+    const name = encodingOf(fromBase64(value)) === undefined ? shownKey(fromBase64(value)) : '';
+    const who = name.slice(0, lettersMax) || hexOf(lease);
     return [{ lease: hexOf(lease), who: isInner ? `${who} (${inner})` : who, since: Number(since) }];
   });
   return { places, more: Number(count) - kvs.length };

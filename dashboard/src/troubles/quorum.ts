@@ -1,19 +1,15 @@
 /** Members that do not answer, and what that means for the others. */
-import type { Member } from '../../../src/dashboard/views';
+import type { Cluster, Member } from '../../../src/dashboard/views';
+import { namesOf } from '../../../src/diagnosis/state';
 import { nameOf, quorumOf, votersAmong } from '../membership';
 import { t } from '../texts';
-import { isSilent, listed, reaching, starting, type Trouble, type Verdict } from './trouble';
+import { type Facts, isSilent, listed, reaching, starting, type Trouble, type Verdict } from './trouble';
 
 /** The page of a member that was cut off sees the same as one whose members are all down, so it says both. */
-export const cutOff: Trouble = ({ cluster, leader }) => {
-  const { members, seenFrom } = cluster;
+function cutOff({ members, seenFrom }: Cluster): Verdict | undefined {
   const own = members.find(({ id }) => id === seenFrom);
   const others = members.filter((each) => each !== own);
-  // Who hears a leader is not cut off, however busy the others are. A leader itself takes seconds to step down.
-  const hearsLeader = leader !== undefined && leader.id !== seenFrom;
-  if (hearsLeader || own === undefined || others.length < 2 || !others.every(isSilent)) return undefined;
-  // The only voter needs no other member to take writes.
-  if (!own.isLearner && votersAmong(members).length === 1) return undefined;
+  if (own === undefined || others.length < 2 || !others.every(isSilent)) return undefined;
   const name = nameOf(own);
   return {
     mood: 'bad',
@@ -33,36 +29,60 @@ export const cutOff: Trouble = ({ cluster, leader }) => {
       ],
     },
   };
+}
+
+type Seen = Pick<Facts, 'cluster' | 'leader'>;
+
+/** Who hears a leader is in its quorum, however busy the others are. A leader itself takes seconds to step down. */
+const hearsLeader = ({ cluster, leader }: Seen): boolean => leader !== undefined && leader.id !== cluster.seenFrom;
+
+export function lacksQuorum(facts: Seen): boolean {
+  const voters = votersAmong(facts.cluster.members);
+  return !hearsLeader(facts) && voters.filter((member) => !isSilent(member)).length < quorumOf(voters.length);
+}
+
+export const noQuorum: Trouble<'noQuorum'> = ({ up, voters, needed }, facts) => {
+  if (hearsLeader(facts)) return undefined;
+  const { cluster } = facts;
+  const silent = votersAmong(cluster.members).filter(isSilent);
+  return (
+    cutOff(cluster) ?? {
+      mood: 'bad',
+      short: t('no quorum'),
+      title: t('No quorum. Writes wait.'),
+      text: t('{up} of {all} members answer, and {needed} are needed.', { up, all: voters, needed }),
+      one: membersUp(cluster.members),
+      remedy: {
+        title: t('Start {names}', { names: listed(silent) }),
+        steps: [
+          ...starting(silent[0]),
+          {
+            text: t(
+              'Once {needed} members hear each other, a leader stands within 2 s. Nothing that was answered is lost.',
+              { needed },
+            ),
+          },
+        ],
+      },
+    }
+  );
 };
 
-export const noQuorum: Trouble = ({ cluster, leader }) => {
-  const voters = votersAmong(cluster.members);
-  const silent = voters.filter(isSilent);
-  const [up, needed] = [voters.length - silent.length, quorumOf(voters.length)];
-  if (leader !== undefined || up >= needed) return undefined;
-  return {
-    mood: 'bad',
-    short: t('no quorum'),
-    title: t('No quorum. Writes wait.'),
-    text: t('{up} of {all} members answer, and {needed} are needed.', { up, all: voters.length, needed }),
-    one: membersUp(cluster.members),
-    remedy: {
-      title: t('Start {names}', { names: listed(silent) }),
-      steps: [
-        ...starting(silent[0]),
-        {
-          text: t(
-            'Once {needed} members hear each other, a leader stands within 2 s. Nothing that was answered is lost.',
-            { needed },
-          ),
-        },
-      ],
-    },
-  };
-};
-
-export const noLeader: Trouble = ({ cluster, leader, leaderlessSeconds }) => {
-  if (leader !== undefined) return undefined;
+export const noLeader: Trouble<'noLeader'> = ({ members }, facts) => {
+  const { cluster, leader, leaderlessSeconds } = facts;
+  if (lacksQuorum(facts)) return undefined;
+  if (leader !== undefined)
+    return {
+      mood: 'warn',
+      short: t('no leader'),
+      title: t('{names} knows no leader.', { names: namesOf(members) }),
+      text: t('Writes go on at the other members.'),
+      one: membersUp(cluster.members),
+      remedy: {
+        title: t('Let the members reach each other'),
+        steps: [{ text: t('It must reach the leader. From its machine:'), command: reaching(leader) }],
+      },
+    };
   return {
     mood: 'bad',
     short: t('no leader'),
@@ -79,10 +99,12 @@ export const noLeader: Trouble = ({ cluster, leader, leaderlessSeconds }) => {
   };
 };
 
-export const silentMember: Trouble = ({ cluster }) => {
-  const silent = cluster.members.filter(isSilent);
+/** One verdict names all of them. */
+export const silentMember: Trouble<'silent' | 'neverStarted'> = (_, facts) => {
+  const { cluster } = facts;
+  const silent = cluster.members.filter((member) => isSilent(member) && member.repair === undefined);
   const [first] = silent;
-  if (first === undefined) return undefined;
+  if (first === undefined || lacksQuorum(facts)) return undefined;
   const voters = votersAmong(cluster.members);
   const spare = voters.filter((member) => !isSilent(member)).length - quorumOf(voters.length);
   return {
@@ -98,7 +120,7 @@ export const silentMember: Trouble = ({ cluster }) => {
       title: t('Start {names}', { names: listed(silent) }),
       steps: [
         ...starting(first),
-        { text: t('Its disk is lost? Replace it by a fresh member:'), command: `etcdctl member remove ${first.id}` },
+        { text: t('Its disk is lost? Replace it by a fresh member:'), command: `quoratectl member remove ${first.id}` },
       ],
     },
   };

@@ -1,21 +1,20 @@
 /** Members that are too slow to stand in for another. */
 import type { Follower, Member } from '../../../src/dashboard/views';
+import { namesOf } from '../../../src/diagnosis/state';
 import { ms, whole } from '../figures';
-import { nameOf, quorumOf, votersAmong } from '../membership';
-import { slowSyncOf } from '../syncs';
+import { quoted } from '../keys/quoted';
+import { quorumOf, votersAmong } from '../membership';
 import { t } from '../texts';
 import { isSilent, type Trouble } from './trouble';
 
-/** Entries that a follower may lack before it counts as behind. etcd keeps about this many for it. */
-const lagMax = 5000;
-
-export const slowDisk: Trouble = ({ cluster, leader }) => {
-  const member = cluster.members.find((each) => !isSilent(each) && slowSyncOf(each.id) !== undefined);
+export const slowDisk: Trouble<'slowDisk'> = ({ members }, { cluster, leader }) => {
+  const member = members.find(({ id }) => id === leader?.id) ?? members[0];
   if (member === undefined) return undefined;
-  const [name, leads] = [nameOf(member), member.id === leader?.id];
-  const other = cluster.members.find((each) => each !== member && !each.isLearner && !isSilent(each));
-  const voters = votersAmong(cluster.members).length;
-  const isNeededForQuorum = !member.isLearner && quorumOf(voters) === voters;
+  const [name, leads] = [namesOf(members), member.id === leader?.id];
+  const isSlow = ({ id }: Member) => members.some((each) => each.id === id);
+  const other = cluster.members.find((each) => !isSlow(each) && !each.isLearner && !isSilent(each));
+  const voters = votersAmong(cluster.members);
+  const isNeededForQuorum = voters.filter((each) => !isSlow(each)).length < quorumOf(voters.length);
   return {
     mood: 'warn',
     short: t('{name}: slow disk', { name }),
@@ -23,7 +22,7 @@ export const slowDisk: Trouble = ({ cluster, leader }) => {
     text: isNeededForQuorum
       ? t('Each write waits for it.')
       : t('Writes go on as fast as the disks of the others. If one of them fails, each write waits for this one.'),
-    one: [t('Disk sync'), ms(slowSyncOf(member.id) ?? null), 'ms', t('should be below 10 ms')],
+    one: [t('Disk sync'), ms(member.syncMs ?? null), 'ms', t('should be below 10 ms')],
     remedy: {
       title: t('Give {name} a disk that keeps up', { name }),
       steps: [
@@ -32,7 +31,7 @@ export const slowDisk: Trouble = ({ cluster, leader }) => {
           ? [
               {
                 text: t('Until then, let another member lead:'),
-                command: `etcdctl move-leader ${other.id}`,
+                command: `quoratectl move-leader ${other.id} --endpoints=${quoted(member.endpoint)}`,
               },
             ]
           : []),
@@ -42,20 +41,8 @@ export const slowDisk: Trouble = ({ cluster, leader }) => {
   };
 };
 
-/** The followers that cannot stand in for the leader, because they lack too much. */
-export function laggardsOf(leader: Member | undefined): readonly Follower[] {
-  const { followers = [], committed = 0 } = leader?.view ?? {};
-  return followers.filter(
-    ({ match, state, isActive }) =>
-      isActive && (state === 'snapshot' || (match !== null && committed - match > lagMax)),
-  );
-}
-
-export const lagging: Trouble = ({ cluster, leader }) => {
-  const [last] = laggardsOf(leader);
-  const member = cluster.members.find(({ id }) => id === last?.id);
-  if (last === undefined || member === undefined) return undefined;
-  const name = nameOf(member);
+export const lagging: Trouble<'lagging'> = ({ member: { id, name } }, { leader }) => {
+  const last = leader?.view?.followers.find((each) => each.id === id);
   return {
     mood: 'warn',
     short: t('{name} behind', { name }),
@@ -67,7 +54,7 @@ export const lagging: Trouble = ({ cluster, leader }) => {
       steps: [
         {
           text:
-            last.answerP50 === null
+            last?.answerP50 == null
               ? t('See what else uses its disk:')
               : t('It takes {ms} ms to answer. See what else uses its disk:', { ms: ms(last.answerP50) }),
           command: 'iostat -x 1',

@@ -1,5 +1,8 @@
-/** What can be wrong, and what to do about it. Each trouble looks at the facts, and is undefined if it does not apply. */
+/** How the page says what the rules of `src/diagnosis/` have found, and what to do about it. */
 import type { Cluster, Member } from '../../../src/dashboard/views';
+import type { Detailed, Details } from '../../../src/diagnosis/finding';
+import type { MemberState } from '../../../src/diagnosis/state';
+import { quoted } from '../keys/quoted';
 import { nameOf } from '../membership';
 import { t } from '../texts';
 
@@ -39,13 +42,23 @@ export interface Facts {
   readonly leaderlessSeconds: number;
 }
 
-export type Trouble = (facts: Facts) => Verdict | undefined;
+/** A finding that is not the verdict. */
+export interface Note {
+  readonly title: string;
+  readonly text: string;
+  readonly steps: readonly Step[];
+}
+
+/** Undefined if another finding says it better. */
+export type Trouble<Kind extends keyof Details> = (finding: Detailed<Kind>, facts: Facts) => Verdict | undefined;
 
 export const listed = (members: readonly Member[]): string => members.map(nameOf).join(', ');
 export const isSilent = ({ state }: Member): boolean => state === 'silent';
 
-export const reaching = (member: Member | undefined): string => `curl ${member?.peerUrls[0] ?? ''}/version`;
-export const starting = (member: Member | undefined): readonly Step[] => [
+type Reachable = Pick<MemberState, 'peerUrls'> | undefined;
+
+export const reaching = (member: Reachable): string => `curl ${quoted(`${member?.peerUrls[0] ?? ''}/version`)}`;
+export const starting = (member: Reachable): readonly Step[] => [
   { text: t('See whether it runs, on its machine:'), command: 'systemctl status quorate' },
   { text: t('If it does, the others must reach it. From one of them:'), command: reaching(member) },
 ];

@@ -14,7 +14,7 @@ export interface Form extends Asked {
   readonly button: string;
 }
 
-/** The keys of a permission, as arguments of etcdctl. */
+/** The keys of a permission, as arguments of quoratectl. */
 function rangeWords({ key, end }: Pick<Permission, 'key' | 'end'>): string {
   const isZero = (bytes: Uint8Array) => bytes.length === 1 && bytes[0] === 0;
   const from = quotedKey(isZero(key) ? '' : shownKey(key));
@@ -28,7 +28,7 @@ export const userForms = {
     button: t('Add user'),
     title: t('Add a user'),
     cost: t('It may do nothing until it has a role.'),
-    command: (form) => `etcdctl user add ${quoted(textIn(form, 'name'))}`,
+    command: (form) => `quoratectl user add ${quoted(textIn(form, 'name'))}`,
     label: t('Add user'),
     fields: [
       { name: 'name', label: t('Name') },
@@ -43,7 +43,7 @@ export const userForms = {
     cost: t('Its clients can do more, or less, from the next request on.'),
     command(form) {
       const role = textIn(form, 'role');
-      return `etcdctl user ${held.includes(role) ? 'revoke' : 'grant'}-role ${quoted(user)} ${quoted(role)}`;
+      return `quoratectl user ${held.includes(role) ? 'revoke' : 'grant'}-role ${quoted(user)} ${quoted(role)}`;
     },
     label: t('Change'),
     fields: [
@@ -69,7 +69,7 @@ export const userForms = {
     button: t('Password'),
     title: t('A new password for {name}', { name }),
     cost: t('All its clients must log in again.'),
-    command: `etcdctl user passwd ${quoted(name)}`,
+    command: `quoratectl user passwd ${quoted(name)}`,
     label: t('Change password'),
     fields: [{ name: 'password', label: t('New password'), isSecret: true }],
     run: (form) => ask('v3/auth/user/changepw', { name, password: textIn(form, 'password') }),
@@ -79,7 +79,7 @@ export const userForms = {
     button: t('Delete'),
     title: t('Delete the user {name}?', { name }),
     cost: t('Its clients are refused at once. Keys stay as they are.'),
-    command: `etcdctl user delete ${quoted(name)}`,
+    command: `quoratectl user delete ${quoted(name)}`,
     label: t('Delete {name}', { name }),
     isDanger: true,
     run: () => ask('v3/auth/user/delete', { name }),
@@ -91,7 +91,7 @@ export const roleForms = {
     button: t('Add role'),
     title: t('Add a role'),
     cost: t('It allows nothing until it has a permission.'),
-    command: (form) => `etcdctl role add ${quoted(textIn(form, 'name'))}`,
+    command: (form) => `quoratectl role add ${quoted(textIn(form, 'name'))}`,
     label: t('Add role'),
     fields: [{ name: 'name', label: t('Name') }],
     run: (form) => ask('v3/auth/role/add', { name: textIn(form, 'name') }),
@@ -102,7 +102,7 @@ export const roleForms = {
     title: t('What may {name} do?', { name }),
     cost: t('All users with this role can do it from then on. A key that ends with * stands for all that begin so.'),
     command: (form) =>
-      `etcdctl role grant-permission ${quoted(name)} ${textIn(form, 'type').toLowerCase()} ${rangeWords(typedRange(textIn(form, 'range')))}`,
+      `quoratectl role grant-permission ${quoted(name)} ${textIn(form, 'type').toLowerCase()} ${rangeWords(typedRange(textIn(form, 'range')))}`,
     label: t('Allow it'),
     fields: [
       {
@@ -127,7 +127,7 @@ export const roleForms = {
     button: t('Forbid'),
     title: t('Forbid {range}?', { range: shownRange(permission) }),
     cost: t('Users with the role {role} lose these keys, unless another role allows them.', { role }),
-    command: `etcdctl role revoke-permission ${quoted(role)} ${rangeWords(permission)}`,
+    command: `quoratectl role revoke-permission ${quoted(role)} ${rangeWords(permission)}`,
     label: t('Forbid it'),
     isDanger: true,
     run: () => ask('v3/auth/role/revoke', { role, ...wireRange(permission) }),
@@ -137,7 +137,7 @@ export const roleForms = {
     button: t('Delete'),
     title: t('Delete the role {role}?', { role }),
     cost: t('Users who have it lose what it allows.'),
-    command: `etcdctl role delete ${quoted(role)}`,
+    command: `quoratectl role delete ${quoted(role)}`,
     label: t('Delete {name}', { name: role }),
     isDanger: true,
     run: () => ask('v3/auth/role/delete', { role }),
@@ -150,7 +150,7 @@ export const switchForm = ({ isEnabled }: Book): Form =>
         button: '',
         title: t('Let everybody in?'),
         cost: t('Everybody who reaches a member may then do everything. Users and roles are kept.'),
-        command: 'etcdctl auth disable',
+        command: 'quoratectl auth disable',
         label: t('Turn users off'),
         isDanger: true,
         run: () => ask('v3/auth/disable', {}),
@@ -161,7 +161,7 @@ export const switchForm = ({ isEnabled }: Book): Form =>
         cost: t(
           'Clients without a user are refused at once. There must be a user root with the role root, whose password you know.',
         ),
-        command: 'etcdctl auth enable',
+        command: 'quoratectl auth enable',
         label: t('Turn users on'),
         run: () => ask('v3/auth/enable', {}),
       };

@@ -1,11 +1,11 @@
 /** Who may do what: the question first, then users and roles. */
 
 import { useEffect, useState } from 'preact/hooks';
-import { canChange } from '../can-change';
+import { canManage } from '../access';
+import { cluster } from '../cluster';
 import { Command } from '../command';
 import { quoted } from '../keys/quoted';
 import { askFirst } from '../question';
-import { user as ownName } from '../session';
 import { t } from '../texts';
 import { type Book, book, readBook, refusal, roleThatLets, shownRange } from './book';
 import { type Form, roleForms, switchForm, userForms } from './forms';
@@ -24,7 +24,7 @@ export function Users() {
               : t('Auth is off: everybody who reaches a member may do everything.')}
           </span>
         )}
-        {found !== undefined && canChange.value && (
+        {found !== undefined && canManage.value && (
           <button type="button" onClick={() => open(switchForm(found))}>
             {found.isEnabled ? t('Turn users off…') : t('Turn users on…')}
           </button>
@@ -45,13 +45,12 @@ export function Users() {
 }
 
 function Refusal() {
+  const name = cluster.value?.access.user ?? '';
   return (
     <div class="empty">
       <p>{t('Only the role root may see users and roles.')}</p>
       <code>{refusal.value}</code>
-      {ownName.value !== '' && (
-        <Command text={`etcdctl --user=${quoted(ownName.value)} user get ${quoted(ownName.value)}`} />
-      )}
+      {name !== '' && <Command text={`quoratectl user get ${quoted(name)}`} />}
     </div>
   );
 }
@@ -106,7 +105,7 @@ function UserList({ users, roles: all }: Book) {
     <section>
       <div class="head">
         <h2 class="grow">{t('Users')}</h2>
-        {canChange.value && <Acts forms={[userForms.add()]} />}
+        {canManage.value && <Acts forms={[userForms.add()]} />}
       </div>
       <table>
         <tbody>
@@ -114,7 +113,7 @@ function UserList({ users, roles: all }: Book) {
             <tr key={name}>
               <th scope="row">{name}</th>
               <td>{roles.join(', ') || <span class="quiet">{t('no role')}</span>}</td>
-              {canChange.value && (
+              {canManage.value && (
                 <td>
                   <Acts
                     about={name}
@@ -136,7 +135,7 @@ function RoleList({ roles }: Book) {
     <section>
       <div class="head">
         <h2 class="grow">{t('Roles')}</h2>
-        {canChange.value && <Acts forms={[roleForms.add()]} />}
+        {canManage.value && <Acts forms={[roleForms.add()]} />}
       </div>
       <table>
         <tbody>
@@ -149,11 +148,11 @@ function RoleList({ roles }: Book) {
                   <div class="permission" key={`${each.type}${shownRange(each)}`}>
                     {{ READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[each.type]}{' '}
                     <code>{shownRange(each)}</code>
-                    {canChange.value && <Acts forms={[roleForms.revoke(name, each)]} about={shownRange(each)} />}
+                    {canManage.value && <Acts forms={[roleForms.revoke(name, each)]} about={shownRange(each)} />}
                   </div>
                 ))}
               </td>
-              {canChange.value && (
+              {canManage.value && (
                 <td>
                   {name !== 'root' && <Acts about={name} forms={[roleForms.grant(name), roleForms.remove(name)]} />}
                 </td>

@@ -1,10 +1,14 @@
 /** What changes, as it changes. */
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
+import { equalBytes } from '../../../src/base/bytes';
 import { textOf, typedKey } from '../bytes';
 import { Command } from '../command';
 import { clock, rate, whole } from '../figures';
-import { fieldsOf, fieldText } from '../keys/changes';
+import { changesOf } from '../keys/changes';
+import { FieldChanges } from '../keys/field-changes';
+import { labelOf, recognized } from '../keys/kubernetes';
+import { RevealButton } from '../keys/object';
 import { quoted } from '../keys/quoted';
 import { linkTo } from '../place';
 import { t } from '../texts';
@@ -69,7 +73,7 @@ export function Watch() {
           onChange={(event) => setFrom(event.currentTarget.value)}
         />
         <Command
-          text={`etcdctl watch --prefix ${prefix === '' ? '""' : quoted(prefix)}${revision > 0 ? ` --rev=${revision}` : ''} --prev-kv`}
+          text={`quoratectl watch --prefix ${prefix === '' ? '""' : quoted(prefix)}${revision > 0 ? ` --rev=${revision}` : ''} --prev-kv`}
         />
       </div>
       <div class="two">
@@ -93,7 +97,7 @@ export function Watch() {
               <span>{change.revision}</span>
               <b>{change.kind}</b>
               <span>{change.key}</span>
-              <span>{textOf(change.value)?.slice(0, 200) ?? t('{n} bytes', { n: change.value.length })}</span>
+              <span>{briefOf(change)}</span>
             </button>
           ))}
         </div>
@@ -109,6 +113,12 @@ export function Watch() {
       </div>
     </div>
   );
+}
+
+function briefOf({ key, value }: Change): string {
+  const found = recognized(key, value);
+  if (found !== undefined) return labelOf(found);
+  return textOf(value)?.slice(0, 200) ?? t('{n} bytes', { n: value.length });
 }
 
 /** A compaction has removed the revision that somebody asked for. */
@@ -164,24 +174,19 @@ function Busiest({ found }: { found: readonly Change[] }) {
 }
 
 function Detail({ change: { key, kind, value, before, revision } }: { change: Change }) {
-  const [old, now] = [
-    before === undefined ? new Map<string, string>() : fieldsOf(before),
-    kind === 'DEL' ? new Map<string, string>() : fieldsOf(value),
-  ];
-  const names = [...new Set([...old.keys(), ...now.keys()])].filter((name) => old.get(name) !== now.get(name));
+  const fresh = kind === 'DEL' ? undefined : value;
+  const isSame = before !== undefined && fresh !== undefined && equalBytes(before, fresh);
+  const isSecret = [before, fresh].some((each) => each !== undefined && recognized(key, each)?.isSecret);
   return (
     <div class="detail">
       <code>{key}</code>
       <p class="quiet">{t('revision {n}', { n: whole(revision) })}</p>
-      {names.length === 0 && <p class="quiet">{t('put again, unchanged')}</p>}
-      <div>
-        {names.map((name) => (
-          <div key={name}>
-            {old.has(name) && <del>{fieldText(name, old.get(name) ?? '')}</del>}
-            {now.has(name) && <ins>{fieldText(name, now.get(name) ?? '')}</ins>}
-          </div>
-        ))}
-      </div>
+      {isSecret && <RevealButton name={key} />}
+      {isSame ? (
+        <p class="quiet">{t('put again, unchanged')}</p>
+      ) : (
+        <FieldChanges changes={changesOf(key, before, fresh)} />
+      )}
       <a href={linkTo('keys', key)}>{t('Open its history')}</a>
     </div>
   );

@@ -11,6 +11,8 @@ const layers = [
   'base',
   'gen',
   'wire',
+  'diagnosis',
+  'kubernetes',
   'raft',
   'mvcc',
   'lease',

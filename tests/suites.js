@@ -525,6 +525,24 @@ export const suites = [
     proves: 'flags for logs have the same effect as on Go etcd, and important lines the same fields',
   },
   {
+    name: 'diagnosis',
+    args: [
+      '--test-concurrency=1',
+      ...nodeTest('tests/diagnosis/doctor.test.js'),
+      'tests/diagnosis/no-quorum.test.js',
+      'tests/diagnosis/secured-dashboard.test.js',
+    ],
+    needs: ['go', 'chromium', 'openssl', 'certutil', 'pk12util', 'jq'],
+    proves:
+      'doctor finds expiring certificates, and the dashboard works without a quorum and with a client certificate',
+  },
+  {
+    name: 'kubernetes-objects',
+    args: nodeTest('tests/kubernetes/objects.test.js'),
+    needs: ['go', 'micromamba', 'chromium'],
+    proves: 'what a real kube-apiserver stores is shown as kubectl shows it, and Secrets only on demand',
+  },
+  {
     name: 'dashboard',
     args: ['interop/dashboard/run.js'],
     needs: ['chromium'],

@@ -3,12 +3,13 @@
  * server sends the compressed files as they are.
  */
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { constants, gzipSync } from 'node:zlib';
 import { build } from 'vite';
 import { root } from './run.js';
 
-const bytesMax = 150 * 1024;
+/** What every visit loads. The console and the decoder of Kubernetes objects are loaded when they are needed. */
+const bytesMax = 120 * 1024;
 const [sources, built] = [join(root, 'dashboard'), join(root, 'dist', 'ui')];
 const files = (folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name));
 const newest = (paths) => Math.max(...paths.map((path) => statSync(path).mtimeMs));
@@ -18,14 +19,17 @@ const inputs = [sources, ...files(sources), join(root, 'package-lock.json'), joi
 
 if (done === undefined || done.mtimeMs < newest(inputs)) {
   await build({ configFile: join(sources, 'vite.config.js') });
-  let total = 0;
+  const page = readFileSync(join(built, 'index.html'), 'utf8');
+  let [total, first] = [0, 0];
   // `index.html` comes last, because its time says that the build is complete.
   for (const path of files(built).sort((a, b) => Number(a.endsWith('.html')) - Number(b.endsWith('.html')))) {
     const small = gzipSync(readFileSync(path), { level: constants.Z_BEST_COMPRESSION });
     total += small.length;
+    if (page.includes(basename(path))) first += small.length;
     writeFileSync(`${path}.gz`, small);
     rmSync(path);
   }
-  console.log(`built the dashboard: ${(total / 1024).toFixed(1)} KiB, compressed`);
-  if (total > bytesMax) throw new Error(`the dashboard must have at most ${bytesMax / 1024} KiB`);
+  const shown = (bytes) => `${(bytes / 1024).toFixed(1)} KiB`;
+  console.log(`built the dashboard: ${shown(total)} compressed, ${shown(first)} of it for the first load`);
+  if (first > bytesMax) throw new Error(`the first load of the dashboard must have at most ${bytesMax / 1024} KiB`);
 }

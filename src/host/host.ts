@@ -29,6 +29,7 @@ import { Server, type ServerOptions } from '../server/server.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import { type Beginnings, beginningsOf, isEmpty } from './beginnings.js';
 import type { Bootstrap, BootstrapContext } from './bootstrap.js';
+import { watchCertificates } from './certificate-watch.js';
 import { warnOfCopy } from './copied-directory.js';
 import { guarded, guardedServer } from './guarded-server.js';
 import { Loop } from './loop.js';
@@ -307,6 +308,7 @@ function serverOf(options: HostOptions, parts: HostParts, world: World): Server 
     {
       ...options,
       member: { ...member, ...storage.identity, clientUrls },
+      endpoints: { ...options.endpoints, certificates: watchCertificates(options.tls, urls, log) },
       grpc: { inflate: inflaters, ...options.grpc },
       httpApart: urls.listenClientHttpUrls.length > 0,
       bodyBytesMax: http1Limits(member.maxRequestBytes).bodyBytesMax,

@@ -10,9 +10,12 @@ import type { Recorder } from '../dashboard/recorder.js';
 import { peerViewRoutes, viewRoutes } from '../dashboard/routes.js';
 import type { SlowRequests } from '../dashboard/slow-requests.js';
 import type { Setting } from '../dashboard/views.js';
+import { VitalsReader } from '../dashboard/vitals-reader.js';
+import type { Expirations } from '../diagnosis/vitals.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { AccessRules } from '../http/access.js';
 import { type ClientPort, clientPort, metricsPort, versionRoute } from '../http/client-port.js';
+import { diagnosisFamilies, samplesAmong } from '../http/diagnosis-metrics.js';
 import { etcdFamilies } from '../http/etcd-metrics.js';
 import type { Serve } from '../http/exchange.js';
 import { hashKvHandler } from '../http/hash-kv-peers.js';
@@ -43,6 +46,8 @@ export interface EndpointOptions {
   readonly page?: Page | undefined;
   /** The member's configuration, for the dashboard. */
   readonly settings?: readonly Setting[] | undefined;
+  /** When the certificates in use expire. Called for each scrape. */
+  readonly certificates?: () => Expirations;
   /** The debug pages exist only with a profiler. */
   readonly profiler?: Profiler | undefined;
 }
@@ -85,7 +90,7 @@ export function endpointsOf(
 ): Endpoints {
   const { member, members, reconfiguration, storageVersion, counters, log } = assembled;
   const { recorder, slowRequests, gateway, chores } = parts;
-  const { lessor, hashing } = parts.services;
+  const { lessor, hashing, localLogins } = parts.services;
   const identity = {
     memberId: idToHex(member.memberId),
     clusterVersion: () => members.version,
@@ -113,6 +118,7 @@ export function endpointsOf(
         ...storeFamilies(assembled.v2),
         ...keyRequestFamilies(keyRequests),
         ...processFamilies(around.figures()),
+        ...diagnosisFamilies(options.certificates?.() ?? {}, assembled.options.autoCompaction !== undefined),
       ];
     },
     vars: () => ({
@@ -123,7 +129,9 @@ export function endpointsOf(
     }),
   };
   const comparison = new DataComparison(assembled, hashing);
-  const instruments = { recorder, comparison, slowRequests, settings: options.settings ?? [], chores };
+  const vitalsReader = new VitalsReader(() => samplesAmong(port.families()));
+  const settings = options.settings ?? [];
+  const instruments = { recorder, comparison, slowRequests, settings, chores, vitalsReader, localLogins };
   const views = bodilessRoutes(viewRoutes(assembled, instruments, options.rules));
   const page = options.page === undefined ? [] : pageRoutes(options.page);
   const old = assembled.options.servesV2 ? v2RoutesOf(assembled, keyRequests, parts) : [];

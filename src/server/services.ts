@@ -50,6 +50,7 @@ export interface MemberServices {
   readonly lessor: Lessor;
   readonly hashing: KvHashing;
   readonly corruption: CorruptionChecker;
+  readonly localLogins: LocalLogins;
 }
 
 /** `chores` runs the long tasks of the services in slices. */
@@ -122,7 +123,7 @@ export function memberServices(
     check(demand !== undefined, `${path} has a row in auth/demands.ts`);
     return [path, new ServedMethod(method, { ...whole, guard: demand === 'nothing' ? openGuard : guard })] as const;
   });
-  return { methods: new Map(served), watch, health, lessor, hashing: maintenance, corruption };
+  return { methods: new Map(served), watch, health, lessor, hashing: maintenance, corruption, localLogins };
 }
 
 function corruptionChecker({ member, members, peers, log, store }: Assembled, hashing: KvHashing): CorruptionChecker {

@@ -19,8 +19,13 @@ const timeoutMs = Number(process.env.BROWSER_TIMEOUT_MS ?? 180_000);
 
 /** @param {readonly string[]} [loopbackHosts] Names that resolve to 127.0.0.1, as after DNS rebinding. */
 export function openBrowser(loopbackHosts = []) {
+  return chromium.launch(launchOptions(loopbackHosts));
+}
+
+/** @param {readonly string[]} [loopbackHosts] */
+export function launchOptions(loopbackHosts = []) {
   const rules = loopbackHosts.map((host) => `MAP ${host} 127.0.0.1`).join(',');
-  return chromium.launch({
+  return {
     timeout: timeoutMs,
     executablePath: process.env.CHROMIUM ?? chromiumOnPath(),
     args: [
@@ -28,7 +33,7 @@ export function openBrowser(loopbackHosts = []) {
       ...(process.getuid?.() === 0 ? ['--no-sandbox'] : []),
       ...(rules === '' ? [] : [`--host-resolver-rules=${rules}`]),
     ],
-  });
+  };
 }
 
 function chromiumOnPath() {

@@ -52,7 +52,7 @@ export async function programsOf(checkout) {
  */
 export async function routesOf(checkout) {
   const { methodDemands, routeDemands } = await load(checkout, 'auth/demands');
-  const { gatewayPaths, methodPathOf } = await load(checkout, 'gateway/paths');
+  const { gatewayPaths, ownPaths, methodPathOf } = await load(checkout, 'gateway/paths');
   const proxyPages = readFileSync(join(checkout, 'dist', 'proxy', 'grpc', 'pages.js'), 'utf8');
   /** @type {(owner: string, ...members: string[]) => Row} */
   const row = (owner, ...members) => [owner, members];
@@ -61,7 +61,9 @@ export async function routesOf(checkout) {
     ...Object.entries(routeDemands).flatMap(([port, paths]) =>
       Object.keys(paths).map((path) => row(`${port} ${path}`)),
     ),
-    ...Object.entries(gatewayPaths).map(([path, method]) => row(`client ${path}`, methodPathOf(method))),
+    ...Object.entries({ ...gatewayPaths, ...ownPaths }).map(([path, method]) =>
+      row(`client ${path}`, methodPathOf(method)),
+    ),
     ...[...proxyPages.matchAll(/\['(\/[\w/]+)', /g)].map(([, path]) => row(`grpc-proxy ${path}`)),
   ]);
 }

@@ -2,10 +2,11 @@
  * `node tools/sim.js`: runs a member or a cluster on simulated machines, with clients, and checks every rule.
  *
  *     node tools/sim.js [--seeds N] [--seed S] [--ordinary] [--every] [--call C --mode M] [--fault NAME]
- *     node tools/sim.js cluster [--seeds N] [--seed S] [--ordinary] [--seconds T] [--night] [--fault NAME] [--planted]
+ *     node tools/sim.js cluster [--seeds N] [--seed S] [--ordinary] [--damage] [--seconds T] [--night] [--fault NAME] [--planted]
  *
  * A single member suffers power failures. `--every` crashes it at every disk call, in every mode, for each seed. A
- * cluster suffers every kind of failure for `--seconds` of simulated time.
+ * cluster suffers every kind of failure for `--seconds` of simulated time. With `--damage`, its disks are damaged too,
+ * and its members repair themselves.
  *
  * `--night` runs until it is stopped. `--planted` first checks how soon each planted fault is reported as a violation
  * of the rule that it breaks. `--ordinary` only runs the seeds, one in eight, in which a client uses keys like an
@@ -13,7 +14,14 @@
  */
 import { parseArgs } from 'node:util';
 import { clusterFaults } from '../dist/sim/cluster-faults.js';
-import { noClusterTotals, seedThatShows, simulateCluster } from '../dist/sim/cluster-run.js';
+import {
+  noClusterTotals,
+  noRepairTotals,
+  seedThatShows,
+  simulateCluster,
+  simulateDamage,
+} from '../dist/sim/cluster-run.js';
+import { repairFaults } from '../dist/sim/faults.js';
 import { crashEverywhere, noTotals, simulate } from '../dist/sim/member-run.js';
 import { isOrdinary } from '../dist/sim/ordinary-client.js';
 
@@ -23,6 +31,7 @@ const { values: options, positionals } = parseArgs({
     seeds: { type: 'string', default: '1' },
     seed: { type: 'string', default: '1' },
     ordinary: { type: 'boolean', default: false },
+    damage: { type: 'boolean', default: false },
     every: { type: 'boolean', default: false },
     call: { type: 'string' },
     mode: { type: 'string' },
@@ -35,15 +44,16 @@ const { values: options, positionals } = parseArgs({
 const isCluster = positionals[0] === 'cluster';
 const first = Number(options.seed);
 const last = options.night ? Number.POSITIVE_INFINITY : first + Number(options.seeds) - 1;
-const totals = isCluster ? noClusterTotals() : noTotals();
+const totals = isCluster ? (options.damage ? noRepairTotals : noClusterTotals)() : noTotals();
 const begin = performance.now();
 const only = options.call === undefined ? undefined : { call: Number(options.call), mode: options.mode ?? 'tear' };
 const every = options.every || only !== undefined;
 const plantedSeedsMax = 60;
-const again = isCluster ? 'cluster ' : '';
+const again = isCluster ? `cluster ${options.damage ? '--damage ' : ''}--seconds ${options.seconds} ` : '';
 
 function run(seed) {
-  if (isCluster) simulateCluster(seed, totals, options.fault, Number(options.seconds) * 1000);
+  const simulateAll = options.damage ? simulateDamage : simulateCluster;
+  if (isCluster) simulateAll(seed, totals, options.fault, Number(options.seconds) * 1000);
   else if (every) crashEverywhere(seed, totals, options.fault, only);
   else simulate(seed, totals, options.fault);
 }
@@ -55,7 +65,7 @@ function report(seeds) {
 }
 
 if (options.planted) {
-  for (const fault of clusterFaults) {
+  for (const fault of clusterFaults.filter((each) => repairFaults.includes(each) === options.damage)) {
     const seed = seedThatShows(fault, plantedSeedsMax);
     if (seed === undefined) {
       console.error(`${fault} was not detected in ${plantedSeedsMax} runs`);

@@ -13,7 +13,7 @@ import { buckets } from '../mvcc/buckets.js';
 import { newMessage } from '../raft/index.js';
 import type { RecordingCall } from '../testing/recording-call.js';
 import { messageType } from '../wire/raftpb/types.js';
-import { type Fault, faults } from './faults.js';
+import { type Fault, faults, repairFaults } from './faults.js';
 import type { SimHost } from './host.js';
 import type { SimNetwork } from './network.js';
 
@@ -190,6 +190,10 @@ export const clusterViolations = {
   lastEntryForgotten: [entryLost],
   leasesLost: [leasesDiffer, changesDiffer],
   clockTooFast: [leaseEndsEarly],
+  votesTooEarly: [/takes part in an election without the committed entry/],
+  damagedLogCut: [entryLost, voteLost, /^the values are never ahead of the log/],
+  entriesNotKept: [entryLost],
+  voteNotCopied: [voteLost],
 } satisfies Record<Plant | Tampering, readonly RegExp[]> & Partial<Record<Fault, readonly RegExp[]>>;
 
 export type TestedFault = keyof typeof clusterViolations;
@@ -199,7 +203,7 @@ export const clusterFaults: readonly TestedFault[] = Object.keys(clusterViolatio
 
 /** Returns the part of a fault that is planted into a machine. */
 export function worldFault(fault: ClusterFault): Fault {
-  return fault === 'voteForgotten' ? fault : (faults.find((each) => each === fault) ?? 'none');
+  return fault === 'voteForgotten' ? fault : ([...faults, ...repairFaults].find((each) => each === fault) ?? 'none');
 }
 
 export function plant(fault: ClusterFault, host: SimHost, random: Random): void {

@@ -49,6 +49,8 @@ export class View implements Witness {
   voted = { term: 0, vote: noMember };
   /** The durable log when the judge last looked. */
   storage: MemoryStorage | undefined;
+  /** The logs that the member had before they were damaged. Its acknowledgements of their entries may still count. */
+  readonly lost: MemoryStorage[] = [];
 
   constructor(
     readonly judge: ClusterJudge,
@@ -65,7 +67,7 @@ export class View implements Witness {
     if (snapshot !== undefined && snapshot.metadata.index > this.applied) this.received = snapshot.metadata.index;
   }
 
-  recovered({ snapshot, entries, hardState }: RecoveredLog): void {
+  recovered({ snapshot, entries, hardState }: RecoveredLog, abstains = false): void {
     const { term = 0, vote = noMember } = hardState ?? {};
     const { voted } = this;
     const kept = term > voted.term || (term === voted.term && (voted.vote === noMember || vote === voted.vote));
@@ -74,7 +76,11 @@ export class View implements Witness {
       same('index of an entry read', String(entry.index), String(snapshot.index + 1 + at));
       this.judge.hasWritten(this.id, entry);
     });
-    this.#keptAll(snapshot.index, entries);
+    // A peer's snapshot may show that the last entries can never be committed.
+    const stored = this.storage?.term(snapshot.index);
+    const isOvertaken = typeof stored === 'number' && stored !== snapshot.term;
+    if (abstains && this.storage !== undefined) this.lost.push(this.storage);
+    else if (!isOvertaken) this.#keptAll(snapshot.index, entries);
     const written: (Entry | undefined)[] = [];
     for (const entry of entries) written[entry.index] = entry;
     this.written = written;
@@ -162,7 +168,10 @@ export class ClusterJudge extends Judge {
     rule(member.applied <= this.#log.length, () => `a member begins at ${member.applied}, and nobody has been there`);
     this.raft.restarted(host.id);
     this.#witnesses.set(host.id, { id: host.id, node: member.node, storage });
-    this.#all = [...this.#witnesses.values()];
+    this.#all = [...this.#witnesses.values()].flatMap((witness) => [
+      witness,
+      ...this.viewOf(witness.id).lost.map((lost) => ({ ...witness, storage: lost })),
+    ]);
   }
 
   /** Called when `host` has done something. */
@@ -195,6 +204,20 @@ export class ClusterJudge extends Judge {
     this.raft.sends(witness, message);
     const { type, reject, term, to } = message;
     if (type === messageType.voteResp && !reject) this.viewOf(from).voted = { term, vote: to };
+    if (type === messageType.vote || (type === messageType.voteResp && !reject)) this.#hasRegained(witness);
+  }
+
+  /** Checks that a member has all committed entries again that it had before its log was damaged. */
+  #hasRegained({ id, node }: RaftWitness): void {
+    const { log } = node.raft;
+    for (const lost of this.viewOf(id).lost) {
+      let index = Math.min(lost.lastIndex(), this.#log.length);
+      while (index >= lost.firstIndex() && lost.term(index) !== this.#log[index - 1]?.term) index--;
+      rule(
+        index < log.firstIndex() || log.matches(index, this.#log[index - 1]?.term ?? 0),
+        () => `member ${id.toString(16)} takes part in an election without the committed entry ${index}`,
+      );
+    }
   }
 
   override follow(host: SimHost): void {

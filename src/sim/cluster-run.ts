@@ -1,7 +1,10 @@
 /** Runs whole clusters: trouble for a minute, then recovery, with the judge watching all the time. */
 import { SimCluster } from './cluster.js';
 import { type ClusterFault, clusterViolations, type TestedFault } from './cluster-faults.js';
+import { Damages, noDamageCounts } from './damages.js';
 import { firstSeedThatShows } from './detection.js';
+import { repairFaults } from './faults.js';
+import { Verdict } from './judge.js';
 import { seedsFrom } from './runs.js';
 import { Trouble } from './trouble.js';
 import { usesV2 } from './v2/users.js';
@@ -69,10 +72,44 @@ export function simulateCluster(
   add(cluster, totals);
 }
 
+export const noRepairTotals = () => ({
+  ...noClusterTotals(),
+  ...noDamageCounts(),
+  repaired: 0,
+  refused: 0,
+  beyondRepair: 0,
+});
+export type RepairTotals = ReturnType<typeof noRepairTotals>;
+
+/** Like `simulateCluster`, but disks are damaged too. With too much damage, the cluster need not recover. */
+export function simulateDamage(
+  seed: number,
+  totals: RepairTotals,
+  fault: ClusterFault = 'none',
+  ms = clusterRunMs,
+): void {
+  const cluster = new SimCluster(seed, fault, true);
+  new Trouble(cluster);
+  const damages = new Damages(cluster);
+  cluster.run(ms);
+  try {
+    cluster.heal();
+  } catch (cause) {
+    if (!(cause instanceof Verdict && cause.message.startsWith('timed out') && damages.isTooMuch)) throw cause;
+    totals.beyondRepair++;
+  }
+  add(cluster, totals);
+  totals.repaired += cluster.counts.repaired;
+  totals.refused += cluster.counts.refused;
+  let name: keyof typeof damages.counts;
+  for (name in damages.counts) totals[name] += damages.counts[name];
+}
+
 /** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
 export function seedThatShows(fault: TestedFault, seedsMax: number, ms = clusterRunMs): number | undefined {
   const seeds = seedsFrom(1, seedsMax).filter((seed) => !fault.startsWith('v2') || usesV2(seed));
-  const run = (seed: number) => simulateCluster(seed, noClusterTotals(), fault, ms);
+  const simulate = repairFaults.some((each) => each === fault) ? simulateDamage : simulateCluster;
+  const run = (seed: number) => simulate(seed, noRepairTotals(), fault, ms);
   return firstSeedThatShows(clusterViolations[fault], seeds, run);
 }
 

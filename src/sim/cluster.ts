@@ -19,6 +19,7 @@ import { ClientWire, DirectCall, type Metadata, type Reach, type SimCall } from 
 import { Clients } from './clients.js';
 import { type ClusterFault, plant, tamper, worldFault } from './cluster-faults.js';
 import { ClusterJudge, clockRateMax } from './cluster-judge.js';
+import { behaveLikeEtcd } from './damages.js';
 import type { SimHost } from './host.js';
 import { Inspection } from './inspection.js';
 import { rule, same } from './judge.js';
@@ -26,6 +27,7 @@ import { Machine } from './machine.js';
 import { SimNetwork } from './network.js';
 import { Operator } from './operator.js';
 import { isOrdinary, ordinaryOptions } from './ordinary-client.js';
+import type { PeerProcess } from './peer-process.js';
 import { Schedule } from './schedule.js';
 import { founder } from './site.js';
 import { usesV2, V2Users } from './v2/users.js';
@@ -49,7 +51,9 @@ export class SimCluster {
   readonly judge: ClusterJudge;
   readonly clients: Clients;
   readonly machines: Machine[] = [];
-  readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0 };
+  readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0, repaired: 0, refused: 0 };
+  /** Members that do not repair themselves, and help a damaged peer only as much as a Go etcd does. */
+  readonly likeEtcd = new Set<MemberId>();
   readonly operator: Operator;
   readonly v2: V2Users | undefined;
   /** Set when no more faults are injected. */
@@ -60,13 +64,14 @@ export class SimCluster {
   readonly #wires = new Map<SimHost, ClientWire[]>();
   readonly #founders: readonly ClusterMember[];
 
-  constructor(seed: number, fault: ClusterFault = 'none') {
+  constructor(seed: number, fault: ClusterFault = 'none', repairs = false) {
     this.random = new Random(seed);
     const { random, schedule } = this;
     this.#fault = fault;
     const options = worldOptions(random.fork(), fault);
     this.#options = {
       ...options,
+      repairs,
       ...(isOrdinary(seed) && ordinaryOptions),
       member: { ...options.member, servesV2: usesV2(seed) },
     };
@@ -79,8 +84,10 @@ export class SimCluster {
       open: (host, path, metadata) => this.#open(host, path, metadata),
     });
     this.network.onSend = (from, message) => this.judge.sends(from, message);
-    const size = random.pick([3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7]);
+    const size = random.pick(repairs ? [3, 3, 3, 3, 3, 5, 5, 4] : [3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7]);
     this.#founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
+    if (repairs && random.oneIn(4))
+      for (const { id } of this.#founders.slice(1 + random.below(2))) this.likeEtcd.add(id);
     this.judge.founded(this.#founders.map(foundingEntry));
     for (const own of this.#founders) this.add(own, this.#founders, []);
     for (const machine of this.machines) machine.start();
@@ -121,7 +128,7 @@ export class SimCluster {
     const { random, schedule, network, judge } = this;
     const clusterId = clusterIdOf(this.#founders.map(({ id }) => id));
     // The network port exists only after the machine has been attached.
-    const port = { begin: (host: SimHost) => attached.begin(host) };
+    const port = { begin: (host: PeerProcess) => attached.begin(host) };
     const site = { own, clusterId, founders, known, network: port };
     const world = new SimWorld(random.fork(), this.#options, site);
     world.clockRate = clockRateMax - random.below(60) / 1000;
@@ -133,6 +140,7 @@ export class SimCluster {
       begun: (host) => {
         this.counts.starts++;
         plant(this.#fault, host, random);
+        if (this.likeEtcd.has(own.id)) behaveLikeEtcd(host);
       },
       looked: (host) => this.#looked(host),
       ended: (ended, host, how) => this.#ended(ended, host, how),
@@ -205,11 +213,12 @@ export class SimCluster {
       .map((machine) => {
         const { member } = machine.host?.assembled ?? {};
         const state = machine.retired ? 'retired' : machine.asleep ? 'asleep' : machine.up ? 'up' : 'down';
-        if (member === undefined) return `${machine.world.site.own.name} ${state}`;
+        const named = `${machine.world.site.own.name} ${state}${machine.world.isDamaged ? ' damaged' : ''}`;
+        if (member === undefined) return named;
         const { raft } = member.node;
         const voters = raft.tracker.configuration.voters.map((id) => this.machine(id)?.world.site.own.name);
         return (
-          `${machine.world.site.own.name} ${state} ${raft.role} term=${raft.term} lead=${this.machine(raft.lead)?.world.site.own.name} ` +
+          `${named} ${raft.role} term=${raft.term} lead=${this.machine(raft.lead)?.world.site.own.name} ` +
           `${raft.log} applied=${member.applied} pending=${member.pendingProposals} ready=${machine.host?.ready} voters=${voters}`
         );
       })
@@ -290,6 +299,7 @@ export class SimCluster {
     else if (how === 'killed') counts.kills++;
     else if (how === 'disk failed') counts.diskFailures++;
     else if (how === 'removed') counts.removed++;
+    else if (how === 'repaired' || how === 'refused') counts[how]++;
     if (host !== undefined) {
       this.#serving.delete(host);
       for (const wire of this.#wires.get(host) ?? []) wire.cut(false);
@@ -298,7 +308,8 @@ export class SimCluster {
       this.v2?.leave(host);
     }
     if (machine.retired) return;
-    const downMs = this.healing ? 100 : 20 + random.below(random.pick([200, 2000, 8000]));
+    const goesOn = how === 'halted' || how === 'repaired';
+    const downMs = goesOn ? 1 : this.healing ? 100 : 20 + random.below(random.pick([200, 2000, 8000]));
     schedule.after(downMs, () => {
       if (!machine.up && !machine.retired) machine.start();
     });

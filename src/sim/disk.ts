@@ -270,10 +270,12 @@ export class SimDisk implements Disk {
   #rename(from: string, to: string): void {
     const [parent, name] = this.#place(from);
     const [target, newName] = this.#place(to);
-    check(parent === target, 'a file is renamed within its directory');
     const node = parent.now.get(name);
     if (node === undefined) throw notThere(from);
-    change(parent, { kind: 'rename', from: name, to: newName, node });
+    if (parent === target) return change(parent, { kind: 'rename', from: name, to: newName, node });
+    // A crash may keep either half of a move between directories.
+    change(target, { kind: 'set', name: newName, node });
+    change(parent, { kind: 'remove', name });
   }
 
   #remove(path: string): void {

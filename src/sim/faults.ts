@@ -54,5 +54,17 @@ export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> 
   clockTooFast: [/^lease \d+ ends at/],
 };
 
+/** Mistakes of a repair. They show only if disks are damaged. */
+export const repairFaults = [
+  /** A member that has lost its log votes before it has caught up. */
+  'votesTooEarly',
+  /** A damaged log is cut off at the damage, as if that were a torn write. */
+  'damagedLogCut',
+  /** A repair of the values drops the entries after the peer's snapshot. */
+  'entriesNotKept',
+  /** The second copy of term and vote is not kept up to date. */
+  'voteNotCopied',
+] as const;
+
 /** `voteForgotten`: a start does not recover the vote. A member without peers does not notice this fault. */
-export type Fault = MemberFault | 'voteForgotten' | 'none';
+export type Fault = MemberFault | (typeof repairFaults)[number] | 'voteForgotten' | 'none';

@@ -6,16 +6,16 @@
  * the network calls the member directly. A `SimCrash` thrown from any call means that the power has failed, and a
  * `DiskFailure` that the process has ended itself.
  */
-import { type Bytes, utf8 } from '../base/bytes.js';
+import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { Histogram, HistogramsBy } from '../base/histogram.js';
 import type { MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
-import { ask } from '../http/value-exchange.js';
 import type { Assembled } from '../member/assembly.js';
 import { type MemberOptions, memberDefaults, requestDefaults } from '../member/options.js';
 import type { PeerAnswer, PeerRequest } from '../member/peers.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
+import type { RepairDirectory } from '../member/repair/directory.js';
 import type { World } from '../member/world.js';
 import type { ProcessView } from '../server/endpoints.js';
 import { Server, type ServerOptions } from '../server/server.js';
@@ -24,6 +24,7 @@ import { RecordingCall } from '../testing/recording-call.js';
 import type { Message } from '../wire/raftpb/types.js';
 import type { SnapDirectory } from '../wire/wal/snap-directory.js';
 import { rule } from './judge.js';
+import { answerPeer, type PeerProcess } from './peer-process.js';
 import type { ReceivedDatabases } from './received.js';
 import { SimStorage } from './storage.js';
 import type { SimValues } from './values.js';
@@ -35,7 +36,7 @@ export const startedWallMs = 1_700_000_000_000;
 /** A process that has not started or settled after this many turns never will. */
 const turnsMax = 20_000;
 
-export class SimHost {
+export class SimHost implements PeerProcess {
   /** The server that production runs. */
   readonly server: Server;
   readonly #world: SimWorld;
@@ -50,16 +51,25 @@ export class SimHost {
   #stopped = false;
 
   /** `assembled` is called with the host before the member does anything. */
-  constructor(world: SimWorld, witness: Witness, assembled: (host: SimHost) => void = () => {}) {
+  constructor(
+    world: SimWorld,
+    witness: Witness,
+    assembled: (host: SimHost) => void = () => {},
+    directory?: RepairDirectory,
+  ) {
     const { options, site } = world;
     this.#world = world;
     this.#startedMs = world.nowMs;
     const changed = witness.changed?.bind(witness);
-    const storage = new SimStorage(world, {
-      recovered: (log) => witness.recovered(log),
-      persisted: (batches) => this.#persisted(batches),
-      changed: changed && ((digest) => changed((this.#alive?.member.applied ?? -1) + 1, digest)),
-    });
+    const storage = new SimStorage(
+      world,
+      {
+        recovered: (log) => witness.recovered(log, directory?.abstains),
+        persisted: (batches) => this.#persisted(batches),
+        changed: changed && ((digest) => changed((this.#alive?.member.applied ?? -1) + 1, digest)),
+      },
+      directory,
+    );
     this.#storage = storage;
     const port: World = {
       nowMs: () => this.clockMs * (options.fault === 'clockTooFast' ? 2 : 1),
@@ -86,7 +96,10 @@ export class SimHost {
       around: noProcess,
       defragment: (done) => done(undefined),
       passwords: plainPasswords,
+      // The machine sees `hasHalted`.
+      repairHost: directory && { directory, damageOf: () => undefined, halted() {} },
     });
+    if (options.fault === 'votesTooEarly') this.assembled.member.node.abstains = false;
     this.#alive = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);
     this.assembled.departure.whenLeaving(() => {
@@ -240,13 +253,20 @@ export class SimHost {
     });
   }
 
-  /** Handles a request from another member to this one's peer port. */
-  serve({ method, path, headers, body }: PeerRequest, answer: (answer: PeerAnswer) => void): void {
-    const request = { method, path, query: '', host: '', headers, body, secure: false };
-    ask(this.server.http.peer, request, (response) => {
-      const { status } = response;
-      answer({ status, body: typeof response.body === 'string' ? utf8(response.body) : response.body });
-    });
+  serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void {
+    answerPeer(this.server.http.peer, request, answer);
+  }
+
+  isRemoved(id: MemberId): boolean {
+    return this.assembled.members.isRemoved(id);
+  }
+
+  removedByPeer(): void {
+    this.assembled.departure.removedByPeer();
+  }
+
+  unreachable(id: MemberId): void {
+    this.assembled.member.unreachable(id);
   }
 
   /**

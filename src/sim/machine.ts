@@ -2,6 +2,7 @@
  * A machine in a simulated cluster: whether a process runs on it, and when that process does its work.
  *
  *     down -> [start] -> up -> [pause] -> asleep -> [wake] -> up -> [power fails, killed, disk fails, removed] -> down
+ *     down -> [start finds damage] -> rebuilding -> [repaired, refused, or any of these] -> down
  *
  * Input for a sleeping process is queued, like bytes in a socket. The process checks its timers only after it wakes,
  * when all of them are late.
@@ -10,16 +11,22 @@ import { check } from '../base/check.js';
 import type { MemberId } from '../base/ids.js';
 import type { Random } from '../base/random.js';
 import { memberDefaults } from '../member/options.js';
+import type { RepairDirectory } from '../member/repair/directory.js';
 import { DiskFailure } from '../wire/wal/disk.js';
 import type { ClusterJudge } from './cluster-judge.js';
 import { type CrashMode, SimCrash } from './disk.js';
 import { SimHost } from './host.js';
+import { rule } from './judge.js';
 import type { SimNetwork, Station } from './network.js';
+import type { PeerProcess } from './peer-process.js';
+import { logFolder, repairDirectoryOf, SimDamage, SimRebuild } from './repairs.js';
 import type { Schedule } from './schedule.js';
 import type { SimWorld } from './world.js';
 
 /** A sleeping process queues at most this much input. The rest is lost with its connections. */
 const heldMax = 2000;
+
+const isSegment = (name: string): boolean => name.endsWith('.wal');
 
 export interface MachineParts {
   readonly schedule: Schedule;
@@ -38,7 +45,16 @@ interface Held {
   readonly ofClient: boolean;
 }
 
-export type Ending = 'power failed' | 'killed' | 'disk failed' | 'stopped' | 'removed';
+/** `halted` and `repaired` end only a step of a repair. A real process goes on, so the next one starts at once. */
+export type Ending =
+  | 'power failed'
+  | 'killed'
+  | 'disk failed'
+  | 'stopped'
+  | 'removed'
+  | 'halted'
+  | 'repaired'
+  | 'refused';
 
 export class Machine implements Station {
   host: SimHost | undefined;
@@ -50,6 +66,7 @@ export class Machine implements Station {
   diskMs = 0.3;
   diskStallsToMs = 0;
   readonly #parts: MachineParts;
+  #rebuild: SimRebuild | undefined;
   #lives = 0;
   #held: Held[] = [];
   #tickDue = false;
@@ -69,24 +86,20 @@ export class Machine implements Station {
   }
 
   get up(): boolean {
-    return this.host !== undefined;
+    return this.host !== undefined || this.#rebuild !== undefined;
   }
 
   /** Starts a process. A disk failure or a power failure may end it at once. */
   start(): void {
-    check(this.host === undefined && !this.retired, 'one process at a time');
-    const { schedule, judge, random, begun } = this.#parts;
+    check(!this.up && !this.retired, 'one process at a time');
+    const { schedule, random } = this.#parts;
     this.life = ++this.#lives;
     this.#held = [];
     this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = false;
     this.#restedAtMs = Number.POSITIVE_INFINITY;
     this.world.nowMs = schedule.nowMs;
     try {
-      this.host = new SimHost(this.world, judge.viewOf(this.id), (host) => {
-        this.host = host;
-        begun(host);
-        judge.begins(host);
-      });
+      this.#open(this.world.options.repairs === true ? repairDirectoryOf(this.world) : undefined);
     } catch (error) {
       this.#failed(error);
       return;
@@ -94,6 +107,44 @@ export class Machine implements Station {
     const periodMs = memberDefaults.heartbeatMs / this.world.clockRate;
     this.#tickAfter(random.below(memberDefaults.heartbeatMs), periodMs, this.life);
     this.enter(() => {});
+  }
+
+  #open(directory: RepairDirectory | undefined): void {
+    const { judge, begun } = this.#parts;
+    const { world } = this;
+    const assembled = (host: SimHost) => {
+      this.host = host;
+      begun(host);
+      judge.begins(host);
+    };
+    try {
+      const damage = directory?.damageAtStart();
+      if (damage !== undefined) throw new SimDamage(damage);
+      if (world.isDamaged && directory?.canRepair === false && world.disk.list(logFolder)?.some(isSegment) !== true)
+        throw new SimDamage({ cause: 'log', path: logFolder, error: 'there is no log' });
+      this.host = new SimHost(world, judge.viewOf(this.id), assembled, directory);
+    } catch (error) {
+      if (!(error instanceof SimDamage) || directory === undefined) throw error;
+      rule(world.isDamaged, () => `a member finds damage where there is none: ${error.message}`);
+      // The operator has to replace such a member.
+      if (!directory.canRepair) return this.lose();
+      directory.begin(error.damage);
+      this.#rebuild = new SimRebuild(world, directory);
+    }
+  }
+
+  deliver(act: (process: PeerProcess) => void): void {
+    const rebuild = this.#rebuild;
+    if (rebuild === undefined) return this.enter(act);
+    this.world.nowMs = this.#parts.schedule.nowMs;
+    try {
+      act(rebuild);
+      while (rebuild.ending === undefined && this.world.disk.runSoon());
+    } catch (error) {
+      return this.#failed(error);
+    }
+    if (rebuild.ending === undefined) this.#arrange(false);
+    else this.#end(rebuild.ending, () => this.world.kill());
   }
 
   hasRemoved(id: MemberId): boolean {
@@ -116,7 +167,7 @@ export class Machine implements Station {
   }
 
   sleep(): void {
-    if (this.up) this.asleep = true;
+    if (this.host !== undefined) this.asleep = true;
   }
 
   /** Wakes the process. Queued input and late timers are handled in a random order. */
@@ -191,6 +242,7 @@ export class Machine implements Station {
     if (this.life === 0) return;
     this.life = 0;
     this.host = undefined;
+    this.#rebuild = undefined;
     this.asleep = false;
     then();
     this.#parts.network.ended(this.id);
@@ -215,6 +267,14 @@ export class Machine implements Station {
     this.#parts.looked(host);
     if (this.life !== life) return;
     if (host.removed) return this.#end('removed', () => this.world.kill());
+    if (host.assembled.repair.hasHalted) {
+      rule(
+        this.world.isDamaged,
+        () => `a member repairs itself without damage: ${host.assembled.repair.status?.error}`,
+      );
+      return this.#end('halted', () => this.world.kill());
+    }
+    if (host.ready) this.world.isDamaged = false;
     this.#arrange(more);
   }
 
@@ -240,7 +300,7 @@ export class Machine implements Station {
       const stalledMs = Math.max(0, this.diskStallsToMs - schedule.nowMs);
       this.#after(stalledMs + this.diskMs * (0.3 + random.below(1000) / 700), () => {
         this.#diskDue = false;
-        this.enter((host) => host.diskTurn());
+        this.deliver((process) => process.diskTurn());
       });
     }
   }
@@ -274,7 +334,7 @@ export class Machine implements Station {
   }
 
   #tick(): void {
-    this.enter((host) => host.tick());
+    this.deliver((process) => process.tick());
   }
 
   #after(ms: number, act: () => void): void {

@@ -19,8 +19,8 @@ import { SnapshotPostReader } from '../wire/peer/snapshot-post.js';
 import { Writer } from '../wire/proto/writer.js';
 import { messageSize, writeMessage } from '../wire/raftpb/codec.js';
 import { type Message, messageType } from '../wire/raftpb/types.js';
-import type { SimHost } from './host.js';
 import { Post, Stream } from './link.js';
+import type { PeerProcess } from './peer-process.js';
 import type { Schedule } from './schedule.js';
 import type { SimPort } from './site.js';
 
@@ -32,7 +32,7 @@ export interface Station {
   /** Whether the machine's process knows that a member was removed. */
   hasRemoved(id: MemberId): boolean;
   /** Runs something in the process, now or when it wakes. Does nothing if there is no process. */
-  enter(act: (host: SimHost) => void): void;
+  deliver(act: (host: PeerProcess) => void): void;
 }
 
 /** The present quality of all links. */
@@ -106,7 +106,7 @@ export class SimNetwork {
     return made;
   }
 
-  #begin(station: Station, host: SimHost): ReturnType<SimPort['begin']> {
+  #begin(station: Station, host: PeerProcess): ReturnType<SimPort['begin']> {
     const peers = new SimPeers(this, station, host);
     const send = (to: MemberId, message: Message) => {
       const other = this.#stations.get(to);
@@ -119,7 +119,7 @@ export class SimNetwork {
       const other = this.#stations.get(to);
       if (other === undefined || peers.removed.has(to)) {
         dump.close();
-        station.enter(() => done(false));
+        station.deliver(() => done(false));
         return;
       }
       this.snapshots++;
@@ -140,7 +140,7 @@ class SimPeers implements Peers {
   constructor(
     readonly network: SimNetwork,
     readonly own: Station,
-    readonly host: SimHost,
+    readonly host: PeerProcess,
   ) {}
 
   add(id: MemberId): void {
@@ -175,7 +175,7 @@ class SimPeers implements Peers {
     const answer = (found: PeerAnswer | undefined) => {
       if (!open || own.life !== life) return;
       open = false;
-      own.enter(() => answered(found));
+      own.deliver(() => answered(found));
     };
     network.schedule.after(request.timeoutMs / this.host.rate, () => answer(undefined));
     if (other === undefined || !this.#known.has(id)) {
@@ -185,7 +185,7 @@ class SimPeers implements Peers {
     network
       .link(own, other)
       .carry(() =>
-        other.enter((host) => host.serve(request, (found) => network.link(other, own).carry(() => answer(found)))),
+        other.deliver((host) => host.serve(request, (found) => network.link(other, own).carry(() => answer(found)))),
       );
   }
 
@@ -265,8 +265,8 @@ class Link {
   /** Delivers a message. */
   arrive(message: Message): void {
     for (const each of this.#tampered(message))
-      this.to.enter((host) => {
-        if (!host.assembled.members.isRemoved(this.from.id)) host.received(each);
+      this.to.deliver((host) => {
+        if (!host.isRemoved(this.from.id)) host.received(each);
         else this.#notifyRemoved();
       });
   }
@@ -280,8 +280,7 @@ class Link {
     const { life } = this.from;
     this.network.schedule.after(this.latencyMs(), () => {
       const { from, to, network } = this;
-      if (from.life === life && !network.isBlocked(to.id, from.id))
-        from.enter((host) => host.assembled.departure.removedByPeer());
+      if (from.life === life && !network.isBlocked(to.id, from.id)) from.deliver((host) => host.removedByPeer());
     });
   }
 
@@ -289,7 +288,7 @@ class Link {
   failed(): void {
     const { life } = this.from;
     this.network.schedule.after(this.network.random.below(500), () => {
-      if (this.from.life === life) this.from.enter((host) => host.assembled.member.unreachable(this.to.id));
+      if (this.from.life === life) this.from.deliver((host) => host.unreachable(this.to.id));
     });
   }
 
@@ -312,7 +311,7 @@ class Link {
     const ended = (arrived: boolean) => {
       if (this.from.life !== fromLife || !open) return;
       open = false;
-      this.from.enter(() => {
+      this.from.deliver(() => {
         dump.close();
         done(arrived);
       });
@@ -320,7 +319,7 @@ class Link {
     const next = () => {
       if (this.from.life !== fromLife) return;
       if (this.blocked || this.lost || this.to.life !== toLife || toLife === 0) return ended(false);
-      this.from.enter(() => {
+      this.from.deliver(() => {
         const isPlanned = planned;
         const piece = first ?? (isPlanned ? dump.next(1 + random.below(pieceBytes)) : undefined);
         if (!isPlanned) planned = dump.plan(planBytes);
@@ -331,7 +330,7 @@ class Link {
         if (arrived === undefined) return ended(false);
         // A missing response counts as a failure.
         schedule.after(answerWithinMs, () => ended(false));
-        this.to.enter((host) =>
+        this.to.deliver((host) =>
           host.receivedSnapshot(arrived, concatBytes(pieces), () =>
             schedule.after(this.latencyMs(), () => ended(true)),
           ),

@@ -4,7 +4,7 @@ import { clusterIdOf, memberIdOf } from '../cluster/ids.js';
 import type { Member as ClusterMember } from '../cluster/member.js';
 import { noPeers } from '../member/peers.js';
 import type { World } from '../member/world.js';
-import type { SimHost } from './host.js';
+import type { PeerProcess } from './peer-process.js';
 
 /** The member of a machine, and the members that it can reach. */
 export interface Site {
@@ -20,7 +20,7 @@ export interface Site {
 /** The network as one machine sees it. */
 export interface SimPort {
   /** Called when a process starts. Messages for it are delivered to `host`. */
-  begin(host: SimHost): Pick<World, 'send' | 'sendSnapshot' | 'peers'>;
+  begin(host: PeerProcess): Pick<World, 'send' | 'sendSnapshot' | 'peers'>;
 }
 
 export function founder(name: string, peerUrl: string): ClusterMember {

@@ -19,6 +19,7 @@ import { Inspection } from './inspection.js';
 import { rule, same } from './judge.js';
 import { Machine } from './machine.js';
 import { SimNetwork } from './network.js';
+import type { PeerProcess } from './peer-process.js';
 import { Schedule } from './schedule.js';
 import { founder } from './site.js';
 import { StageClient } from './stage-client.js';
@@ -196,7 +197,7 @@ export class Stage {
   #machineOf(own: ReturnType<typeof founder>, founders: readonly (typeof own)[], options: StageOptions): Machine {
     const { random, schedule, network, judge } = this;
     // The network port is needed before the machine exists, so it is resolved later.
-    const port = { begin: (host: SimHost) => attached.begin(host) };
+    const port = { begin: (host: PeerProcess) => attached.begin(host) };
     const site = { own, clusterId: clusterIdOf(founders.map(({ id }) => id)), founders, known: [], network: port };
     const world = new SimWorld(random.fork(), worldOptions(options, this.#fault), site);
     const machine: Machine = new Machine(world, {

@@ -9,6 +9,7 @@ import { crc32c } from '../base/crc32c.js';
 import { type ClusterId, type MemberId, noMember } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
+import type { RepairDirectory } from '../member/repair/directory.js';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
@@ -22,6 +23,7 @@ import { WalWriter } from '../wire/wal/writer.js';
 import type { Fault } from './faults.js';
 import { Verdict } from './judge.js';
 import { ReceivedDatabases } from './received.js';
+import { SimDamage } from './repairs.js';
 import { SimValues } from './values.js';
 import { dataDir, type SimWorld } from './world.js';
 
@@ -48,11 +50,12 @@ export class SimStorage {
   readonly #writer: WalWriter;
   readonly #events: StorageEvents;
 
-  constructor(world: SimWorld, events: StorageEvents) {
+  constructor(world: SimWorld, events: StorageEvents, directory?: RepairDirectory) {
     const { disk, options, site, counts } = world;
     this.#world = world;
     this.#events = events;
     const folders = makeDataDirectory(disk, dataDir);
+    if (directory !== undefined) checkValues(world, folders.values);
     this.snaps = new SnapDirectory(disk, folders.snap, crc32c, silentLogger);
     this.snaps.clean();
     const identity = { memberId: site.own.id, clusterId: site.clusterId };
@@ -64,7 +67,8 @@ export class SimStorage {
       failed: rethrow,
       persisted: (batches) => options.fault === 'reportedBeforeDurable' || events.persisted(batches),
     });
-    this.recovered = recoveredFrom(wal, options.fault);
+    const logged = recoveredFrom(wal, options.fault);
+    this.recovered = directory?.opened(identity, logged) ?? logged;
     events.recovered(this.recovered);
     counts.starts++;
     counts.entriesReplayed += this.recovered.entries.length;
@@ -127,13 +131,25 @@ export class SimStorage {
    */
   #catchUpWith(index: number): void {
     if (readRecordedNumber(this.values, appliedKey) >= index) return;
+    if (this.#world.isDamaged && !this.databases.has(index))
+      throw new SimDamage({ cause: 'values', path: 'values', error: 'they are behind the log' });
     check(this.databases.has(index), 'the database of the recovered snapshot exists');
     this.databases.restoreNow(index, this.values);
   }
 }
 
+/** The values are not on the simulated disk, so an empty file stands for them. It moves when they are set aside. */
+function checkValues({ disk, values }: SimWorld, folder: string): void {
+  if (disk.list(folder)?.length === 0) {
+    values.clear();
+    disk.open(`${folder}/book`).close();
+  }
+  disk.syncDirectoryNow(folder);
+  if (values.isDamaged) throw new SimDamage({ cause: 'values', path: folder, error: 'the catalog is damaged' });
+}
+
 function open(
-  { disk, options }: SimWorld,
+  { disk, options, isDamaged }: SimWorld,
   directory: string,
   identity: Identity,
   newest: StartPosition | undefined,
@@ -141,7 +157,8 @@ function open(
   const { segmentBytes, fault } = options;
   const place = { directory, checksum: crc32c, segmentBytes };
   if (!walExists(disk, directory)) return createWal({ ...place, disk }, metadataBytes(identity));
-  const opening = openWalAt({ ...place, disk }, newest);
+  const opening = openWalAt({ ...place, disk, untilDamage: fault === 'damagedLogCut' }, newest);
+  if (!opening.ok && isDamaged) throw new SimDamage({ cause: 'log', path: directory, error: opening.refusal.text });
   if (!opening.ok) throw new Verdict(`the log cannot be opened: ${opening.refusal.text}`);
   const { wal } = opening;
   if (fault !== 'tornEndKept' || wal.repaired === undefined) return wal;

@@ -32,8 +32,17 @@ export class ValuesImage {
   /** Changes handed to the disk. A crash may keep or lose them. */
   underWay: readonly Made[] = [];
   readonly index = new KeptIndex();
+  /** A start finds this. */
+  isDamaged = false;
 
   constructor(readonly fault: Fault) {}
+
+  /** The values were set aside. */
+  clear(): void {
+    this.durable = [];
+    this.isDamaged = false;
+    this.index.forget();
+  }
 
   keep(): void {
     const lost = this.fault === 'leasesLost' ? 'lease' : undefined;

@@ -28,12 +28,15 @@ export interface WorldOptions {
   readonly member?: Partial<MemberOptions>;
   /** The limit of disk calls completed per turn, exclusive. */
   readonly diskPace: number;
+  /** Members repair themselves, and their disks may be damaged. */
+  readonly repairs?: boolean;
 }
 
 /** Observes what is written to the log and what is recovered from it. */
 export interface Witness {
   appended(batch: WalBatch): void;
-  recovered(log: RecoveredLog): void;
+  /** `abstains`: the member knows that the log may lack entries. */
+  recovered(log: RecoveredLog, abstains?: boolean): void;
   /** Called when applying entry `index` changes the state. `digest` identifies the change. */
   changed?(index: number, digest: number): void;
 }
@@ -57,6 +60,8 @@ export class SimWorld {
   clockRate = 1;
   /** How far the time of day has jumped. */
   wallOffsetMs = 0;
+  /** From any damage until the member serves again. */
+  isDamaged = false;
 
   constructor(
     readonly random: Random,

@@ -1,0 +1,154 @@
+// Proves: wherever the power fails during a repair, and whichever of its files is lost, the member keeps its vote, and
+// either has its entries or abstains.
+import { deepEqual, equal, ok, throws } from 'node:assert/strict';
+import { test } from 'node:test';
+import { noBytes } from '../../base/bytes.js';
+import { crc32c } from '../../base/crc32c.js';
+import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import { Random } from '../../base/random.js';
+import { SimCrash, SimDisk } from '../../sim/disk.js';
+import { DiskFailure } from '../../wire/wal/disk.js';
+import { openWal } from '../../wire/wal/open.js';
+import { RepairDirectory, refuseIncomplete } from './directory.js';
+import { readIdentity } from './identity-file.js';
+import { RepairProgress } from './progress.js';
+import { replaceFiles } from './replacement.js';
+
+const own = { memberId: 1n as MemberId, clusterId: 7n as ClusterId };
+const voted = { term: 5, vote: 2n as MemberId };
+const members = [1n, 2n, 3n].map((id) => ({
+  id: id as MemberId,
+  name: '',
+  peerUrls: [],
+  clientUrls: [],
+  isLearner: false,
+}));
+const damage = { cause: 'log', path: '/member/wal', error: 'damaged' } as const;
+const emptied = { snapshot: undefined, entries: [], hardState: { term: 1, vote: noMember, commit: 0 } };
+const filesOn = (disk: SimDisk) => ({
+  disk,
+  checksum: crc32c,
+  memberFolder: '/member',
+  logFolder: '/member/wal',
+  segmentBytes: 4096,
+});
+
+function directoryOn(disk: SimDisk, walDir = ''): RepairDirectory {
+  const clocks = { nowMs: () => 0, wallMs: () => 1 };
+  return new RepairDirectory({
+    ...filesOn(disk),
+    ...clocks,
+    walDir,
+    isEnabled: true,
+    log: silentLogger,
+    keepEtcdOut() {},
+  });
+}
+
+function start(disk: SimDisk) {
+  const directory = directoryOn(disk);
+  const opening = openWal({ disk, directory: '/member/wal', checksum: crc32c });
+  ok(opening.ok);
+  return { directory, ...directory.opened(own, opening.wal) };
+}
+
+/** A member of three with two entries. Its last vote has reached only `member/identity`. */
+function usedDisk(seed = 1): SimDisk {
+  const disk = new SimDisk(new Random(seed));
+  disk.makeDirectoryNow('/member');
+  disk.syncDirectoryNow('/');
+  const entries = [1, 2].map((index) => ({ type: 0, term: 4, index, data: noBytes }) as const);
+  replaceFiles(filesOn(disk), own, { ...emptied, entries, hardState: { term: 4, vote: noMember, commit: 2 } }, true);
+  const { directory } = start(disk);
+  directory.recordMembers(members);
+  directory.recordVote(voted.term, voted.vote);
+  return disk;
+}
+
+function startOver(disk: SimDisk): void {
+  const directory = directoryOn(disk);
+  directory.begin(damage);
+  directory.replace(emptied, true);
+}
+
+test('a power failure at any step leaves the entries or an abstention, and always the vote', () => {
+  for (let call = 1, isDone = false; !isDone; call++) {
+    const disk = usedDisk(call);
+    disk.crashAtCall = disk.calls + call;
+    try {
+      startOver(disk);
+      isDone = true;
+    } catch (cause) {
+      if (!(cause instanceof SimCrash)) throw cause;
+    }
+    disk.crash('tear');
+    const { directory, entries, hardState } = start(disk);
+    deepEqual({ term: hardState?.term, vote: hardState?.vote }, voted);
+    ok(entries.length === 2 || directory.abstains, `call ${call}`);
+    if (isDone) ok(entries.length === 0 && call > 20);
+  }
+});
+
+for (const name of ['identity', 'repair']) {
+  test(`a member still abstains if member/${name} is damaged or lost`, () => {
+    for (const harm of [
+      (disk: SimDisk) => disk.rot(`/member/${name}`, 20, 1),
+      (disk: SimDisk) => disk.removeNow(`/member/${name}`),
+    ]) {
+      const disk = usedDisk();
+      startOver(disk);
+      harm(disk);
+      throws(() => refuseIncomplete(disk, '/member'), /in the middle of a repair/);
+      const { directory } = start(disk);
+      ok(directory.abstains);
+      directory.finish();
+      ok(!start(disk).directory.abstains);
+    }
+  });
+}
+
+test('the first files of a repair are kept until the next repair', () => {
+  const disk = usedDisk();
+  const aside = () => disk.list('/member/damaged/member/wal');
+  const original = disk.list('/member/wal');
+  startOver(disk);
+  startOver(disk);
+  deepEqual(aside(), original);
+  start(disk).directory.finish();
+  const repaired = disk.list('/member/wal');
+  startOver(disk);
+  deepEqual(aside(), repaired);
+});
+
+test('a vote that cannot be copied leaves no stale copy', () => {
+  const disk = usedDisk();
+  const { directory } = start(disk);
+  disk.fails = ({ kind, path }) => (kind === 'write' ? new DiskFailure('ENOSPC', path, 'full') : undefined);
+  directory.recordVote(6, own.memberId);
+  equal(readIdentity(disk, '/member'), undefined);
+  disk.fails = () => undefined;
+  directory.recordVote(7, own.memberId);
+  equal(readIdentity(disk, '/member')?.members.length, 3);
+});
+
+test('a missing log is damage, unless --wal-dir has changed', () => {
+  const disk = usedDisk();
+  disk.removeNow('/member/wal');
+  equal(directoryOn(disk).damageAtStart()?.cause, 'log');
+  equal(directoryOn(disk, '/elsewhere').damageAtStart(), undefined);
+});
+
+test('repairs slow down while the member is damaged again at once', () => {
+  let nowMs = 0;
+  const progress = new RepairProgress(silentLogger, { nowMs: () => nowMs, wallMs: () => nowMs });
+  const delayAfter = (servedMs: number) => {
+    nowMs += servedMs;
+    progress.begin(damage, nowMs, true);
+    const delayMs = Math.max(0, progress.notBeforeMs - nowMs);
+    nowMs += delayMs;
+    progress.end();
+    return delayMs;
+  };
+  deepEqual([10, 10, 10, 10, 10, 10, 60_000].map(delayAfter), [0, 0, 0, 1000, 2000, 4000, 0]);
+});

@@ -55,7 +55,8 @@ export function damageIn(cause: unknown, { options }: RepairDirectory): Damage |
   if (cause instanceof DamagedFile) return found(cause.path, cause.what);
   if (isUnreadable(cause)) return found(cause.path, cause.message);
   const isBadRead = cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read';
-  return isBadRead ? found(join(options.memberFolder, 'snap', 'values'), cause.message) : undefined;
+  const isBadPage = cause instanceof Error && /^MDB_(CORRUPTED|PAGE_NOTFOUND)\b/.test(cause.message);
+  return isBadRead || isBadPage ? found(join(options.memberFolder, 'snap', 'values'), cause.message) : undefined;
 }
 
 /** For the tools that work on a stopped member. Throws `Unservable` if a repair has left the directory incomplete. */

@@ -1,9 +1,11 @@
 /** Runs a `Rebuild` on this machine: with connections to the peers, but without raft. */
 import type { DiskCounters } from '../base/counters.js';
+import { printBytes } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { makeDurableFolders } from '../disk/make-folders.js';
 import { ReceivedDatabase } from '../disk/received-database.js';
 import type { DatabaseIntake, Identity } from '../disk/storage.js';
+import { freeBytesOf } from '../disk/values/held-files.js';
 import type { Serve } from '../http/exchange.js';
 import type { RepairDirectory } from '../member/repair/directory.js';
 import { Rebuild } from '../member/repair/rebuild.js';
@@ -68,7 +70,15 @@ function countedIntake({ options, progress }: RepairDirectory, index: number, co
       progress.update({ receivedBytes });
       intake.write(piece, written);
     },
-    finish: (kept) => intake.finish(kept),
+    finish(kept) {
+      // The damaged files stay in place unless the new values have room beside them.
+      const free = freeBytesOf(snapFolderIn(options));
+      if (free >= receivedBytes) return intake.finish(kept);
+      intake.abort();
+      kept(
+        `no space left on device: the new values need ${printBytes(receivedBytes)}, but ${printBytes(free)} are free`,
+      );
+    },
     abort: () => intake.abort(),
   };
 }

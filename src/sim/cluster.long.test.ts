@@ -4,6 +4,7 @@ import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type ClusterFault, clusterFaults } from './cluster-faults.js';
 import { noClusterTotals, seedThatShows, simulateCluster } from './cluster-run.js';
+import { repairFaults } from './faults.js';
 import { checkTotals, forRuns } from './runs.js';
 
 test('clusters keep their rules under faults, and recover', () => {
@@ -17,6 +18,6 @@ test('clusters keep their rules under faults, and recover', () => {
 const rare: readonly ClusterFault[] = ['staleReads', 'watchSkipsSnapshot', 'snapshotTooNew', 'confChangeLost'];
 
 for (const fault of clusterFaults) {
-  if (rare.includes(fault)) continue;
+  if (rare.includes(fault) || repairFaults.some((each) => each === fault)) continue;
   test(`the judge sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 20, 20_000) !== undefined));
 }

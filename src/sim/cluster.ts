@@ -68,11 +68,13 @@ export class SimCluster {
     this.random = new Random(seed);
     const { random, schedule } = this;
     this.#fault = fault;
+    // Runs with damage are many and short.
+    const ordinary = isOrdinary(seed) && !repairs;
     const options = worldOptions(random.fork(), fault);
     this.#options = {
       ...options,
       repairs,
-      ...(isOrdinary(seed) && ordinaryOptions),
+      ...(ordinary && ordinaryOptions),
       member: { ...options.member, servesV2: usesV2(seed) },
     };
     this.network = new SimNetwork(schedule, random.fork());
@@ -80,7 +82,7 @@ export class SimCluster {
     const nowMs = () => schedule.nowMs;
     this.judge = new ClusterJudge(nowMs);
     this.clients = new Clients(random.fork(), this.judge, nowMs, {
-      ordinary: isOrdinary(seed),
+      ordinary,
       open: (host, path, metadata) => this.#open(host, path, metadata),
     });
     this.network.onSend = (from, message) => this.judge.sends(from, message);
@@ -91,7 +93,7 @@ export class SimCluster {
     this.judge.founded(this.#founders.map(foundingEntry));
     for (const own of this.#founders) this.add(own, this.#founders, []);
     for (const machine of this.machines) machine.start();
-    this.operator = new Operator(this);
+    this.operator = new Operator(this, !repairs || random.oneIn(5));
     new Administrator(this, seed);
     if (usesV2(seed)) this.v2 = new V2Users(this, seed);
     this.#beat();
@@ -162,7 +164,10 @@ export class SimCluster {
       if (!this.schedule.step(untilMs)) rule(holds(), () => `timed out waiting for: ${what}\n${this.dump()}`);
   }
 
-  /** Ends all faults, and checks that the cluster recovers completely within a limited time. */
+  /**
+   * Ends all faults, and checks that the cluster recovers completely within a limited time. After damage, only the
+   * repaired members are inspected, and the run does not wait for leases to end.
+   */
   heal(): void {
     const { network, clients, judge } = this;
     this.healing = true;
@@ -193,13 +198,15 @@ export class SimCluster {
     const settle = () => this.until(() => this.#atRest(), 'members at rest');
     settle();
     this.#compare();
-    for (const { host } of this.#members()) {
-      if (host === undefined) continue;
+    const { repairs = false } = this.#options;
+    for (const { host, world } of this.#members()) {
+      if (host === undefined || (repairs && world.counts.rebuilds === 0)) continue;
       const until = (holds: () => boolean, what: string) => this.until(holds, what);
       const reach = (act: () => void) => this.reach(host, act);
       new Inspection(host, judge, this.random, { until, settle, reach, revisionsMax }).run();
       this.v2?.inspect(host, until);
     }
+    if (repairs) return;
     const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
     this.until(() => [...judge.model.leases.keys()].every(isForV2), 'the end of all leases', leasesEndWithinMs);
     this.v2?.endAll((holds, what) => this.until(holds, what));
@@ -300,6 +307,7 @@ export class SimCluster {
     else if (how === 'disk failed') counts.diskFailures++;
     else if (how === 'removed') counts.removed++;
     else if (how === 'repaired' || how === 'refused') counts[how]++;
+    if (how === 'repaired') machine.world.counts.rebuilds++;
     if (host !== undefined) {
       this.#serving.delete(host);
       for (const wire of this.#wires.get(host) ?? []) wire.cut(false);

@@ -45,9 +45,9 @@ export class Damages {
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
-    this.#everyMs = this.#random.pick([1000, 2500, 5000]);
+    this.#everyMs = this.#random.pick([500, 1000, 2500]);
     // The first election comes first.
-    this.#later(1500 + this.#random.below(2000));
+    this.#later(1500 + this.#random.below(1000));
   }
 
   /** Whether the damage has left no quorum in a membership that a member may believe in. Nothing can heal that. */

@@ -47,7 +47,10 @@ export class Operator {
   /** When a removal was last requested. */
   #removalMs = Number.NEGATIVE_INFINITY;
 
-  constructor(cluster: SimCluster) {
+  constructor(
+    cluster: SimCluster,
+    readonly losesDisks = true,
+  ) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
     this.#names = cluster.machines.length;
@@ -118,7 +121,7 @@ export class Operator {
   /** Destroys the disk of one voter, together with its machine. */
   #loseOneOf(voters: readonly ClusterMember[]): void {
     // If a removal is still in progress, the quorum could lose two members.
-    if (this.#cluster.nowMs - this.#removalMs < removalOverMs) return;
+    if (!this.losesDisks || this.#cluster.nowMs - this.#removalMs < removalOverMs) return;
     const machine = this.#cluster.machine(this.#random.pick(voters).id);
     if (machine === undefined) return;
     this.counts.lost++;

@@ -1,12 +1,20 @@
-// Proves: members with damaged disks repair themselves while every rule holds. `cluster.long.test.ts` plants mistakes
-// into the repair, and `node tools/sim.js cluster --damage` runs for as long as you like.
+// Proves: members with damaged disks repair themselves while every rule holds, and the judge finds mistakes that are
+// planted into the repair. `node tools/sim.js cluster --damage` runs for as long as you like.
+import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { noRepairTotals, simulateDamage } from './cluster-run.js';
+import { noRepairTotals, seedThatShows, simulateDamage } from './cluster-run.js';
+import { repairFaults } from './faults.js';
 import { checkTotals, forRuns, seedsFrom } from './runs.js';
+
+const runMs = 6000;
 
 test('clusters keep their rules while disks are damaged, and recover', () => {
   const totals = noRepairTotals();
-  const command = 'node tools/sim.js cluster --damage --seconds 15';
-  forRuns(command, seedsFrom(1, 20), (seed) => simulateDamage(seed, totals, 'none', 15_000));
-  checkTotals(totals, { repaired: 20, damagedValues: 5, damagedLogs: 5, damagedDuringRepair: 2, damagedTwo: 1 });
+  const command = `node tools/sim.js cluster --damage --seconds ${runMs / 1000}`;
+  forRuns(command, seedsFrom(1, 40), (seed) => simulateDamage(seed, totals, 'none', runMs));
+  checkTotals(totals, { repaired: 15, damagedValues: 10, damagedLogs: 10, damagedDuringRepair: 3, damagedTwo: 1 });
 });
+
+for (const fault of repairFaults) {
+  test(`the judge sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 60, runMs) !== undefined));
+}

@@ -48,6 +48,8 @@ export class Counts {
   cuts = 0;
   purges = 0;
   repairs = 0;
+  /** Repairs from a peer. `repairs` counts torn writes. */
+  rebuilds = 0;
   entriesReplayed = 0;
 }
 

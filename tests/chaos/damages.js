@@ -17,12 +17,15 @@ import { run } from '../harness/processes.js';
  */
 export function filesOf(dir) {
   const entries = readdirSync(dir, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-  return entries.map((entry) => {
-    const path = join(entry.parentPath, entry.name);
-    const bytes = readFileSync(path);
-    const used = bytes.subarray(0, bytes.findLastIndex((byte) => byte !== 0) + 1);
-    return { name: relative(dir, path), size: bytes.length, content: used.toString('base64') };
-  });
+  // Nothing reads the reserved space.
+  return entries
+    .filter(({ parentPath }) => basename(parentPath) !== 'reserve')
+    .map((entry) => {
+      const path = join(entry.parentPath, entry.name);
+      const bytes = readFileSync(path);
+      const used = bytes.subarray(0, bytes.findLastIndex((byte) => byte !== 0) + 1);
+      return { name: relative(dir, path), size: bytes.length, content: used.toString('base64') };
+    });
 }
 
 /**

@@ -1,6 +1,6 @@
 // Proves: real members repair themselves, at the start and while they serve, also among Go members, and the history of
 // their clients stays correct. What cannot be repaired is left as it is, and refused by name.
-import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { closeSync, cpSync, existsSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -88,8 +88,7 @@ test('a leader that reads damaged values repairs itself in the same process', as
   await waitFor('the values to be written', () => logOf(leader).includes('saved snapshot to disk'));
   const { pid } = leader.process;
   const path = damage(leader, 'values');
-  const refusal = await valueAt(leader, 'key/0').catch(({ message }) => message);
-  match(refusal, /server stopped/);
+  await rejects(call(leader.url, 'range', { key: btoa('key/0'), serializable: true }), /server stopped/);
   equal((await fetch(`${leader.url}/livez`)).status, 200);
   await waitFor('the repair', () => repairsOf(leader) === 1);
   await leader.ready();

@@ -145,6 +145,6 @@ async function outcomeOf(damage) {
   }
 }
 
-for (const damage of plan.damages.slice(first, first + 200))
+for (const damage of plan.damages.slice(first, first + 500))
   writeSync(1, `${JSON.stringify(await outcomeOf(damage))}\n`);
 process.exit(0);

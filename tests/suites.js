@@ -113,6 +113,13 @@ export const suites = [
     proves: 'each parser accepts or refuses a million broken inputs, in bounded time and memory',
   },
   {
+    name: 'simulator-damage',
+    args: ['tools/sim.js', 'cluster', '--damage', '--planted', '--seconds', '6', '--seeds', '500'],
+    needs: [],
+    parallel: true,
+    proves: 'simulated members repair damaged disks in 500 runs, and each mistake planted into the repair is found',
+  },
+  {
     name: 'repair',
     args: nodeTest('tests/chaos/repair.test.js'),
     needs: ['go'],

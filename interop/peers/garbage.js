@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
-import { request } from 'node:http';
+import { createServer as createHttpServer, request } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { Random } from '../../dist/base/random.js';
@@ -41,6 +41,10 @@ export class Victim {
       'advertise-client-urls': client,
       'listen-metrics-urls': `http://127.0.0.1:${await freePort()}`,
     };
+    // The victim starts only when a second member says that it is new too.
+    const headers = { 'X-Quorate-Empty-Member': victim.cluster.toString(16), Connection: 'close' };
+    const second = createHttpServer((_, answer) => answer.writeHead(503, headers).end());
+    await new Promise((resolve) => second.listen(ports[1], '127.0.0.1', resolve));
     const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
     victim.process = spawn(process.execPath, [join(root, 'bin', 'quorate.js'), ...args], {
       stdio: ['ignore', 'pipe', 'pipe'],
@@ -52,6 +56,7 @@ export class Victim {
       victim.exit = code ?? signal;
     });
     await until(() => victim.log.includes('serving peer traffic'), 'a member that serves its peers');
+    await new Promise((resolve) => second.close(resolve).closeAllConnections());
     return victim;
   }
 

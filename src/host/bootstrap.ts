@@ -84,7 +84,7 @@ async function findPlace(options: BootstrapOptions): Promise<Bootstrap> {
   if (verdict.kind === 'join') return joinAs(verdict, options);
   const { cluster } = verdict;
   if (replacement === undefined) throw bootstrappedBefore(verdict.kind === 'lost' ? verdict.own : own, log);
-  isReplacing = verdict.kind === 'lost';
+  isReplacing = true;
   if (verdict.kind === 'lost')
     log.warn('this member has lost its data, and replaces itself', { 'lost-member-id': idToHex(verdict.own.id) });
   else log.info('this member has no data, and joins its running cluster', { 'cluster-id': idToHex(cluster.id) });

@@ -156,6 +156,10 @@ test('two lost members of five replace themselves at once', async (t) => {
   const lost = members.slice(3);
   for (const member of lost) await loseDisk(member);
   await Promise.all(lost.map((member) => untilSaid(member.start(), promoted)));
+  for (const member of lost) {
+    equal(await member.metric('quorate_repairs_total'), 1);
+    equal(await member.metric('quorate_repair_in_progress'), 0);
+  }
   await etcd.get('kept');
   equal(Object.values(await idsOf(etcd)).filter((id) => id !== 'learner').length, 5);
 });

@@ -46,7 +46,12 @@ class Cluster implements MemberChanges {
 
   /** One process of the member. Resolves to its id. */
   async run(as = own, loggedId?: MemberId): Promise<MemberId> {
-    const replacement = new Replacement({ log: silentLogger, connect: async () => this, pause: async () => {} });
+    const replacement = new Replacement({
+      log: silentLogger,
+      counters: { replacing: 0, replacements: 0 },
+      connect: async () => this,
+      pause: async () => {},
+    });
     const current = () => ({ id: clusterId, members: this.members });
     const stateOf = async ({ name }: Member) => this.states[name] ?? 'silent';
     const entered = await replacement.enter({ own: as, cluster: current(), loggedId, learnersMax: 1, stateOf });

@@ -11,9 +11,11 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isBug } from '../../base/check.js';
+import type { ServerCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { EtcdError } from '../../client/errors.js';
 import { entryOf, hasRun, lostMajority, type PeerState } from '../../cluster/first-start.js';
 import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
@@ -28,8 +30,7 @@ const lastAnswersMs = 3000;
 export interface ReplacementParts {
   readonly log: Logger;
   connect(cluster: RunningCluster, own: Member | undefined): Promise<MemberChanges>;
-  /** Called when the old member has been removed. */
-  removed?(): void;
+  readonly counters: Pick<ServerCounters, 'replacing' | 'replacements'>;
   /** Waits for the given time. Tests replace it. */
   pause?(ms: number, signal?: AbortSignal): Promise<void>;
 }
@@ -65,6 +66,7 @@ export class Replacement {
   /** Resolves when the cluster has a place for this member that nobody has used. Waits while it has no quorum. */
   async enter(entering: Entering): Promise<Entered> {
     let { cluster } = entering;
+    this.#parts.counters.replacing = 1;
     for (; ; await this.#pause(retryMs)) {
       try {
         using changes = await this.#parts.connect(cluster, entryOf(entering.own, cluster.members, true));
@@ -105,7 +107,7 @@ export class Replacement {
       throw new Refused(`${shown} still runs, so this is a second server with its name or URL; nothing was changed`);
     await changes.remove(old.id);
     log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });
-    this.#parts.removed?.();
+    this.#parts.counters.replacements++;
     return undefined;
   }
 
@@ -137,19 +139,27 @@ export class Replacement {
    * logged, because the learner does no harm and an operator can promote it.
    */
   async promote(id: MemberId, current: () => RunningCluster, signal: AbortSignal): Promise<void> {
-    for (; !signal.aborted; await this.#pause(retryMs, signal)) {
-      const cluster = current();
-      const own = cluster.members.find((member) => member.id === id);
-      if (own?.isLearner !== true) return;
-      try {
-        using changes = await this.#parts.connect(cluster, own);
-        if (signal.aborted) return;
-        await changes.promote(id);
-        return this.#parts.log.info('promoted this member, which has caught up', { 'local-member-id': idToHex(id) });
-      } catch (cause) {
-        if (isBug(cause)) throw cause;
-        this.#report('cannot promote this member yet; trying again', asAuthorityError(cause));
-      }
+    const { counters } = this.#parts;
+    counters.replacing = 1;
+    while (!signal.aborted && !(await this.#tryToPromote(id, current(), signal))) await this.#pause(retryMs, signal);
+    counters.replacing = 0;
+  }
+
+  async #tryToPromote(id: MemberId, cluster: RunningCluster, signal: AbortSignal): Promise<boolean> {
+    const own = cluster.members.find((member) => member.id === id);
+    if (own?.isLearner !== true) return true;
+    try {
+      using changes = await this.#parts.connect(cluster, own);
+      // A member that is stopping would be a voter that is down.
+      if (signal.aborted) return true;
+      await changes.promote(id);
+      this.#parts.log.info('promoted this member, which has caught up', { 'local-member-id': idToHex(id) });
+      return true;
+    } catch (cause) {
+      if (isBug(cause)) throw cause;
+      if (cause instanceof EtcdError && cause.is('memberNotLearner')) return true;
+      this.#report('cannot promote this member yet; trying again', asAuthorityError(cause));
+      return false;
     }
   }
 

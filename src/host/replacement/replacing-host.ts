@@ -22,6 +22,7 @@ export async function startReplacingHost(options: HostOptions, log: Logger, own:
   finishSettingAside(own.folders);
   const replacement = new Replacement({
     log,
+    counters: options.counters.server,
     connect: (cluster, member) => connectTo(cluster, member, own.credentials),
   });
   const start = () => startWith(replacement, options, own.folders, log);
@@ -96,8 +97,9 @@ class ReplacingHost implements Host {
   async #promote(): Promise<void> {
     const abort = () => this.#stopping.abort();
     this.#host.left.then(abort, abort);
-    const { memberId, clusterId } = this.server.assembled.member;
-    const current = () => ({ id: clusterId, members: this.server.assembled.members.list() });
-    await this.#parts.replacement.promote(memberId, current, this.#stopping.signal);
+    // Read once, because there is no server during a repair.
+    const { member, members } = this.server.assembled;
+    const current = () => ({ id: member.clusterId, members: members.list() });
+    await this.#parts.replacement.promote(member.memberId, current, this.#stopping.signal);
   }
 }

@@ -1,17 +1,48 @@
 # Copied from deploy/prometheus by tools/manifests.js.
-# Alerts for etcd and Quorate. What to do about each is in docs/operations.md, section "Alerts".
+# Alerts for etcd and Quorate. docs/alerts.md says what to do about each.
 #
-# The rules expect a scrape job whose name contains "etcd" or "quorate". Members of one cluster must have the same job.
+# A target is a member if its job's name contains "etcd" or "quorate", or if it has served etcd's metrics within a day.
+# Members with the same job and namespace are one cluster.
 groups:
   - name: etcd
     rules:
       - alert: EtcdMemberDown
-        expr: up{job=~".*(etcd|quorate).*"} == 0
+        expr: |
+          (
+            up{job=~".*(etcd|quorate).*"}
+            or (up and on (job, instance) max_over_time(etcd_server_has_leader[1d]))
+          ) == 0
         for: 2m
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer."
+
+      - alert: EtcdQuorumLost
+        expr: |
+          avg by (job, namespace) (
+            up{job=~".*(etcd|quorate).*"}
+            or (up and on (job, instance) max_over_time(etcd_server_has_leader[1d]))
+          ) <= 0.5
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Only {{ $value | humanizePercentage }} of the members of {{ $labels.job }} answer, which is no majority."
+
+      # Service discovery drops a pod that has no address, and then there is no `up` that could be 0.
+      - alert: EtcdClusterMissing
+        expr: |
+          count by (job, namespace) (max_over_time(etcd_server_has_leader[1h]))
+          unless on (job, namespace) (
+            up{job=~".*(etcd|quorate).*"}
+            or (up and on (job, instance) max_over_time(etcd_server_has_leader[1d]))
+          )
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus finds no member of {{ $labels.job }} any more."
 
       - alert: EtcdNoLeader
         expr: etcd_server_has_leader == 0
@@ -22,7 +53,7 @@ groups:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has no leader, so it cannot write."
 
       - alert: EtcdLeaderChangesOften
-        expr: max by (job) (increase(etcd_server_leader_changes_seen_total[15m])) > 3
+        expr: max by (job, namespace) (increase(etcd_server_leader_changes_seen_total[15m])) > 3
         for: 1m
         labels:
           severity: warning
@@ -62,21 +93,25 @@ groups:
           summary: "The database of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its largest size."
 
       - alert: EtcdNoSpace
-        expr: max by (job, server_id) (etcd_debugging_server_alarms{alarm_type="NOSPACE"}) > 0
+        expr: max by (job, namespace, server_id) (etcd_debugging_server_alarms{alarm_type="NOSPACE"}) > 0
         labels:
           severity: critical
         annotations:
           summary: "Member {{ $labels.server_id }} of {{ $labels.job }} is full, so the cluster refuses writes."
 
       - alert: EtcdCorrupt
-        expr: max by (job, server_id) (etcd_debugging_server_alarms{alarm_type="CORRUPT"}) > 0
+        expr: max by (job, namespace, server_id) (etcd_debugging_server_alarms{alarm_type="CORRUPT"}) > 0
         labels:
           severity: critical
         annotations:
           summary: "Member {{ $labels.server_id }} of {{ $labels.job }} has other data than the rest."
 
       - alert: EtcdDescriptorsAlmostUsedUp
-        expr: process_open_fds{job=~".*(etcd|quorate).*"} / process_max_fds > 0.7
+        expr: |
+          (
+            process_open_fds{job=~".*(etcd|quorate).*"}
+            or (process_open_fds and on (job, instance) etcd_server_has_leader)
+          ) / process_max_fds > 0.7
         for: 5m
         labels:
           severity: warning
@@ -108,3 +143,99 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its heap. It ends when that is full."
+
+      - alert: QuorateMemoryAlmostFull
+        expr: process_resident_memory_bytes / (quorate_process_memory_limit_bytes > 0) >= 0.9
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit."
+
+      - alert: QuorateDiskAlmostFull
+        expr: |
+          (quorate_disk_available_bytes < 0.1 * quorate_disk_size_bytes and quorate_disk_available_bytes < 5 * 2^30)
+          or quorate_disk_available_bytes < etcd_mvcc_db_total_size_in_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left."
+
+      - alert: QuorateCertificateExpiresSoon
+        expr: quorate_certificate_expiration_timestamp_seconds - time() < 28 * 86400 >= 3 * 86400
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+
+      - alert: QuorateCertificateExpires
+        expr: quorate_certificate_expiration_timestamp_seconds - time() < 3 * 86400
+        labels:
+          severity: critical
+        annotations:
+          summary: "The {{ $labels.use }} certificate of {{ $labels.instance }} expires within three days, or has expired."
+
+      # A repair at the start is counted before the first scrape, so `increase` would miss it.
+      - alert: QuorateMemberRepaired
+        expr: |
+          (quorate_repairs_total > 0 unless quorate_repairs_total == quorate_repairs_total offset 1h)
+          or (quorate_repairs_total > 0 and on (job, instance) time() - process_start_time_seconds < 3600)
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} needed a repair within the last hour: {{ $labels.cause }}."
+
+      - alert: QuorateRepairStuck
+        expr: quorate_repair_in_progress == 1
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has been repairing itself for 15 minutes."
+
+      - alert: QuorateDamageFound
+        expr: |
+          (quorate_scrub_damaged_files_total > 0 unless quorate_scrub_damaged_files_total == quorate_scrub_damaged_files_total offset 1h)
+          or (quorate_scrub_damaged_files_total > 0 and on (job, instance) time() - process_start_time_seconds < 3600)
+        labels:
+          severity: warning
+        annotations:
+          summary: "The scrub found a damaged file on {{ $labels.instance }} within the last hour."
+
+      - alert: QuorateScrubOverdue
+        expr: time() - (quorate_scrub_last_completed_timestamp_seconds > 0) > 7 * 86400
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has not checked all its files for a week."
+
+      - alert: QuorateBackupFailing
+        expr: increase(quorate_backup_failures_total[5m]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} keeps failing to write or verify its backup."
+
+      - alert: QuorateBackupStale
+        expr: |
+          time() - max by (job, namespace) (quorate_backup_last_success_timestamp_seconds) > 600
+          and max by (job, namespace) (quorate_backup_enabled) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The backup of {{ $labels.job }} is more than 10 minutes old."
+
+      - alert: QuorateBackupUnverified
+        expr: |
+          time() - max by (job, namespace) (quorate_backup_last_verified_timestamp_seconds)
+          > 2 * max by (job, namespace) (quorate_backup_verify_interval_seconds > 0)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup of {{ $labels.job }} has missed two test restores."

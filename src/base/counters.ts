@@ -26,6 +26,9 @@ export class ServerCounters {
   learnerPromoteSuccesses = 0;
   /** Failures by reason. */
   readonly learnerPromoteFailures = new Map<string, number>();
+  /** 1 until a member without data has its vote, and how often this process has removed its predecessor. */
+  replacing = 0;
+  replacements = 0;
   proposalsCommitted = 0;
   proposalsApplied = 0;
   proposalsPending = 0;

@@ -1,5 +1,6 @@
 /** Repairs over HTTP: their metrics, the route by which members help each other, and all that a member answers meanwhile. */
 import { text } from '../base/bytes.js';
+import type { ServerCounters } from '../base/counters.js';
 import { idFromHex, idToHex, type MemberId } from '../base/ids.js';
 import { jsonText } from '../base/json.js';
 import type { RepairProgress } from '../member/repair/progress.js';
@@ -8,11 +9,12 @@ import { repairCauses, repairPhases } from '../member/repair/status.js';
 import { type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
 import { bodiless, type Serve } from './exchange.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse, jsonResponse, textType } from './message.js';
-import type { Family } from './metrics-text.js';
+import type { Family, Sample } from './metrics-text.js';
 
 const unavailable = errorResponse(503, 'this member is being repaired; use another one', { 'Retry-After': '1' });
 
-export function repairFamilies(progress: RepairProgress | undefined): readonly Family[] {
+/** The replacement of a lost disk counts as a repair too. */
+export function repairFamilies(progress: RepairProgress | undefined, server?: ServerCounters): readonly Family[] {
   const status = progress?.isActive === true ? progress.status : undefined;
   const phases = repairPhases.filter((phase) => phase !== 'done');
   return [
@@ -20,7 +22,7 @@ export function repairFamilies(progress: RepairProgress | undefined): readonly F
       name: 'quorate_repair_in_progress',
       help: '1 while this member repairs itself, otherwise 0.',
       type: 'gauge',
-      samples: () => [[{}, Number(status !== undefined)]],
+      samples: () => [[{}, Number(status !== undefined || server?.replacing === 1)]],
     },
     {
       name: 'quorate_repair_phase',
@@ -38,7 +40,10 @@ export function repairFamilies(progress: RepairProgress | undefined): readonly F
       name: 'quorate_repairs_total',
       help: 'Repairs that this process has begun, by what was damaged.',
       type: 'counter',
-      samples: () => repairCauses.map((cause) => [{ cause }, progress?.counts[cause] ?? 0]),
+      samples: () => [
+        ...repairCauses.map((cause): Sample => [{ cause }, progress?.counts[cause] ?? 0]),
+        [{ cause: 'lost-disk' }, server?.replacements ?? 0],
+      ],
     },
   ];
 }

@@ -114,7 +114,7 @@ export function endpointsOf(
       readFigures(assembled, counters);
       return [
         ...etcdFamilies(counters, identity, options.extensiveMetrics),
-        ...repairFamilies(assembled.repair.directory?.progress),
+        ...repairFamilies(assembled.repair.directory?.progress, counters.server),
         ...storeFamilies(assembled.v2),
         ...keyRequestFamilies(keyRequests),
         ...processFamilies(around.figures()),

@@ -37,12 +37,16 @@ export class SmallDisk {
       if (!holder.isRunning) throw new Error(`cannot mount a small disk: ${holder.tail}`);
       return holder.stdout.includes('mounted');
     });
-    return new SmallDisk(`/proc/${holder.pid}/root${point}`);
+    return new SmallDisk(`/proc/${holder.pid}/root${point}`, image);
   }
 
-  /** @param {string} path */
-  constructor(path) {
+  /**
+   * @param {string} path
+   * @param {string} image The file that holds an ext4. Changes to it are below the page cache of `path`.
+   */
+  constructor(path, image) {
     this.path = path;
+    this.image = image;
     this.foreign = join(path, 'foreign');
     mkdirSync(this.foreign);
   }

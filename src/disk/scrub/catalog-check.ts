@@ -30,7 +30,6 @@ export function catalogCheck({ values, folder, signal, counted }: CatalogCheckPa
   let isLost = false;
   return {
     path,
-    part: 'values',
     isInUse: () => files !== undefined && values.files === files && !isLost,
     async run() {
       view ??= values.view(() => {

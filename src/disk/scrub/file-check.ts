@@ -9,12 +9,12 @@ export const sliceBytes = 128 << 10;
 
 export interface FileCheck {
   readonly path: string;
-  /** The part of the member that has to be rebuilt if the file is damaged. */
-  readonly part: 'values' | 'log';
   /** False once the member has removed or replaced the file. What was found then means nothing. */
   isInUse(): boolean;
   /** Resolves to what is wrong and where, or to undefined. It may be run more than once. */
   run(read: ReadFile): Promise<string | undefined>;
+  /** Begins to repair the file. Returns false if that is not possible. */
+  repair?(error: string): boolean;
   /** Releases what the runs needed. */
   close?(): void;
 }

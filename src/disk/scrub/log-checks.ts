@@ -28,7 +28,7 @@ export function* segmentChecks(directory: string, log: WrittenLog): Generator<Fi
       if (fault === undefined && !isLast) sums.set(segment.sequence, reader.sum);
       return fault;
     };
-    yield { path, part: 'log', isInUse: () => log.segments.includes(segment), run };
+    yield { path, isInUse: () => log.segments.includes(segment), run };
   }
 }
 
@@ -112,6 +112,6 @@ export function* snapChecks(folder: string): Generator<FileCheck> {
       const decoded = decodeSnapFile(bytes, bytes.length, checksum);
       return decoded.ok ? undefined : decoded.text;
     };
-    yield { path, part: 'log', isInUse: () => existsSync(path), run };
+    yield { path, isInUse: () => existsSync(path), run };
   }
 }

@@ -1,4 +1,4 @@
-/** The scrub of a member's data directory: which files it reads, and what it can repair without other members. */
+/** The scrub of a member's data directory: which files it reads, and how each kind is repaired. */
 import type { DiskCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import { renameNow } from '../platform.js';
@@ -7,12 +7,14 @@ import type { StoredValues } from '../values/stored-values.js';
 import { catalogCheck } from './catalog-check.js';
 import type { FileCheck } from './file-check.js';
 import { segmentChecks, snapChecks, type WrittenLog } from './log-checks.js';
-import { Scrub, type ScrubFinding, type ScrubOptions } from './scrub.js';
+import { Scrub, type ScrubOptions } from './scrub.js';
 import { valueChecks } from './value-checks.js';
 
-export interface ScrubSettings extends Pick<ScrubOptions, 'intervalMs' | 'repair' | 'pace'> {
-  /** `--auto-repair`. */
-  readonly autoRepair: boolean;
+export interface ScrubSettings extends Pick<ScrubOptions, 'intervalMs' | 'autoRepair' | 'pace'> {
+  /** Has the values rebuilt from another member. Returns false if that is not possible. */
+  rebuild(path: string, error: string): boolean;
+  /** Files that the storage does not know. */
+  readonly otherFiles: readonly FileCheck[];
 }
 
 export interface ScrubbedFiles {
@@ -28,21 +30,26 @@ export interface ScrubbedFiles {
 
 export function memberScrub(files: ScrubbedFiles, settings: ScrubSettings): Scrub {
   const { log, counters } = files;
-  const repair = (finding: ScrubFinding) =>
-    settings.repair(finding) || (settings.autoRepair && finding.cause === 'log' && dropFromLog(files, finding.path));
-  return new Scrub({ ...settings, log, counters, repair, checks: (signal) => checksOf(files, signal) });
+  return new Scrub({ ...settings, log, counters, checks: (signal) => checksOf(files, settings, signal) });
 }
 
-function* checksOf(files: ScrubbedFiles, signal: AbortSignal): Generator<FileCheck> {
+function* checksOf(files: ScrubbedFiles, settings: ScrubSettings, signal: AbortSignal): Generator<FileCheck> {
   const { values, counters } = files;
   const counted = (bytes: number) => {
     counters.scrubbedBytes += bytes;
   };
-  // Its view would keep the catalog from reusing its pages.
-  if (values.space?.shortage === undefined) yield catalogCheck({ values, folder: files.valuesFolder, signal, counted });
-  yield* snapChecks(files.snapFolder);
-  yield* valueChecks(values);
-  yield* segmentChecks(files.logFolder, files.writer);
+  const ofValues = (check: FileCheck): FileCheck => ({
+    ...check,
+    repair: (error) => settings.rebuild(check.path, error),
+  });
+  const ofLog = (check: FileCheck): FileCheck => ({ ...check, repair: () => dropFromLog(files, check.path) });
+  // On a full disk, the catalog has to reuse the pages that the check would hold.
+  if (values.space?.shortage === undefined)
+    yield ofValues(catalogCheck({ values, folder: files.valuesFolder, signal, counted }));
+  for (const check of valueChecks(values)) yield ofValues(check);
+  for (const check of snapChecks(files.snapFolder)) yield ofLog(check);
+  for (const check of segmentChecks(files.logFolder, files.writer)) yield ofLog(check);
+  yield* settings.otherFiles;
 }
 
 /** A running member has in memory whatever its values lack, so it can do without its old log, even if it is alone. */

@@ -21,12 +21,6 @@ const firstRestMsMax = 60_000;
 const restMsMax = 2 ** 31 - 1;
 const defaultPace = { bytesPerSecond: 8 << 20, recheckMs: 1000 };
 
-export interface ScrubFinding {
-  readonly cause: FileCheck['part'];
-  readonly path: string;
-  readonly error: string;
-}
-
 export interface ScrubOptions {
   /** The rest between two passes. */
   readonly intervalMs: number;
@@ -34,16 +28,13 @@ export interface ScrubOptions {
   readonly counters: DiskCounters;
   /** The files as they are when each is asked for. */
   checks(signal: AbortSignal): Iterable<FileCheck>;
-  /** Returns false if nothing will repair the file. */
-  repair(finding: ScrubFinding): boolean;
+  /** `--auto-repair`. Without it, damage is only reported. */
+  readonly autoRepair: boolean;
   /** Tests are faster. */
   readonly pace?: typeof defaultPace;
 }
 
-const advice = {
-  values: 'take a backup now with `quoratectl snapshot save`; see docs/recovery.md',
-  log: 'take a backup with `quoratectl snapshot save` before this member stops; see docs/recovery.md',
-};
+const advice = 'take a backup now with `quoratectl snapshot save`, before this member stops; see docs/recovery.md';
 
 export class Scrub {
   readonly #options: ScrubOptions;
@@ -94,7 +85,7 @@ export class Scrub {
         const error = await this.#confirmedFault(check).finally(() => check.close?.());
         if (error === undefined) continue;
         damaged.add(check.path);
-        this.#report({ cause: check.part, path: check.path, error });
+        this.#report(check, error);
       } catch (cause) {
         if (isBug(cause) || this.#stopping.signal.aborted) throw cause;
         isComplete = false;
@@ -132,12 +123,13 @@ export class Scrub {
     return check.isInUse() ? fault : undefined;
   }
 
-  #report(finding: ScrubFinding): void {
-    const { log, counters, repair } = this.#options;
-    const { cause, path, error } = finding;
+  #report(check: FileCheck, error: string): void {
+    const { log, counters, autoRepair } = this.#options;
+    const { path } = check;
     if (!this.#known.has(path)) counters.damagedFiles++;
     log.error('scrub found a damaged file', { path, error });
-    if (!repair(finding)) log.error('the damaged file is not repaired', { path, 'what-to-do': advice[cause] });
+    if (!autoRepair || check.repair?.(error) !== true)
+      log.error('the damaged file is not repaired', { path, 'what-to-do': advice });
   }
 
   #rest(ms: number): Promise<void> {

@@ -14,7 +14,7 @@ export function* valueChecks(values: StoredValues): Generator<FileCheck> {
     if (valueFile === undefined) return;
     checked.add(valueFile);
     const isInUse = () => values.files === files && files.all.includes(valueFile);
-    yield { path: valueFile.path, part: 'values', isInUse, run: (read) => checkBlocks(valueFile, read) };
+    yield { path: valueFile.path, isInUse, run: (read) => checkBlocks(valueFile, read) };
     if (valueFile === last || valueFile === files.last) return;
   }
 }

@@ -144,6 +144,18 @@ export const suites = [
     proves: 'a member that has lost its disk replaces itself or is refused, and new clusters start in any order',
   },
   {
+    name: 'scrub',
+    args: nodeTest('tests/chaos/scrub.test.js'),
+    needs: ['go'],
+    proves: 'damaged files and members that differ are found without a request, and healthy ones raise no alarm',
+  },
+  {
+    name: 'soak',
+    args: nodeTest('tests/chaos/soak.test.js'),
+    needs: [],
+    proves: 'a cluster loses nothing in two minutes of kills, partitions, damage, and wiped and full disks',
+  },
+  {
     name: 'full-disk',
     args: nodeTest('tests/e2e/full-disk.test.js'),
     needs: [],

@@ -156,6 +156,8 @@ export const routeDemands = {
     '/leases/internal': 'nothing',
     // The database is sent only to the peer URL of a member.
     '/quorate/repair': 'nothing',
+    // It only makes the member compare its hash earlier, a few times in an interval at most.
+    '/quorate/check-hash': 'nothing',
     // Figures like those of /metrics. It names no keys, users or paths.
     '/quorate/member': 'nothing',
     // These come with the token of the user who asked the other member.

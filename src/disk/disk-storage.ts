@@ -31,6 +31,8 @@ import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
+import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
+import type { Scrub } from './scrub/scrub.js';
 import { MemberSpace } from './space/member-space.js';
 import { ReservedDisk } from './space/reserved-disk.js';
 import { refuseStaleLog } from './stale-log.js';
@@ -109,7 +111,14 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       });
     await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);
     space.start({ values: store, writer: memberLog.writer, shedding: memberLog.shedding });
-    return new DiskStorage(options, { snapFolder: folders.snap, snaps, memberLog, values, space });
+    return new DiskStorage(options, {
+      snapFolder: folders.snap,
+      logFolder: directory,
+      snaps,
+      memberLog,
+      values,
+      space,
+    });
   } catch (cause) {
     // A program that embeds the member may try again, and the log is locked until it is closed.
     await memberLog.close(undefined);
@@ -137,6 +146,7 @@ function refuseGap(folders: DataDirectory, applied: number, start: number): void
 
 interface DiskStorageParts {
   readonly snapFolder: string;
+  readonly logFolder: string;
   readonly snaps: SnapDirectory;
   readonly memberLog: MemberLog;
   readonly values: MemberValues;
@@ -149,6 +159,7 @@ class DiskStorage implements Storage {
   readonly append: (batch: WalBatch) => void;
   readonly #options: DiskStorageOptions;
   readonly #parts: DiskStorageParts;
+  #scrub: Scrub | undefined;
 
   constructor(options: DiskStorageOptions, parts: DiskStorageParts) {
     this.#options = options;
@@ -222,8 +233,17 @@ class DiskStorage implements Storage {
     defragment({ values: this.values, path, log: this.#options.log }, done);
   }
 
+  scrub(settings: ScrubSettings): void {
+    const { memberLog, values, snapFolder, logFolder } = this.#parts;
+    const folders = { valuesFolder: values.path, snapFolder, logFolder };
+    const { writer, shedding } = memberLog;
+    this.#scrub = memberScrub({ ...this.#options, ...folders, values: this.values, writer, shedding }, settings);
+    this.#scrub.start();
+  }
+
   async close(hardState: HardState | undefined): Promise<void> {
     this.#parts.space.close();
+    await this.#scrub?.stop();
     await this.#parts.memberLog.close(hardState);
     await this.#parts.values.close();
   }

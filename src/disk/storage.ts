@@ -9,6 +9,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
+import type { ScrubSettings } from './scrub/member-scrub.js';
 
 export interface Identity {
   readonly memberId: MemberId;
@@ -56,6 +57,8 @@ export interface Storage {
    * line.
    */
   defragment(done: (failed: string | undefined) => void): void;
+  /** Checks the files in the background, until `close`. */
+  scrub?(settings: ScrubSettings): void;
   /** `hardState` holds a commit index that was not worth a separate write. */
   close(hardState: HardState | undefined): Promise<void>;
 }

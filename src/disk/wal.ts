@@ -2,7 +2,7 @@
  * The log on this machine's disk: creates or opens it, writes to it, purges it, and ends the process when the disk
  * fails.
  *
- * A failed write or sync is never retried. After a failure the kernel may mark pages as clean that never reached the
+ * A failed write or sync is never retried, except a write on a full disk (`space/reserved-disk.ts`). After a failure the kernel may mark pages as clean that never reached the
  * disk, so a second sync that succeeds proves nothing.
  */
 import type { Bytes } from '../base/bytes.js';

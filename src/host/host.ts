@@ -37,6 +37,7 @@ import { type MemberUrls, Milestones } from './milestones.js';
 import { type MemberTls, Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process-figures.js';
 import { RepairingHost, type Run } from './repairing-host.js';
+import { startScrub } from './scrubbing.js';
 
 /** Time for calls in flight to finish when the member stops. */
 const closeGraceMs = 5000;
@@ -194,6 +195,7 @@ class RunningHost implements Run {
     }
     const host = new RunningHost(parts, milestones, peers, server);
     if (options.isBackground === true) host.#loop.unref();
+    startScrub(storage, server.assembled);
     return host;
   }
 

@@ -51,6 +51,10 @@ export interface MemberOptions {
   readonly corruptCheckMs: number;
   /** Gate CompactHashCheck: interval at which a leader compares the hashes of compactions; 0 for never. */
   readonly compactHashCheckMs: number;
+  /** Interval at which each member compares its hashes with the others', to repair itself; 0 for never. */
+  readonly hashCheckMs: number;
+  /** The rest between two passes of the scrub over all files; 0 for no scrub. */
+  readonly scrubIntervalMs: number;
   /** Gate StopGRPCServiceOnDefrag: the health service reports "not serving" during a defragmentation. */
   readonly stopServingOnDefrag: boolean;
   /** Keeps the keys in a plain list. This is for a member that a fault in its usual index keeps from running. */
@@ -102,6 +106,8 @@ export const memberDefaults = {
   leaseCheckpointPersist: false,
   corruptCheckMs: 0,
   compactHashCheckMs: 0,
+  hashCheckMs: 60_000,
+  scrubIntervalMs: 3_600_000,
   stopServingOnDefrag: false,
   plainIndex: false,
   autoRepair: true,

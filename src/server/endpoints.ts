@@ -18,6 +18,7 @@ import { type ClientPort, clientPort, metricsPort, versionRoute } from '../http/
 import { diagnosisFamilies, samplesAmong } from '../http/diagnosis-metrics.js';
 import { etcdFamilies } from '../http/etcd-metrics.js';
 import type { Serve } from '../http/exchange.js';
+import { checkYourselfRoute } from '../http/hash-check-peers.js';
 import { hashKvHandler } from '../http/hash-kv-peers.js';
 import { HealthCounters } from '../http/health.js';
 import { leasePeerRoutes } from '../http/lease-peers.js';
@@ -143,6 +144,7 @@ export function endpointsOf(
       wholeRoutes([
         versionRoute(port),
         repairPeerRoute(assembled.repair),
+        checkYourselfRoute(parts.services.hashCheck),
         ...leasePeerRoutes({ lessor, catchUp: member, internal: internalLeases(assembled) }),
         ...peerViewRoutes(assembled, instruments),
         [hashKvPath, hashKvHandler({ clusterId: member.clusterId, hashing, log })] as const,

@@ -12,6 +12,7 @@ import { Lessor } from '../lease/lessor.js';
 import type { Assembled } from '../member/assembly.js';
 import { CorruptionChecker } from '../member/duties/corruption.js';
 import { corruptionTimers } from '../member/duties/corruption-timer.js';
+import { HashCheck } from '../member/duties/hash-check.js';
 import type { KvHashing } from '../member/duties/kv-hashing.js';
 import type { ReadWaiter } from '../member/front.js';
 import { PeerLessor } from '../member/peer-lessor.js';
@@ -51,6 +52,7 @@ export interface MemberServices {
   readonly hashing: KvHashing;
   readonly corruption: CorruptionChecker;
   readonly localLogins: LocalLogins;
+  readonly hashCheck: HashCheck;
 }
 
 /** `chores` runs the long tasks of the services in slices. */
@@ -113,6 +115,8 @@ export function memberServices(
   ]);
   const corruption = corruptionChecker(assembled, maintenance);
   for (const timer of corruptionTimers(assembled, corruption)) chores.wake(timer);
+  const hashCheck = new HashCheck({ ...assembled, hashing: maintenance }, assembled.options.hashCheckMs);
+  member.onTick((nowMs) => hashCheck.tick(nowMs));
   const leaders = new LeaderWatch(member, assembled.options.electionMs);
   member.onTick((nowMs) => leaders.tick(nowMs));
   const { restoring, repair } = assembled;
@@ -123,7 +127,7 @@ export function memberServices(
     check(demand !== undefined, `${path} has a row in auth/demands.ts`);
     return [path, new ServedMethod(method, { ...whole, guard: demand === 'nothing' ? openGuard : guard })] as const;
   });
-  return { methods: new Map(served), watch, health, lessor, hashing: maintenance, corruption, localLogins };
+  return { methods: new Map(served), watch, health, lessor, hashing: maintenance, corruption, hashCheck, localLogins };
 }
 
 function corruptionChecker({ member, members, peers, log, store }: Assembled, hashing: KvHashing): CorruptionChecker {

@@ -136,6 +136,18 @@ export const recovery = {
     boolean,
     'Rebuild this member from its peers if its files are damaged or its data differs from a majority.',
   ),
+  scrubIntervalMs: option(
+    'scrub-interval',
+    3_600_000,
+    duration,
+    'Rest between two background checks of all files. 0 turns them off.',
+  ),
+  hashCheckIntervalMs: option(
+    'hash-check-interval',
+    60_000,
+    duration,
+    'Interval at which this member compares its data with the others, to repair itself. 0 turns that off.',
+  ),
   plainIndex: option(
     'plain-index',
     false,

@@ -226,6 +226,8 @@ function memberOptions(config: Config) {
     usersByCertificate: config.clientCertAuth,
     plainIndex: config.plainIndex,
     autoRepair: config.autoRepair,
+    hashCheckMs: config.hashCheckIntervalMs,
+    scrubIntervalMs: config.scrubIntervalMs,
     servesV2: config.enableV2,
     skippedEntries: config.skipEntries,
   };

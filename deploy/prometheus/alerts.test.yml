@@ -518,20 +518,35 @@ tests:
               summary: "The scrub found a damaged file on sick within the last hour."
       - { alertname: QuorateDamageFound, eval_time: 135m }
 
-  - name: QuorateScrubOverdue
+  - name: QuorateHashMismatch
     interval: 1m
     input_series:
-      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="sick"}', values: "60x10300" }
-      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="well"}', values: "0+60x10300" }
-      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="new"}', values: "0x10300" }
+      - { series: 'quorate_hash_mismatches_total{job="etcd", instance="sick"}', values: "0x5 1x80" }
+      - { series: 'quorate_hash_mismatches_total{job="etcd", instance="well"}', values: "0x85" }
     alert_rule_test:
-      - { alertname: QuorateScrubOverdue, eval_time: 168h }
-      - alertname: QuorateScrubOverdue
-        eval_time: 170h
+      - { alertname: QuorateHashMismatch, eval_time: 5m }
+      - alertname: QuorateHashMismatch
+        eval_time: 7m
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick has not checked all its files for a week."
+              summary: "sick found members with different data within the last hour."
+      - { alertname: QuorateHashMismatch, eval_time: 70m }
+
+  - name: QuorateScrubOverdue
+    interval: 1m
+    input_series:
+      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="sick"}', values: "60x1600" }
+      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="well"}', values: "0+60x1600" }
+      - { series: 'quorate_scrub_last_completed_timestamp_seconds{job="etcd", instance="new"}', values: "0x1600" }
+    alert_rule_test:
+      - { alertname: QuorateScrubOverdue, eval_time: 24h }
+      - alertname: QuorateScrubOverdue
+        eval_time: 26h
+        exp_alerts:
+          - exp_labels: { severity: warning, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "sick has not checked all its files for a day."
 
   - name: QuorateBackupFailing
     interval: 1m

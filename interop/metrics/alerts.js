@@ -36,6 +36,7 @@ const constant = new Set([
   'quorate_disk_size_bytes',
   'quorate_repair_in_progress',
   'quorate_repairs_total',
+  'quorate_hash_mismatches_total',
   'quorate_scrub_damaged_files_total',
   'quorate_scrub_last_completed_timestamp_seconds',
   'quorate_backup_enabled',
@@ -49,6 +50,7 @@ const uncaused = [
   'EtcdClusterMissing',
   'QuorateRepairStuck',
   'QuorateDamageFound',
+  'QuorateHashMismatch',
   'QuorateScrubOverdue',
 ];
 

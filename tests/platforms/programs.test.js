@@ -101,7 +101,7 @@ test('a killed member has all its segments, and the tools work on its files', as
   for (const dir of [dataDir, restored, exported]) {
     member.flags = [`--data-dir=${dir}`];
     await member.start().ready();
-    equal((await member.connect().get('key/0')).slice(0, 3), '69x', dir);
+    equal((await member.connect().get('key/0')).text().slice(0, 3), '69x', dir);
     await member.stop('SIGKILL');
   }
 });
@@ -113,9 +113,9 @@ test('a follower that was down takes a snapshot from its leader', async (t) => {
   await follower.stop('SIGKILL');
   const etcd = leader.connect();
   for (let i = 0; i < 100; i++) await etcd.put('key', String(i));
-  await waitFor('a shorter log', () => leader.process.stderr.includes('compacted Raft logs'));
+  await waitFor('a shorter log', () => leader.process.stderr.split('saved snapshot to disk').length > 4);
   await cluster.start(follower).ready();
-  equal(await follower.connect().get('key'), '99');
+  equal((await follower.connect().get('key')).text(), '99');
   await waitFor('the line about the snapshot', () => follower.process.stderr.includes('"applied snapshot"'));
 });
 

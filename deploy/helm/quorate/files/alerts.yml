@@ -204,13 +204,20 @@ groups:
         annotations:
           summary: "The scrub found a damaged file on {{ $labels.instance }} within the last hour."
 
+      - alert: QuorateHashMismatch
+        expr: increase(quorate_hash_mismatches_total[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} found members with different data within the last hour."
+
       - alert: QuorateScrubOverdue
-        expr: time() - (quorate_scrub_last_completed_timestamp_seconds > 0) > 7 * 86400
+        expr: time() - (quorate_scrub_last_completed_timestamp_seconds > 0) > 86400
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} has not checked all its files for a week."
+          summary: "{{ $labels.instance }} has not checked all its files for a day."
 
       - alert: QuorateBackupFailing
         expr: increase(quorate_backup_failures_total[5m]) > 0

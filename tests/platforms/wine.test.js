@@ -1,8 +1,10 @@
-// Proves: with Node's Windows build under Wine, the project builds and packs, its programs work, and its unit tests pass.
-// Wine is not Windows: docs/platforms.md says what this cannot show. `WINE_TESTS` limits the unit tests to some paths.
+// Proves: with Node's Windows build under Wine, the project builds and packs, its programs work, and the unit tests of
+// `src/disk` pass. Many others use `fetch`, which cannot connect under Wine 8. docs/platforms.md lists Wine's other limits.
 import { equal, match } from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { npm, prepareWine, runNode } from './wine.js';
+import { clone, npm, prepareWine, runNode } from './wine.js';
 
 prepareWine({ after });
 
@@ -24,6 +26,8 @@ test('npm start and the programs', async (t) => {
 });
 
 test('npm test', async (t) => {
-  const output = await succeeds(t, npm, 'test', '--', ...(process.env.WINE_TESTS?.split(' ') ?? []));
+  const names = readdirSync(join(clone, 'src', 'disk'), { recursive: true });
+  const tests = names.filter((name) => /(?<!\.long)\.test\.ts$/.test(name)).map((name) => `src/disk/${name}`);
+  const output = await succeeds(t, npm, 'test', '--', ...tests);
   t.diagnostic(/^tests: .*/m.exec(output)[0]);
 });

@@ -102,8 +102,9 @@ describe('an embedded member', () => {
   test('an impossible data directory is reported', async () => {
     const file = join(dir, 'file');
     writeFileSync(file, '');
+    const why = process.platform === 'win32' ? 'no such file or directory' : 'not a directory';
     await rejects(startMember({ dir: join(file, 'data') }), {
-      message: `cannot access data directory: mkdir ${file}/data: not a directory`,
+      message: `cannot access data directory: mkdir ${join(file, 'data')}: ${why}`,
     });
   });
 

@@ -92,7 +92,7 @@ test('no member starts with values whose log is not there', async () => {
   await storage.close(undefined);
   const wal = join(dir, 'member', 'wal');
   renameSync(wal, join(home, 'moved-log'));
-  await rejects(start(dir), /has data, but there is no log in .*member\/wal/);
+  await rejects(start(dir), /has data, but there is no log in .*member[/\\]wal/);
   renameSync(join(home, 'moved-log'), wal);
   await (await start(dir)).close(undefined);
 });

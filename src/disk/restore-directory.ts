@@ -145,22 +145,26 @@ async function make(options: RestoreOptions, identity: WalMetadata): Promise<voi
   const folders = makeDataDirectory(disk, dataDir);
   recordFormat(dataDir);
   const values = openStoredValues(folders.values, { onFatal });
-  await importDatabase(options.file, values);
   const voters = founders.map(({ id }) => id);
   const confState = { ...emptyConfState, voters };
-  removeMembers(values, log);
-  if (options.withoutAuth) {
-    values.setRecord(buckets.auth, authEnabledKey, Uint8Array.of(0));
-    log.info('disabled authentication');
+  try {
+    await importDatabase(options.file, values);
+    removeMembers(values, log);
+    if (options.withoutAuth) {
+      values.setRecord(buckets.auth, authEnabledKey, Uint8Array.of(0));
+      log.info('disabled authentication');
+    }
+    if (options.bumpRevision > 0) bump(values, options.bumpRevision, log);
+    addMembers(values, founders, { clusterId: identity.clusterId, log });
+    new Records(values).settle(readRecordedNumber(values, appliedKey));
+    values.setRecord(buckets.meta, appliedKey, uint64Bytes(founders.length));
+    values.setRecord(buckets.meta, termKey, uint64Bytes(term));
+    values.setRecord(buckets.meta, confStateKey, encodeConfState(confState));
+    await committed(values);
+  } finally {
+    // Also after a failure, because Windows cannot delete open files.
+    await values.close();
   }
-  if (options.bumpRevision > 0) bump(values, options.bumpRevision, log);
-  addMembers(values, founders, { clusterId: identity.clusterId, log });
-  new Records(values).settle(readRecordedNumber(values, appliedKey));
-  values.setRecord(buckets.meta, appliedKey, uint64Bytes(founders.length));
-  values.setRecord(buckets.meta, termKey, uint64Bytes(term));
-  values.setRecord(buckets.meta, confStateKey, encodeConfState(confState));
-  await committed(values);
-  await values.close();
 
   const book = new MembershipBook(1);
   for (const founder of founders) book.load(buckets.members, idToHex(founder.id), encodeMember(founder));

@@ -87,6 +87,6 @@ test('every invalid option has the error and the log line of etcd', () => {
 });
 
 test('a file that cannot be read is named', () => {
-  throws(() => tokensOf(`jwt,sign-method=HS256,priv-key=${folder}/missing`, log));
-  ok(String(log.find('problem loading JWT options')?.error).includes(`${folder}/missing`));
+  throws(() => tokensOf(`jwt,sign-method=HS256,priv-key=${join(folder, 'missing')}`, log));
+  ok(String(log.find('problem loading JWT options')?.error).includes(join(folder, 'missing')));
 });

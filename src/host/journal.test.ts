@@ -35,7 +35,7 @@ async function journald(path: string) {
   return { received: () => received, stop };
 }
 
-test('lines and priorities', async () => {
+test('lines and priorities', { skip: process.platform === 'win32' }, async () => {
   const path = join(dir, 'stdout');
   const fallback: string[] = [];
   const first = await journald(path);

@@ -11,7 +11,8 @@ import { until } from '../net/peers/places.js';
 import { type LogSettings, openLogger } from './open-logger.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-log-file-'));
-after(() => rmSync(dir, { recursive: true }));
+// Loggers keep their files open, and Windows cannot delete those.
+if (process.platform !== 'win32') after(() => rmSync(dir, { recursive: true }));
 
 const settings = (path: string, more: Partial<LogSettings> = {}): LogSettings => {
   return { level: 'info', format: 'json', outputs: [path], ...more };

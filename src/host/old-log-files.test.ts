@@ -32,7 +32,7 @@ async function tidied(options: Partial<Rotation>): Promise<{ readonly dir: strin
 
 test('names', () => {
   const at = new Date('2026-12-21T12:30:00.005Z');
-  equal(new OldLogFiles('/x/q.log', keepAll).nameAt(at), '/x/q-2026-12-21T12-30-00.005.log');
+  equal(new OldLogFiles('/x/q.log', keepAll).nameAt(at), join('/x', 'q-2026-12-21T12-30-00.005.log'));
   equal(new OldLogFiles('q', keepAll).nameAt(at), 'q-2026-12-21T12-30-00.005');
 });
 

@@ -139,7 +139,8 @@ class Run {
 
 function folderFor(t: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-restart-'));
-  t.after(() => rmSync(folder, { recursive: true }));
+  // A run ends as in a crash, with its files open, and Windows cannot delete those.
+  if (process.platform !== 'win32') t.after(() => rmSync(folder, { recursive: true }));
   return folder;
 }
 

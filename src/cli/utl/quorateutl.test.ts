@@ -109,7 +109,8 @@ test('the command line is parsed as by etcdutl', async () => {
     /invalid argument "x" for "--bump-revision" flag/,
   );
   match((await run('snapshot', 'status', '-w')).err, /flag needs an argument: 'w' in -w/);
-  equal((await run('snapshot', 'status', 'none')).err, 'Error: stat none: no such file or directory\n');
+  const none = join(home, 'none');
+  equal((await run('snapshot', 'status', none)).err, `Error: stat ${none}: no such file or directory\n`);
   match((await run('version')).out, /^quorateutl version: 3\.7\.5\nAPI version: 3\.7\n$/);
 });
 
@@ -167,7 +168,7 @@ test('three members are restored from one snapshot file', async () => {
   // Members of the old cluster, which still have their data, must not take the restored ones for their peers.
   equal(clusters.has(clusterIdOf([...ids])), false);
   const again = await run('snapshot', 'restore', path, '--data-dir', join(home, 'a'));
-  equal(again.err, `Error: data-dir "${join(home, 'a')}" not empty or could not be read\n`);
+  equal(again.err, `Error: data-dir ${JSON.stringify(join(home, 'a'))} not empty or could not be read\n`);
 });
 
 test('an interrupted restore with a log of its own place can be repeated', async () => {
@@ -182,10 +183,10 @@ test('an interrupted restore with a log of its own place can be repeated', async
   rmSync(dir, { recursive: true });
   writeFileSync(join(wal, 'anything'), '');
   snapshotFile('repeated.db', true);
-  equal(await restore(), `Error: wal-dir "${wal}" exists\n`);
+  equal(await restore(), `Error: wal-dir ${JSON.stringify(wal)} exists\n`);
   rmSync(wal, { recursive: true });
   writeFileSync(wal, '');
-  equal(await restore(), `Error: wal-dir "${wal}" exists\n`);
+  equal(await restore(), `Error: wal-dir ${JSON.stringify(wal)} exists\n`);
 });
 
 test('what root restores belongs to the user of the service', { skip: process.getuid?.() !== 0 }, async () => {

@@ -1,7 +1,8 @@
 // Proves: a write that a quota refuses gets space from the reserve and makes the volume low, and nothing else is
 // repeated. `tests/e2e/full-disk.test.js` fills real file systems.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
-import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, statSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -13,7 +14,8 @@ const failure = (code: string, call = 'write') => Object.assign(new Error(`${cod
 
 function volumeOf(t: TestContext, { megabytes = 8, reserveBytes = 0, dataBytes = 0 } = {}) {
   const path = mkdtempSync(join(tmpdir(), 'quorate-volume-'));
-  t.after(() => rmSync(path, { recursive: true }));
+  // The reserve's file is closed in the background, and Windows cannot delete its folder until then.
+  t.after(() => rm(path, { recursive: true, maxRetries: 10 }));
   const blocks = megabytes * 256;
   const stats = { type: 0, bsize: 4096, blocks, bavail: blocks, files: 1000, ffree: 1000 };
   const reserveFolder = join(path, 'reserve');

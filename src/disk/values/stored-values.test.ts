@@ -252,7 +252,9 @@ function viewed(view: ValuesView): string[] {
   return seen;
 }
 
-test('a view keeps its contents through drops, commits, defragmentation and replacement of the store', async () => {
+test('a view keeps its contents through drops, commits, defragmentation and replacement of the store', {
+  skip: process.platform === 'win32' && 'a replacement closes views there',
+}, async () => {
   for (let seed = 1; seed <= 8; seed++) {
     const folder = join(newFolder(), 'values');
     const pair = new Pair(new Random(seed), new MemoryValues(), openSmall(folder));

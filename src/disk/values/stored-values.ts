@@ -124,7 +124,7 @@ export class StoredValues implements ValueStore {
     const counters = this.#counters;
     const room = this.#room;
     const catalog = new Catalog(catalogIn(folder), room);
-    const valueFiles = new ValueFiles(folder, catalog, room);
+    const valueFiles = valueFilesOf(folder, catalog, room);
     const changes = new Changes();
     const held = this.#held;
     const between = async () => {
@@ -387,5 +387,15 @@ export class StoredValues implements ValueStore {
     const bytes = (valueFile.endOf(block) - index.offsetOf(block)) / rows;
     changes.drop(valueFile, index.rowsBefore(block) + position, bytes);
     return true;
+  }
+}
+
+/** Closes the catalog if a file is damaged, because Windows cannot set a folder aside while it is open. */
+function valueFilesOf(folder: string, catalog: Catalog, room: StoredValuesOptions['room']): ValueFiles {
+  try {
+    return new ValueFiles(folder, catalog, room);
+  } catch (cause) {
+    void catalog.close();
+    throw cause;
   }
 }

@@ -23,12 +23,17 @@ export class ValueFiles {
     this.#folder = folder;
     for (const { number, length, droppedBytes, rows, dropLists } of catalog.valueFiles()) {
       const valueFile = new ValueFile(folder, number);
-      Object.assign(valueFile, { length, rows, dropLists });
-      catalog.readIndex(valueFile);
-      if (dropLists > 0) catalog.eachDropped(number, (row) => valueFile.markDropped(row, 0));
-      valueFile.droppedBytes = droppedBytes;
-      valueFile.settle();
       this.#all.push(valueFile);
+      Object.assign(valueFile, { length, rows, dropLists });
+      try {
+        catalog.readIndex(valueFile);
+        if (dropLists > 0) catalog.eachDropped(number, (row) => valueFile.markDropped(row, 0));
+        valueFile.droppedBytes = droppedBytes;
+        valueFile.settle();
+      } catch (cause) {
+        this.close();
+        throw cause;
+      }
       this.#nextNumber = Math.max(this.#nextNumber, number + 1);
     }
     this.#all.sort((a, b) => a.firstMain - b.firstMain || a.firstSub - b.firstSub);

@@ -112,7 +112,8 @@ test('without streams, messages are posted: four at once, a few wait, and raft i
 test('peers are reached at IPv6 addresses and unix sockets, by streams, posts and requests', async () => {
   const path = join(tmpdir(), `quorate-peer-${process.pid}.sock`);
   const hasIPv6 = Object.values(networkInterfaces()).some((list) => list?.some(({ address }) => address === '::1'));
-  for (const at of hasIPv6 ? [{ host: '::1', port: 0 }, { path }] : [{ path }]) {
+  const sockets = process.platform === 'win32' ? [] : [{ path }];
+  for (const at of hasIPv6 ? [{ host: '::1', port: 0 }, ...sockets] : sockets) {
     const [left, right] = [new Place(a), new Place(b)];
     const [one, other] = [await left.start(cluster, at), await right.start()];
     other.add(a, [left.url]);

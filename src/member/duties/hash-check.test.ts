@@ -181,3 +181,11 @@ test('in an hour, an idle member hashes once, and a busy one with a million keys
   });
   equal(state.hashed, 2);
 });
+
+test('a member with a million keys does not hash in every interval while nobody can compare', () => {
+  const { store, others, state, pass } = clusterOf(7, 7);
+  store.index.liveKeys = 1_000_000;
+  for (const other of others) other.compactRevision = 50;
+  pass(3600);
+  equal(state.hashed, 5);
+});

@@ -38,6 +38,8 @@ const bytesPerInterval = 64 << 20;
 const keyBytes = 1000;
 /** While nothing changes, only every so many full comparisons are made. */
 const idleFactor = 60;
+/** A full comparison without a result is repeated after this share of the usual time. */
+const retryShare = 1 / 4;
 /** The time for the others to reach a revision, and between two comparisons of a difference. */
 const settleMsMax = 1000;
 const confirmations = 2;
@@ -77,6 +79,8 @@ export class HashCheck {
   /** The last full comparison that had a result: when it ended, and what `#situation` was then. */
   #fullMs = Number.NEGATIVE_INFINITY;
   #fullSituation = '';
+  /** When the last one began, with or without a result. */
+  #triedMs = Number.NEGATIVE_INFINITY;
   #isFullWanted = false;
   #requestedMs = Number.NEGATIVE_INFINITY;
   /** How far below its own revision this member compares. It grows while others have not got that far. */
@@ -135,8 +139,10 @@ export class HashCheck {
   #isFullDue(): boolean {
     const { store, members, member } = this.#parts;
     const cost = (store.values.sizeInUseBytes() + store.index.liveKeys * keyBytes) * members.list().length;
-    const intervals = Math.ceil(cost / bytesPerInterval) * (this.#situation() === this.#fullSituation ? idleFactor : 1);
-    return member.nowMs() - this.#fullMs >= intervals * this.#intervalMs;
+    const restMs = Math.ceil(cost / bytesPerInterval) * this.#intervalMs;
+    const isIdle = this.#situation() === this.#fullSituation;
+    const nowMs = member.nowMs();
+    return nowMs - this.#fullMs >= restMs * (isIdle ? idleFactor : 1) && nowMs - this.#triedMs >= restMs * retryShare;
   }
 
   /** Changes with the data, and when a member connects, because it may have been started on other data. */
@@ -161,6 +167,7 @@ export class HashCheck {
     const { resets } = store;
     const situation = this.#situation();
     this.#isFullWanted = false;
+    this.#triedMs = this.#parts.member.nowMs();
     // For the revision of a compaction, members answer with the hash that it has left. For 0, they do not.
     const wanted = Math.max(store.revision - this.#lag, store.compactedRevision + 1, 1);
     const asked = wanted > store.revision ? 0 : wanted;
@@ -202,7 +209,7 @@ export class HashCheck {
   #confirmed(verdict: Exclude<HashVerdict, { kind: 'unknown' }>, { revision, hashes }: HashRound): void {
     const { member, store, log, repair } = this.#parts;
     // The next interval compares again, whatever that costs.
-    this.#fullMs = Number.NEGATIVE_INFINITY;
+    this.#fullMs = this.#triedMs = Number.NEGATIVE_INFINITY;
     this.#suspicion = '';
     store.counters.hashMismatches++;
     const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };

@@ -74,7 +74,7 @@ test("etcd's commands for three nodes; a member is healthy once it serves", asyn
   const nodes = [0, 1, 2].map((i) => ({ name: `etcd-node-${i}`, host: `10.20.30.${i + 1}` }));
   const cluster = nodes.map(({ name, host }) => `${name}=http://${host}:2380`).join(',');
   const more = ['--initial-cluster-state', 'new', '--initial-cluster-token', 'my-etcd-token'];
-  const first = await documented(t, { ...nodes[0], cluster, more }).logs('serving peer traffic');
+  const first = await documented(t, { ...nodes[0], cluster, more }).logs('configuring client listeners');
   equal(await first.health(), 1);
   const members = [first, ...nodes.slice(1).map((node) => documented(t, { ...node, cluster, more }))];
   for (const member of members) await untilHealthy(await member.ready());

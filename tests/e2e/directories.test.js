@@ -220,7 +220,9 @@ test('optional work fails on a full disk, cleans up, and the member serves on', 
   match(offline.stderr, /Failed to defragment.*no space left/);
 
   rmSync(join(dir, 'ballast'));
-  await member.start().ready();
+  member.start();
+  for (const alarm of await etcd.maintenance.alarms()) await etcd.maintenance.disarm(alarm);
+  await member.ready();
   await etcd.maintenance.defragment();
   equal((await etcd.list({ prefix: 'large/' })).pairs.length, 11);
 });

@@ -1,6 +1,8 @@
 /**
  * Removes known fields with the wrong wire type from a message. Go's protobuf skips such a field as unknown, but the
  * generated codecs refuse the whole message. Without these fields, both read the same.
+ *
+ * They also refuse a tag with redundant bytes. So tags are written anew, and groups, which are always unknown, left out.
  */
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
 import { WireType } from '@bufbuild/protobuf/wire';
@@ -24,7 +26,6 @@ function cleaned(schema: DescMessage, bytes: Bytes, depth: number): Bytes | unde
   const kept = new Writer(bytes.length + 16);
   const inner: { readonly field: DescField; readonly tag: number; readonly start: number; readonly end: number }[] = [];
   reader.open(bytes, 0, bytes.length);
-  let from = 0;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     const field = known.get(tag >>> 3);
     const fits = field === undefined || wireTypesOf(field).includes(tag & 7);
@@ -33,10 +34,12 @@ function cleaned(schema: DescMessage, bytes: Bytes, depth: number): Bytes | unde
       const stop = reader.bytesField();
       inner.push({ field, tag, start: reader.fieldStart, end: stop });
     } else {
+      const from = reader.at;
       reader.skip(tag);
-      if (fits && reader.failure === decodeFailure.none) kept.raw(bytes, from, reader.at);
+      if (!fits || (tag & 7) === WireType.StartGroup || reader.failure !== decodeFailure.none) continue;
+      kept.varint(tag);
+      kept.raw(bytes, from, reader.at);
     }
-    from = reader.at;
   }
   if (reader.failure !== decodeFailure.none) return undefined;
   for (const { field, tag, start, end } of inner) {

@@ -17,6 +17,7 @@ import { binaryTokens, mutate, textTokens } from './mutate.js';
  * @property {readonly string[]} [words] Makes the format a text, and lists what has a meaning in it.
  * @property {(input: Bytes) => void} [repair] Corrects the checksums of a mutated input.
  * @property {boolean} [inPlace] The format has fixed offsets, so mutations move no bytes.
+ * @property {number} [bytesMax] Longer inputs are cut off.
  * @property {number} [corpusSize]
  */
 
@@ -50,7 +51,7 @@ function processorMs() {
 export async function fuzz(name, target, { seed, inputs, onInput = () => {} }) {
   const random = new Random(seed);
   const outcome = { inputs: 0, accepted: 0, slowestMs: 0 };
-  const { corpusSize = 48, words, inPlace = false } = target;
+  const { corpusSize = 48, words, inPlace = false, bytesMax = Number.POSITIVE_INFINITY } = target;
   const corpus = [];
   for (let i = 0; i < corpusSize; i++) {
     const made = await target.valid(random);
@@ -75,11 +76,9 @@ export async function fuzz(name, target, { seed, inputs, onInput = () => {} }) {
     const batch = [];
     const [beganMs, bytesBefore] = [processorMs(), externalBytes()];
     for (; batch.length < batchSize && outcome.inputs < inputs; outcome.inputs++) {
-      const input = mutate(
-        random,
-        random.pick(descendants.length > 0 && random.oneIn(3) ? descendants : corpus),
-        material,
-      );
+      const parent = random.pick(descendants.length > 0 && random.oneIn(3) ? descendants : corpus);
+      const mutated = mutate(random, parent, material);
+      const input = mutated.length > bytesMax ? mutated.slice(0, bytesMax) : mutated;
       if (!random.oneIn(10)) target.repair?.(input);
       batch.push(input);
       onInput(input);

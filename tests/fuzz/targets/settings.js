@@ -21,6 +21,7 @@ import { readRotation } from '../../../dist/cli/server/log-rotation.js';
 import { readYamlTable } from '../../../dist/cli/server/yaml-table.js';
 import { initialMembers } from '../../../dist/cluster/initial.js';
 import { patternOf } from '../../../dist/dashboard/pattern/pattern.js';
+import { memoryLimitBytes } from '../../../dist/host/memory-limit.js';
 import { Hosts, namesToTry, parseNsswitch, parseResolvConf } from '../../../dist/net/dns/config.js';
 import { proxyFor } from '../../../dist/net/proxy-rules.js';
 import { jsonTokens } from '../mutate.js';
@@ -79,6 +80,16 @@ const resolverFiles = anyOf([
   }),
 ]);
 
+const machineBytes = 2 ** 40;
+
+/** @type {Target} An input is the content of each limit's file, a space, and `/proc/self/cgroup`. */
+const controlGroups = texts(['268435456\n 0::/a.slice/b\n', '9000 5:cpu:/\n4:cpu,memory:/docker/a\n'], (content) => {
+  const [limit = '', groups = ''] = content.split(' ');
+  const bytes = memoryLimitBytes((path) => (path === '/proc/self/cgroup' ? groups : limit), machineBytes);
+  ok(bytes > 0 && bytes <= machineBytes, 'the limit is within the memory of the machine');
+  return bytes < machineBytes;
+});
+
 const serverFlags = [
   '--name a -pre-vote=false --snapshot-count=0x10',
   '--listen-peer-urls=http://a:1 --cors=* --log-outputs=a,b',
@@ -115,6 +126,8 @@ const yamlLines = [
 
 /** @type {Target} A file is refused with a reason, or gives settings. */
 const configFile = {
+  // The package `yaml` takes seconds for 100,000 opening brackets.
+  bytesMax: 10_000,
   words: [': ', '- ', '&a ', '*a', '<<: ', '!!binary ', '!!int ', '? ', '---\n', '~', '.inf', '>-\n ', '  '],
   valid(random) {
     const line = random.pick(yamlLines);
@@ -195,7 +208,9 @@ const patterns = {
 export const targets = {
   'urls-and-addresses': { words: ['::', '://', '%25', '%ff', '.256', ':65536'], ...addresses },
   'resolver-files': { words: ['\ndomain ', '\nnameserver ', '\nhosts:', 'ndots:'], ...resolverFiles },
-  flags: { words: [' --', ' -', '1h', '_', ...jsonTokens], ...commandLines },
+  // The kernel writes no longer path.
+  'control-groups': { bytesMax: 4096, words: ['max', ',memory', '0::'], ...controlGroups },
+  flags: { bytesMax: 30_000, words: [' --', ' -', '1h', '_', ...jsonTokens], ...commandLines },
   'config-file': configFile,
   'import-lines': importLines,
   'txn-lines': { words: ['\\U', '\\7', '\\x'], refusal: (error) => error instanceof Failure, ...txnLines },

@@ -41,6 +41,8 @@ export function decodeIdentity(bytes: Bytes): StoredIdentity | undefined {
   const head = decodeLine(bytes.subarray(0, sectorBytes));
   const [memberId, clusterId, vote] = ['member', 'cluster', 'vote'].map((name) => idFromHex(textOf(head, name)));
   if (memberId === undefined || clusterId === undefined || vote === undefined) return undefined;
+  // With term 0 instead, the member could vote twice.
+  if (countOf(head, 'term') !== fieldOf(head, 'term')) return undefined;
   const rest = decodeLine(bytes.subarray(sectorBytes));
   return {
     memberId: memberId as MemberId,

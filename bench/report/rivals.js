@@ -3,8 +3,9 @@
  * ZooKeeper from Debian and Consul from conda-forge, on loopback and with their defaults. Like etcd, both sync each
  * write on a quorum before they answer.
  */
+import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
-import { connect } from 'node:net';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { freePort } from '../../tests/harness/member.js';
@@ -73,6 +74,7 @@ export async function consul() {
     generator: () => commandOf('load', '--system=consul'),
     async start(scope, { members }) {
       const all = await portsOf(members, ['http', 'server', 'serf_lan']);
+      for (const ports of all) ports.serf_lan = await unreservedPort();
       const processes = all.map((ports, i) => {
         const dir = tempDir(scope);
         const settings = {
@@ -139,6 +141,15 @@ function whileRunning(processes, isReady) {
     if (ended !== undefined) throw new Error(`a server did not start: ${ended.tail}`);
     return isReady();
   });
+}
+
+/** Gossip needs UDP too, and `freePort` reserves a port by binding that. */
+async function unreservedPort() {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
+  await once(server.close(), 'close');
+  return port;
 }
 
 /** @param {number} port */

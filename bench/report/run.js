@@ -6,7 +6,7 @@
  *
  * `--before` adds the build of Quorate in another clone, as the system `before`.
  * `--node` runs Quorate on another version of Node.
- * `--write` records the run in `docs/`, and generates the performance page, its chart and the README's figures from it.
+ * `--write` records the run in `recorded.json`, and generates the performance page, its chart and the README's figures from it.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
@@ -17,6 +17,7 @@ import { commandOf, goProgram, nodeProgram, root } from '../../tests/harness/pro
 import { median } from '../measure.js';
 import { etcdLike } from './etcd.js';
 import { measure } from './measure.js';
+import { writePages } from './page.js';
 import { consul, zooKeeper } from './rivals.js';
 import { scenarios } from './scenarios.js';
 
@@ -53,6 +54,7 @@ const chosen = options.only.split(',').map((wanted) => {
 const run = await measureAll(await chosenSystems());
 mkdirSync(join(root, 'bench', 'out'), { recursive: true });
 writeFileSync(join(root, 'bench', 'out', 'report.json'), JSON.stringify(run));
+if (options.write) await writePages(run);
 
 /** @returns {Promise<System[]>} */
 async function chosenSystems() {

@@ -67,7 +67,7 @@ export const scenarios = [
   { id: '3-idle', members: 3, title: 'idle' },
   { id: '1-put-3k', members: 1, title: 'put 3 KB, 50 clients', load: put3k, rivals: true },
   { id: '1-put-3k-busy', members: 1, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
-  { id: '1-put-3k-fresh', members: 1, title: 'the first 20,000 puts of 3 KB', load: { ...put3k, total: 20_000 } },
+  { id: '1-put-3k-fresh', members: 1, title: '20,000 puts of 3 KB, fresh', load: { ...put3k, total: 20_000 } },
   { id: '1-put-100k', members: 1, title: 'put 100 KB, 50 clients', load: { ...put3k, valueBytes: 102_400 } },
   { id: '1-put-one', members: 1, title: 'put 256 B, one client', load: onePut, rivals: true },
   { id: '1-put-many', members: 1, title: 'put 256 B, 1,000 clients', load: manyPuts },

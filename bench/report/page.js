@@ -1,0 +1,145 @@
+// @ts-check
+/**
+ * Writes the figures of a run into the documents, between comments such as `<!-- figures: rates -->` and `<!-- end -->`.
+ * `node bench/report/page.js` does that again for the recorded run.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { outputOf } from '../../tests/harness/processes.js';
+import { root } from '../../tests/harness/programs.js';
+import { chartOf } from './chart.js';
+import { scenarios } from './scenarios.js';
+
+/** @import { Figures } from './measure.js' */
+/** @import { Run } from './run.js' */
+/** @import { Scenario } from './scenarios.js' */
+
+const recordPath = join(root, 'bench', 'report', 'recorded.json');
+const documents = ['README.md', 'docs/performance.md'].map((path) => join(root, path));
+const chartPath = join(root, 'docs', 'performance.svg');
+const headlines = ['3-put-3k', '3-kubernetes', '3-get', '3-put-one', '1-put-many'];
+const names = { quorate: 'Quorate', etcd: 'etcd', zookeeper: 'ZooKeeper', consul: 'Consul' };
+
+/** @param {Run} run */
+export async function writePages(run) {
+  const missing = scenarios.filter(({ id }) => !run.figures[id]?.etcd || !run.figures[id]?.quorate);
+  if (missing.length > 0) throw new Error(`the run lacks ${missing.map(({ id }) => id).join(', ')}`);
+  const sections = sectionsOf(run);
+  for (const path of documents) {
+    const filled = readFileSync(path, 'utf8').replace(
+      /(<!-- figures: (\w+) -->\n).*?(<!-- end -->)/gs,
+      (_, start, name, end) => `${start}\n${sections[name]}\n\n${end}`,
+    );
+    writeFileSync(path, filled);
+  }
+  // The build that was measured for comparison is no part of today's product.
+  const figures = Object.entries(run.figures).map(([id, { before: _, ...others }]) => [id, others]);
+  writeFileSync(recordPath, JSON.stringify({ ...run, figures: Object.fromEntries(figures) }));
+  const groups = scenarios
+    .filter(({ rivals }) => rivals)
+    .map((scenario) => ({
+      title: titleOf(scenario),
+      bars: rivalsOf(run, scenario).map(([name, { rate = 0 }]) => ({ name, value: rate })),
+    }));
+  writeFileSync(chartPath, chartOf('Requests per second', groups));
+  await outputOf(['npx', '--no-install', 'biome', 'format', '--write', recordPath, ...documents], { cwd: root });
+}
+
+/**
+ * @param {Run} run
+ * @returns {Record<string, string>}
+ */
+function sectionsOf(run) {
+  const { etcd, node, zookeeper, consul } = run.versions;
+  const { rounds, seconds, warmup } = run.timing;
+  /** @type {(scenario: Scenario, ...figures: (keyof Figures)[]) => string[]} */
+  const compared = ({ id }, ...figures) => figures.map((figure) => comparison(run.figures[id] ?? {}, figure));
+  /** @param {number} size */
+  const cluster = (size) =>
+    table(
+      ['work', 'requests/s', 'p50, ms', 'p99, ms', 'CPU, µs', 'memory, MiB', 'disk, bytes'],
+      scenarios
+        .filter(({ members, load, tool }) => members === size && (load ?? tool))
+        .map((each) => [
+          each.title,
+          ...compared(each, 'rate', 'p50Ms', 'p99Ms', 'cpuMicros', 'memoryMiB', 'diskBytes'),
+        ]),
+    );
+  return {
+    method: [
+      `The machine has ${run.hardware}, which servers and clients share.`,
+      `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate on Node ${node}.`,
+      `Each figure is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`} of ${seconds} s,`,
+      `on new servers that were warmed up for ${warmup} s unless the row says "fresh".`,
+    ].join(' '),
+    three: cluster(3),
+    one: cluster(1),
+    idle: table(
+      ['cluster', 'CPU, µs a second', 'memory, MiB'],
+      scenarios
+        .filter(({ load, tool }) => !(load ?? tool))
+        .map((each) => [titleOf(each), ...compared(each, 'cpuMicros', 'memoryMiB')]),
+    ),
+    rivals: table(
+      ['work', 'system', 'requests/s', 'p50, ms', 'p99, ms', 'CPU, µs', 'memory, MiB'],
+      scenarios
+        .filter(({ rivals }) => rivals)
+        .flatMap((each) =>
+          rivalsOf(run, each).map(([name, { rate, p50Ms, p99Ms, cpuMicros, memoryMiB }], i) => [
+            i === 0 ? titleOf(each) : '',
+            name,
+            ...[rate, p50Ms, p99Ms, cpuMicros, memoryMiB].map(shown),
+          ]),
+        ),
+    ),
+    headlines: table(
+      [`Quorate / etcd ${etcd} (ratio)`, 'requests/s', 'memory of a member, MiB'],
+      scenarios
+        .filter(({ id }) => headlines.includes(id))
+        .map((each) => [titleOf(each), ...compared(each, 'rate', 'memoryMiB')]),
+    ),
+  };
+}
+
+/**
+ * @param {Run} run
+ * @param {Scenario} scenario
+ * @returns {[name: string, figures: Figures][]}
+ */
+function rivalsOf(run, { id }) {
+  return Object.entries(names).flatMap(([system, name]) => {
+    const figures = run.figures[id]?.[system];
+    return figures === undefined ? [] : [[name, figures]];
+  });
+}
+
+/** @param {Scenario} scenario */
+function titleOf({ members, title }) {
+  return `${members === 1 ? 'one member' : 'three members'}: ${title}`;
+}
+
+/**
+ * @param {Record<string, Figures>} systems
+ * @param {keyof Figures} figure
+ */
+function comparison({ quorate, etcd }, figure) {
+  const [ours, theirs] = [quorate?.[figure], etcd?.[figure]];
+  if (ours === undefined || theirs === undefined) return '';
+  return `${shown(ours)} / ${shown(theirs)} (${(ours / theirs).toFixed(2)})`;
+}
+
+/** @param {number | undefined} value */
+function shown(value) {
+  return value?.toLocaleString('en-US', { maximumSignificantDigits: 3 }) ?? '';
+}
+
+/**
+ * @param {readonly string[]} heads
+ * @param {readonly (readonly string[])[]} rows
+ */
+function table(heads, rows) {
+  return [heads, heads.map(() => '-'), ...rows].map((cells) => `| ${cells.join(' | ')} |`).join('\n');
+}
+
+if (process.argv[1] === fileURLToPath(import.meta.url)) await writePages(JSON.parse(readFileSync(recordPath, 'utf8')));

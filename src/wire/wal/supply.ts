@@ -4,7 +4,8 @@
  *
  * Zeroes are written at twice the pace of the log, one chunk at a time. An idle member writes none, and a busy one has
  * the whole next segment ready when the current one is half full. The zeroes are actually written, not just reserved: a
- * later write then changes data only, and a sync does not wait for the file system's own journal.
+ * later write then changes data only, and a sync does not wait for the file system's own journal. That pays only while
+ * the log's writes are short. Long ones share the cost of a sync among many entries, and need the bandwidth.
  */
 import { check } from '../../base/check.js';
 import { temporaryNames } from './directory.js';
@@ -13,6 +14,9 @@ import { type Disk, DiskFailure, type DiskFile } from './disk.js';
 const zeroes = new Uint8Array(128 << 10);
 /** Preparing the next segment begins when this part of the current one is full. */
 const beginAtPart = 1 / 64;
+/** No zeroes are written while the log's recent writes are longer than this on average. */
+const shortWriteBytes = 12 << 10;
+const newestShare = 1 / 64;
 
 export class SegmentSupply {
   readonly #disk: Disk;
@@ -22,6 +26,7 @@ export class SegmentSupply {
   #next: DiskFile | undefined;
   #made = 0;
   #zeroedTo = 0;
+  #meanWriteBytes = 0;
   #zeroing = false;
   #hasZeroes = false;
   #taker: ((file: DiskFile) => void) | undefined;
@@ -35,15 +40,16 @@ export class SegmentSupply {
     this.#failed = failed;
   }
 
-  /** Called when the log has reached `offset` in the current segment. */
-  keepAhead(offset: number): void {
+  /** Called when a write of `bytes` has brought the log to `offset` in the current segment. */
+  keepAhead(offset: number, bytes: number): void {
+    this.#meanWriteBytes += (bytes - this.#meanWriteBytes) * newestShare;
     const size = this.#segmentBytes;
     if (this.#zeroing || this.#closed || offset < size * beginAtPart) return;
     if (this.#disk.isTight?.() === true) return this.#makeRoom();
     const next = this.#next ?? this.#make();
     if (next === undefined) return;
     const length = Math.min(zeroes.length, size - this.#zeroedTo);
-    if (length === 0 || this.#zeroedTo >= offset * 2) return;
+    if (length === 0 || this.#zeroedTo >= offset * 2 || this.#meanWriteBytes > shortWriteBytes) return;
     this.#zeroing = true;
     this.#hasZeroes = true;
     next.write(zeroes, length, this.#zeroedTo, this.#zeroed);

@@ -298,9 +298,9 @@ export class WalWriter {
     this.#writtenTo = region.offset + writer.at;
     if (this.#spare.length < spareRegionsMax && writer.bytes.length <= 2 * regionBytesMax) this.#spare.push(region);
     // Start the next write before the batches of this one are processed.
-    const end = this.#writtenTo;
+    const [end, bytes] = [this.#writtenTo, writer.at];
     this.#pump();
-    this.#supply.keepAhead(end);
+    this.#supply.keepAhead(end, bytes);
     if (batches > 0 && !this.#hasFailed()) this.#options.persisted(batches);
   }
 

@@ -1,0 +1,31 @@
+// Proves: the next segment is filled with zeroes for a log of short writes, and not for one of long writes.
+import { equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Disk, DiskFile } from './disk.js';
+import { SegmentSupply } from './supply.js';
+
+const segmentBytes = 64 << 20;
+
+function zeroesFor(writeBytes: number): number {
+  let zeroes = 0;
+  const file: Partial<DiskFile> = {
+    truncateNow() {},
+    write(_bytes, length, _offset, done) {
+      zeroes += length;
+      finish = () => done(undefined);
+    },
+  };
+  let finish = () => {};
+  const disk: Partial<Disk> = { removeNow() {}, open: () => file as DiskFile };
+  const supply = new SegmentSupply(disk as Disk, 'wal', segmentBytes, (failure) => ok(false, failure));
+  for (let offset = writeBytes; offset < segmentBytes; offset += writeBytes) {
+    supply.keepAhead(offset, writeBytes);
+    finish();
+  }
+  return zeroes;
+}
+
+test('zeroes are written only where they make writes faster', () => {
+  equal(zeroesFor(4096), segmentBytes);
+  equal(zeroesFor(100_000), 0);
+});

@@ -46,7 +46,7 @@ const banned: readonly [RegExp, string][] = [
   [/\bDate\.|\bnew Date\b|\bperformance\./, 'reads a clock'],
   [/\bMath\.random\b|\bcrypto\./, 'draws at random'],
   [/\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b/, 'sets a timer'],
-  [/\bprocess\./, 'touches the process'],
+  [/(?<![\w-])process\./, 'touches the process'],
 ];
 
 const source = join(dirname(dirname(fileURLToPath(import.meta.url))), 'src');

@@ -4,6 +4,9 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
 import { options } from './cli/server/options.js';
+import { inFlightBytesMax } from './member/admission.js';
+import { memberDefaults, requestTimeoutMsOf } from './member/options.js';
+import { uncommittedBytesMax } from './member/raft-node.js';
 import { http1Limits } from './net/http1/server.js';
 import { errors } from './wire/errors.js';
 import { grpcDefaults } from './wire/grpc/server.js';
@@ -63,8 +66,10 @@ const limits: Readonly<Record<string, number>> = {
   'the same, whatever': constant('src/v2/listings', 'keptBytesMax'),
   'unread events': constant('src/http/v2/poll', 'unreadMax'),
   'the size of those unread': constant('src/http/v2/poll', 'unreadBytesMax'),
-  'committed entries': constant('src/member/replica', 'applyGapMax'),
-  'entries that wait': constant('src/member/raft-node', 'uncommittedBytesMax'),
+  'committed entries': constant('src/member/admission', 'applyGapMax'),
+  'writes that a member': inFlightBytesMax,
+  'the same, while a backlog': requestTimeoutMsOf(memberDefaults.electionMs) / 2,
+  'entries of all members': uncommittedBytesMax,
   'requests that wait': constant('src/rpc/served-method', 'waitingBytesMax'),
   'incomplete requests': grpcDefaults.heldBytesMax,
   'the same, of all': grpcDefaults.heldTotalBytesMax,

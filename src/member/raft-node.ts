@@ -19,7 +19,7 @@ const inflightBytesMax = 64 << 20;
  * Limit on the payload bytes of uncommitted entries. It leaves room for all that five members admit, because raft drops
  * a forwarded proposal beyond it, and its client would wait for a timeout.
  */
-const uncommittedBytesMax = 5 * inFlightBytesMax;
+export const uncommittedBytesMax = 5 * inFlightBytesMax;
 
 export interface RaftNodeParts {
   readonly storage: MemoryStorage;

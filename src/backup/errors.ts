@@ -1,0 +1,25 @@
+/** Failures of backups. Their messages are written for operators. */
+
+export class BackupError extends Error {
+  override readonly name: string = 'BackupError';
+}
+
+/** A file in the store is not what was written. Trying again does not help. */
+export class Damage extends BackupError {
+  override readonly name: string = 'Damage';
+
+  constructor(
+    readonly path: string,
+    what: string,
+  ) {
+    super(`${path} ${what}`);
+  }
+}
+
+export class Missing extends Damage {
+  override readonly name = 'Missing';
+
+  constructor(path: string) {
+    super(path, 'is missing');
+  }
+}

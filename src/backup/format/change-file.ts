@@ -1,0 +1,112 @@
+/**
+ * A change file: committed log entries, and when they were applied.
+ *
+ *     "quorate-changes 1\n" | brotli( header in JSON | "\n" | entries ) | SHA-256 of all that
+ *
+ * Each entry is a `raftpb.Entry` as field 1 of a protobuf message.
+ */
+import { createHash } from 'node:crypto';
+import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
+import { plainBytes, utf8 } from '../../base/bytes.js';
+import { Reader } from '../../wire/proto/reader.js';
+import { Writer } from '../../wire/proto/writer.js';
+import { decodeEntry, entrySize, writeEntry } from '../../wire/raftpb/codec.js';
+import type { Entry } from '../../wire/raftpb/types.js';
+import { BackupError, Damage } from '../errors.js';
+import type { Mark } from './names.js';
+
+/** The options of a member that affect what an entry does. */
+export interface ApplySettings {
+  readonly heartbeatMs: number;
+  readonly electionMs: number;
+  readonly learnersMax: number;
+  readonly leaseCheckpointPersist: boolean;
+}
+
+export interface Changes {
+  readonly settings: ApplySettings;
+  readonly entries: readonly Entry[];
+  /** In order. An entry was applied at the time of the first mark that is not before it. */
+  readonly marks: readonly Mark[];
+}
+
+interface Header {
+  /** The file's own path in the place, without `.enc`. */
+  readonly path: string;
+  readonly settings: ApplySettings;
+  /** Index, revision and time of each mark, as differences from the mark before it. */
+  readonly marks: readonly number[];
+}
+
+const version = 1;
+const magic = Buffer.from(`quorate-changes ${version}\n`);
+const digestBytes = 32;
+const entryTag = 0x0a;
+/** The fastest level that still finds repeated values. */
+const quality = 1;
+
+export function encodeChanges(path: string, { settings, entries, marks }: Changes): Buffer {
+  const header: Header = { path, settings, marks: differencesOf(marks) };
+  const head = utf8(`${JSON.stringify(header)}\n`);
+  const body = new Writer(entries.reduce((bytes, { data }) => bytes + data.length + 32, head.length));
+  body.raw(head, 0, head.length);
+  for (const entry of entries) {
+    body.byte(entryTag);
+    body.varint(entrySize(entry));
+    writeEntry(body, entry);
+  }
+  const params = { [constants.BROTLI_PARAM_QUALITY]: quality };
+  const packed = brotliCompressSync(body.bytes.subarray(0, body.at), { params, chunkSize: 256 << 10 });
+  return Buffer.concat([magic, packed, createHash('sha256').update(magic).update(packed).digest()]);
+}
+
+export function decodeChanges(path: string, file: Buffer): Changes {
+  const found = /^quorate-changes (\d+)\n/.exec(file.toString('latin1', 0, 32));
+  if (found === null) throw new Damage(path, 'is damaged: it does not begin like a change file');
+  const summed = file.subarray(0, -digestBytes);
+  if (!createHash('sha256').update(summed).digest().equals(file.subarray(-digestBytes)))
+    throw new Damage(path, 'is damaged: its checksum is wrong');
+  if (Number(found[1]) !== version) throw newerFormat(path, Number(found[1]));
+  const body = brotliDecompressSync(summed.subarray(magic.length));
+  const headEnd = body.indexOf('\n');
+  const header: Header = JSON.parse(body.toString('utf8', 0, headEnd));
+  if (header.path !== path) throw new Damage(path, `does not belong here: it was written as ${header.path}`);
+  return { settings: header.settings, marks: marksOf(header.marks), entries: entriesIn(path, body, headEnd + 1) };
+}
+
+export const newerFormat = (path: string, format: number): BackupError =>
+  new BackupError(`${path} has backup format ${format}, which needs a newer version of Quorate`);
+
+function entriesIn(path: string, body: Buffer, start: number): Entry[] {
+  const bytes = plainBytes(body);
+  const reader = new Reader();
+  const entries: Entry[] = [];
+  reader.open(bytes, start, bytes.length);
+  while (reader.tag() === entryTag) {
+    const end = reader.bytesField();
+    const entry = decodeEntry(bytes, reader.fieldStart, end);
+    if (typeof entry === 'number') break;
+    entries.push(entry);
+  }
+  if (reader.at !== bytes.length) throw new Damage(path, 'is damaged: an entry cannot be read');
+  return entries;
+}
+
+const origin: Mark = { index: 0, revision: 0, timeMs: 0 };
+
+function differencesOf(marks: readonly Mark[]): number[] {
+  return marks.flatMap(({ index, revision, timeMs }, i) => {
+    const before = marks[i - 1] ?? origin;
+    return [index - before.index, revision - before.revision, timeMs - before.timeMs];
+  });
+}
+
+function marksOf(differences: readonly number[]): Mark[] {
+  const marks: Mark[] = [];
+  for (let at = 0; at < differences.length; at += 3) {
+    const [index = 0, revision = 0, timeMs = 0] = differences.slice(at, at + 3);
+    const before = marks.at(-1) ?? origin;
+    marks.push({ index: before.index + index, revision: before.revision + revision, timeMs: before.timeMs + timeMs });
+  }
+  return marks;
+}

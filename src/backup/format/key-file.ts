@@ -1,0 +1,24 @@
+/** Reads the secret with which backups are encrypted. How a file becomes a secret is part of the stored format. */
+import { readFileSync } from 'node:fs';
+import { faultText } from '../../base/fault.js';
+import { savedText } from '../../base/saved-text.js';
+import { BackupError } from '../errors.js';
+
+const secretBytesMin = 32;
+
+/** Returns the secret in hex. A text counts without the white space around it, however an editor has saved it. */
+export function readKeyFile(path: string): string {
+  let bytes: Buffer;
+  try {
+    bytes = readFileSync(path);
+  } catch (cause) {
+    throw new BackupError(`cannot read the encryption key ${path}: ${faultText(cause).replace(/.*: /, '')}`);
+  }
+  const saved = savedText(bytes);
+  const isText = saved.ok && !/(?![\t\r\n])\p{Cc}/u.test(saved.value);
+  const secret = isText ? Buffer.from(saved.value.trim()) : bytes;
+  if (secret.length >= secretBytesMin) return secret.toString('hex');
+  throw new BackupError(
+    `the encryption key in ${path} has ${secret.length} bytes, but needs ${secretBytesMin}: make one with "openssl rand -hex 32"`,
+  );
+}

@@ -1,0 +1,97 @@
+/**
+ * The names of the files in a place. They say what a file covers, so listing, retention and takeover need no key and
+ * read no data. docs/decisions/backups.md describes the format.
+ *
+ *     20261226T130012.345Z-cdf818194e3a8c32-9f3a/             a chain: when it began, cluster id, random digits
+ *       chain.json
+ *       verified.json
+ *       snapshots/0000000000001200-r560-20261226T130012.400Z.db               index, revision, time
+ *       changes/0000000000001234-1201-r594-20261226T130014.345Z-1234.694d9b5a3c01e207.changes
+ *               last index, first index, revision, time, anchor
+ *
+ * The name of an encrypted file ends with `.enc`.
+ */
+
+/** A moment in a cluster's history: the entry up to which the log was applied, the revision then, and when that was. */
+export interface Mark {
+  readonly index: number;
+  readonly revision: number;
+  readonly timeMs: number;
+}
+
+/**
+ * The newest request up to some entry. Its id contains the time at which the member that proposed it had started. So it
+ * tells apart histories that have the same cluster id.
+ */
+export interface Anchor {
+  readonly index: number;
+  /** In hex. */
+  readonly id: string;
+}
+
+export const noAnchor: Anchor = { index: 0, id: '0' };
+
+export interface StoredFile extends Mark {
+  /** From the place. */
+  readonly path: string;
+  readonly sizeBytes: number;
+}
+
+/**
+ * The entries from `first` to `index`. There are none in the first file of a chain. In a file that ends within a
+ * backlog, `revision` may be too low and `timeMs` too late.
+ */
+export interface ChangeSpan extends Mark {
+  readonly first: number;
+  readonly anchor: Anchor;
+}
+
+export type StoredChanges = StoredFile & ChangeSpan;
+
+export const encryptedSuffix = '.enc';
+export const snapshotsFolder = (chain: string): string => `${chain}/snapshots/`;
+export const changesFolder = (chain: string): string => `${chain}/changes/`;
+export const infoPath = (chain: string): string => `${chain}/chain.json`;
+export const verifiedPath = (chain: string): string => `${chain}/verified.json`;
+export const checksumPath = (snapshotPath: string): string => `${snapshotPath}.sha256`;
+
+const time = String.raw`(\d{8}T\d{6}\.\d{3}Z)`;
+const chainPattern = new RegExp(`^${time}-([0-9a-f]{1,16})-[0-9a-f]{4}$`);
+const snapshotPattern = new RegExp(String.raw`^(\d{16})-r(\d+)-${time}\.db(?:\.enc)?$`);
+const changesPattern = new RegExp(String.raw`^(\d{16})-(\d+)-r(\d+)-${time}-(\d+)\.([0-9a-f]+)\.changes(?:\.enc)?$`);
+
+export const chainName = (timeMs: number, clusterId: string, random: string): string =>
+  `${stamp(timeMs)}-${clusterId}-${random}`;
+
+/** The cluster id in hex, or undefined if this is not the name of a chain. */
+export const clusterOf = (chain: string): string | undefined => chainPattern.exec(chain)?.[2];
+
+export const snapshotName = ({ index, revision, timeMs }: Mark): string =>
+  `${padded(index)}-r${revision}-${stamp(timeMs)}.db`;
+
+export function parseSnapshotName(name: string): Mark | undefined {
+  const [, index, revision, at = ''] = snapshotPattern.exec(name) ?? [];
+  const timeMs = timeOf(at);
+  return Number.isNaN(timeMs) ? undefined : { index: Number(index), revision: Number(revision), timeMs };
+}
+
+export const changesName = ({ index, first, revision, timeMs, anchor }: ChangeSpan): string =>
+  `${padded(index)}-${first}-r${revision}-${stamp(timeMs)}-${anchor.index}.${anchor.id}.changes`;
+
+export function parseChangesName(name: string): ChangeSpan | undefined {
+  const [, index, first, revision, at = '', anchorIndex, id = ''] = changesPattern.exec(name) ?? [];
+  const timeMs = timeOf(at);
+  if (Number.isNaN(timeMs)) return undefined;
+  const anchor = { index: Number(anchorIndex), id };
+  return { index: Number(index), first: Number(first), revision: Number(revision), timeMs, anchor };
+}
+
+/** Files that end at this index or later have names that sort after the result. */
+export const padded = (index: number): string => String(index).padStart(16, '0');
+
+export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
+
+/** Windows allows no colon in a name. */
+const stamp = (timeMs: number): string => timeText(timeMs).replace(/[-:]/g, '');
+
+const timeOf = (text: string): number => Date.parse(text.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));

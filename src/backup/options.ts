@@ -1,0 +1,71 @@
+/** The options of backups, and their validation. A member without backups loads only this file and `store/place.ts`. */
+import { printDuration, quote } from '../base/go-text.js';
+import { endpointFault, parsePlace } from './store/place.js';
+
+export const addressingStyles = ['auto', 'path', 'virtual'] as const;
+
+/** Each setting that is missing or empty comes from AWS's variables and files. */
+export interface S3Options {
+  /** The URL of a store other than AWS, such as `https://s3.example.com:9000`. */
+  readonly endpoint?: string | undefined;
+  readonly region?: string | undefined;
+  /** Whether the bucket is in the path or in the host name. `auto` uses the host name only for AWS. */
+  readonly addressingStyle?: (typeof addressingStyles)[number] | undefined;
+  /** The authorities that sign the store's certificate. */
+  readonly caFile?: string | undefined;
+  /** A file in the format of `~/.aws/credentials`. It is read for each request. */
+  readonly credentialsFile?: string | undefined;
+}
+
+export interface BackupOptions {
+  /** A folder, or `s3://BUCKET/PREFIX`. */
+  readonly to: string;
+  /** How often changes are saved. Default: 2 seconds. */
+  readonly intervalMs?: number | undefined;
+  /** How often a full snapshot is saved. Default: 6 hours. */
+  readonly snapshotIntervalMs?: number | undefined;
+  /** How far back a restore can go. 0 keeps everything. Default: 72 hours. */
+  readonly retentionMs?: number | undefined;
+  /** How often the backup is restored and compared with the cluster. 0 means never. Default: 24 hours. */
+  readonly verifyIntervalMs?: number | undefined;
+  /** A file with a secret of at least 32 characters, with which the backup is encrypted. */
+  readonly encryptionKeyFile?: string | undefined;
+  readonly s3?: S3Options | undefined;
+}
+
+const hourMs = 3_600_000;
+
+export const defaultSchedule = {
+  intervalMs: 2000,
+  snapshotIntervalMs: 6 * hourMs,
+  retentionMs: 72 * hourMs,
+  verifyIntervalMs: 24 * hourMs,
+};
+export type Schedule = Readonly<typeof defaultSchedule>;
+
+export const scheduleOf = (options: BackupOptions): Schedule => ({
+  intervalMs: options.intervalMs ?? defaultSchedule.intervalMs,
+  snapshotIntervalMs: options.snapshotIntervalMs ?? defaultSchedule.snapshotIntervalMs,
+  retentionMs: options.retentionMs ?? defaultSchedule.retentionMs,
+  verifyIntervalMs: options.verifyIntervalMs ?? defaultSchedule.verifyIntervalMs,
+});
+
+export type BackupOptionName = keyof Schedule | 'to' | 's3.endpoint' | 's3.addressingStyle';
+
+/** Yields each invalid option, and what is wrong with it. No file is read. */
+export function* backupFaults(options: BackupOptions): Generator<readonly [BackupOptionName, string]> {
+  const place = parsePlace(options.to);
+  if (!place.ok) yield ['to', place.why];
+  const schedule = scheduleOf(options);
+  const mustBe = (name: keyof Schedule, what: string) =>
+    [name, `it must be ${what}, not ${printDuration(schedule[name])}`] as const;
+  if (schedule.intervalMs < 50 || schedule.intervalMs > hourMs) yield mustBe('intervalMs', 'between 50ms and 1h');
+  if (schedule.snapshotIntervalMs < 1000) yield mustBe('snapshotIntervalMs', 'at least 1s');
+  for (const name of ['retentionMs', 'verifyIntervalMs'] as const)
+    if (schedule[name] !== 0 && schedule[name] < 1000) yield mustBe(name, '0 or at least 1s');
+  const { endpoint, addressingStyle = 'auto' } = options.s3 ?? {};
+  const fault = endpoint ? endpointFault(endpoint) : undefined;
+  if (fault !== undefined) yield ['s3.endpoint', fault];
+  if (!addressingStyles.includes(addressingStyle))
+    yield ['s3.addressingStyle', `${quote(addressingStyle)} is none of ${addressingStyles.join(', ')}`];
+}

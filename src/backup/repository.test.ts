@@ -1,0 +1,54 @@
+// Proves: files read back as they were written, and no changed, cut, moved or foreign file is accepted.
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { test } from 'node:test';
+import { readChains } from './chain.js';
+import { Damage } from './errors.js';
+import { EncryptionKey } from './format/encryption.js';
+import { MemoryStore, putChain, someSettings } from './memory-store.js';
+import { Repository } from './repository.js';
+import { wholeOf } from './store/object-store.js';
+
+const key = new EncryptionKey('ab'.repeat(32));
+
+for (const [kind, used] of [
+  ['plain', undefined],
+  ['encrypted', key],
+] as const) {
+  test(`${kind} files are refused when they are changed, cut, or those of another name`, async () => {
+    const store = new MemoryStore();
+    const repository = new Repository(store, used);
+    await putChain(repository, 'S1 2-3 4-4 S4');
+    const [chain] = await readChains(repository);
+    const [[snapshot, otherSnapshot] = [], [file, otherFile] = []] = [chain?.snapshots, chain?.changes];
+    ok(snapshot && otherSnapshot && file && otherFile);
+    const { entries, ...rest } = await repository.readChanges(file);
+    deepEqual(rest, { settings: someSettings, marks: [{ index: 3, revision: 3, timeMs: 3000 }] });
+    equal(entries.length, 2);
+    equal((await wholeOf(repository.readSnapshot(snapshot))).toString('latin1', 0, 2), 'S1');
+    for (const [path, other, read] of [
+      [file.path, otherFile.path, () => repository.readChanges(file)],
+      [snapshot.path, otherSnapshot.path, () => wholeOf(repository.readSnapshot(snapshot))],
+    ] as const) {
+      const good = await wholeOf(store.get(path));
+      const bad = [await wholeOf(store.get(other)), Buffer.concat([good, Buffer.of(0)])];
+      for (let at = 0; at < good.length; at += 9)
+        bad.push(good.subarray(0, at), Buffer.from(good.map((byte, i) => (i === at ? byte ^ 1 : byte))));
+      for (const content of bad) {
+        store.files.set(path, content);
+        await rejects(read, (error) => error instanceof Damage && error.message.startsWith(path));
+      }
+    }
+  });
+}
+
+test('encryption keeps any length, and notices a cut between two chunks', async () => {
+  const chunk = 64 << 10;
+  for (const length of [0, 1, chunk - 1, chunk, 2 * chunk + 1]) {
+    const plain = randomBytes(length);
+    const stored = await wholeOf(key.encrypt('a', [plain.subarray(0, 7), plain.subarray(7)]));
+    ok((await wholeOf(key.decrypt('a', [stored.subarray(0, 5), stored.subarray(5)]))).equals(plain));
+    await rejects(wholeOf(key.decrypt('a', [stored.subarray(0, -16 - (length % chunk))])), /fails authentication/);
+    await rejects(wholeOf(new EncryptionKey('cd'.repeat(32)).decrypt('a', [stored])), /encrypted with another key/);
+  }
+});

@@ -1,0 +1,228 @@
+/** The backups in one place: reads and writes the files of chains, with or without encryption. */
+import { createHash } from 'node:crypto';
+import { basename, resolve } from 'node:path';
+import { BackupError, Damage, Missing } from './errors.js';
+import { type Changes, decodeChanges, encodeChanges } from './format/change-file.js';
+import { EncryptionKey } from './format/encryption.js';
+import {
+  type ChangeSpan,
+  changesFolder,
+  changesName,
+  checksumPath,
+  clusterOf,
+  encryptedSuffix,
+  infoPath,
+  type Mark,
+  padded,
+  parseChangesName,
+  parseSnapshotName,
+  type StoredChanges,
+  type StoredFile,
+  snapshotName,
+  snapshotsFolder,
+  timeText,
+  verifiedPath,
+} from './format/names.js';
+import type { S3Options } from './options.js';
+import { FolderStore } from './store/folder-store.js';
+import { type ObjectStore, type Pieces, wholeOf } from './store/object-store.js';
+import { parsePlace } from './store/place.js';
+import { S3Client } from './store/s3-client.js';
+import { S3Store } from './store/s3-store.js';
+
+/** All that is needed to open a repository. It can be sent to another thread or process. */
+export interface Access {
+  readonly place: string;
+  readonly s3: S3Options;
+  /** From `readKeyFile`. */
+  readonly secret: string | undefined;
+}
+
+export const backupFormat = 1;
+
+/** The content of `chain.json`. */
+export interface ChainInfo {
+  readonly format: number;
+  /** Empty if the chain is not encrypted. */
+  readonly keyId: string;
+  /** An earlier chain that is known to be of the same cluster, or empty. */
+  readonly follows: string;
+  /** Why no earlier chain was continued. Empty if there was none. */
+  readonly reason: string;
+}
+
+/** Receives the path of each file that no backup has written. */
+export type ForeignListener = (path: string) => void;
+
+const smallFileBytesMax = 64 << 10;
+
+export function openRepository({ place, s3, secret }: Access, use: 'read' | 'write'): Repository {
+  const found = parsePlace(place);
+  if (!found.ok) throw new BackupError(`the place of the backup is invalid: ${found.why}`);
+  const { value } = found;
+  const store =
+    value.kind === 'folder'
+      ? new FolderStore(resolve(value.path), use === 'write')
+      : new S3Store(new S3Client(value.bucket, s3), value);
+  return new Repository(store, secret === undefined ? undefined : new EncryptionKey(secret));
+}
+
+export class Repository {
+  constructor(
+    readonly store: ObjectStore,
+    readonly key: EncryptionKey | undefined,
+  ) {}
+
+  /** Oldest first. */
+  async chainNames(foreign?: ForeignListener): Promise<string[]> {
+    const names: string[] = [];
+    for await (const { name, isFolder } of this.store.list('')) {
+      if (isFolder && clusterOf(name) !== undefined) names.push(name);
+      else foreign?.(name);
+    }
+    return names.sort();
+  }
+
+  async beginChain(chain: string, origin: Pick<ChainInfo, 'follows' | 'reason'>): Promise<void> {
+    await this.store.makeFolder(snapshotsFolder(chain));
+    await this.store.makeFolder(changesFolder(chain));
+    const info: ChainInfo = { format: backupFormat, keyId: this.key?.id ?? '', ...origin };
+    await this.#putText(infoPath(chain), `${JSON.stringify(info, null, 2)}\n`);
+  }
+
+  /** Undefined if the file is missing or damaged. */
+  async info(chain: string): Promise<ChainInfo | undefined> {
+    const { format, keyId = '', follows = '', reason = '' } = await this.#json(infoPath(chain));
+    if (typeof format !== 'number' || typeof keyId !== 'string') return undefined;
+    return typeof follows === 'string' && typeof reason === 'string' ? { format, keyId, follows, reason } : undefined;
+  }
+
+  /** When the cluster last verified a chain; 0 if it never did. */
+  async verifiedMs(chain: string): Promise<number> {
+    return Date.parse(String((await this.#json(verifiedPath(chain))).time)) || 0;
+  }
+
+  putVerified(chain: string, { revision, timeMs }: Mark): Promise<void> {
+    return this.#putText(verifiedPath(chain), `${JSON.stringify({ time: timeText(timeMs), revision })}\n`);
+  }
+
+  /** Oldest first. */
+  async snapshots(chain: string, foreign?: ForeignListener): Promise<StoredFile[]> {
+    const files: StoredFile[] = [];
+    for await (const { name, isFolder, sizeBytes } of this.store.list(snapshotsFolder(chain))) {
+      const path = snapshotsFolder(chain) + name;
+      const mark = isFolder ? undefined : parseSnapshotName(name);
+      if (mark !== undefined) files.push({ ...mark, path, sizeBytes });
+      else if (parseSnapshotName(name.replace(/\.sha256$/, '')) === undefined) foreign?.(path);
+    }
+    return files;
+  }
+
+  /** Yields the change files that end at `fromIndex` or later, in the order of their ends. */
+  async *changes(chain: string, fromIndex = 0, foreign?: ForeignListener): AsyncIterable<StoredChanges> {
+    const after = fromIndex > 0 ? padded(fromIndex) : '';
+    for await (const { name, isFolder, sizeBytes } of this.store.list(changesFolder(chain), after)) {
+      const path = changesFolder(chain) + name;
+      const span = isFolder ? undefined : parseChangesName(name);
+      if (span !== undefined) yield { ...span, path, sizeBytes };
+      else foreign?.(path);
+    }
+  }
+
+  async putChanges(chain: string, span: ChangeSpan, changes: Changes): Promise<void> {
+    const path = changesFolder(chain) + changesName(span);
+    const file = encodeChanges(path, changes);
+    await this.#put(path, [file], file.length);
+  }
+
+  async readChanges({ path, first, index }: StoredChanges): Promise<Changes> {
+    const plainPath = path.endsWith(encryptedSuffix) ? path.slice(0, -encryptedSuffix.length) : path;
+    const changes = decodeChanges(plainPath, await wholeOf(this.#get(path)));
+    const { entries } = changes;
+    if (entries.length !== index - first + 1 || entries.some((entry, i) => entry.index !== first + i))
+      throw new Damage(path, `is damaged: it does not have the entries ${first} to ${index}`);
+    return changes;
+  }
+
+  /** Stores a database as `etcdctl snapshot save` would: followed by its SHA-256. Returns the path. */
+  async putSnapshot(chain: string, mark: Mark, database: Pieces, sizeBytes: number): Promise<string> {
+    const sum = createHash('sha256');
+    async function* withDigest() {
+      for await (const piece of database) {
+        sum.update(piece);
+        yield piece;
+      }
+      const digest = sum.copy().digest();
+      sum.update(digest);
+      yield digest;
+    }
+    const path = await this.#put(snapshotsFolder(chain) + snapshotName(mark), withDigest(), sizeBytes);
+    // The digest inside does not tell this file from another valid snapshot. Encryption does.
+    if (this.key === undefined) await this.#putText(checksumPath(path), `${sum.digest('hex')}  ${basename(path)}\n`);
+    return path;
+  }
+
+  /** Yields a plain snapshot file. It is intact only if this ends without an error. */
+  async *readSnapshot({ path }: StoredFile): AsyncIterable<Uint8Array> {
+    const digestBytes = 32;
+    const sum = createHash('sha256');
+    let tail = Buffer.alloc(0);
+    for await (const piece of this.#get(path)) {
+      const joined = Buffer.concat([tail, piece]);
+      sum.update(joined.subarray(0, -digestBytes));
+      tail = joined.subarray(-digestBytes);
+      yield piece;
+    }
+    if (!sum.copy().digest().equals(tail)) throw new Damage(path, 'is damaged: its checksum is wrong');
+    const recorded = this.key === undefined ? await this.#text(checksumPath(path)) : undefined;
+    if (recorded !== undefined && !recorded.startsWith(sum.update(tail).digest('hex')))
+      throw new Damage(path, `does not belong here: its checksum is not the one in ${basename(checksumPath(path))}`);
+  }
+
+  close(): void {
+    this.store.close();
+  }
+
+  async #put(plainPath: string, pieces: Pieces, sizeBytes: number): Promise<string> {
+    const path = this.key === undefined ? plainPath : plainPath + encryptedSuffix;
+    await this.store.put(path, this.key?.encrypt(path, pieces) ?? pieces, sizeBytes);
+    return path;
+  }
+
+  #get(path: string): AsyncIterable<Uint8Array> {
+    const isEncrypted = path.endsWith(encryptedSuffix);
+    if (isEncrypted && this.key === undefined)
+      throw new Damage(path, 'is encrypted: name its key with --encryption-key-file');
+    if (!isEncrypted && this.key !== undefined) throw new Damage(path, 'does not belong here: it is not encrypted');
+    return this.key?.decrypt(path, this.store.get(path)) ?? this.store.get(path);
+  }
+
+  #putText(path: string, text: string): Promise<void> {
+    return this.store.put(path, [Buffer.from(text)], text.length);
+  }
+
+  /** Undefined if the file is missing. Only the beginning of a large file is read. */
+  async #text(path: string): Promise<string | undefined> {
+    let text = '';
+    try {
+      for await (const piece of this.store.get(path)) {
+        text += Buffer.from(piece).toString();
+        if (text.length > smallFileBytesMax) break;
+      }
+      return text;
+    } catch (cause) {
+      if (cause instanceof Missing) return undefined;
+      throw cause;
+    }
+  }
+
+  /** Empty if the file is missing or is no JSON object. */
+  async #json(path: string): Promise<Readonly<Record<string, unknown>>> {
+    const text = await this.#text(path);
+    try {
+      return { ...JSON.parse(text?.trim() ?? '{}') };
+    } catch {
+      return {};
+    }
+  }
+}

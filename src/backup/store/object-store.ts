@@ -1,0 +1,39 @@
+/** What backups need of a folder or a bucket. Paths are relative to the place, with `/` between their parts. */
+
+export interface Listed {
+  /** Without the folder that was listed. */
+  readonly name: string;
+  readonly isFolder: boolean;
+  readonly sizeBytes: number;
+}
+
+export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+export interface ObjectStore {
+  /** The place, for messages. */
+  readonly name: string;
+  /**
+   * Lists what is directly in a folder, with the files in the order of their names. `folder` is empty or ends with a
+   * slash. A folder that does not exist is empty, but a place that does not exist is an error.
+   */
+  list(folder: string, after?: string): AsyncIterable<Listed>;
+  /** Throws `Missing` if there is no such file. */
+  get(path: string): AsyncIterable<Uint8Array>;
+  /** The file appears completely and durably, or not at all. `sizeBytes` may be a little off. */
+  put(path: string, pieces: Pieces, sizeBytes: number): Promise<void>;
+  /** It is no error if the file does not exist. */
+  remove(path: string): Promise<void>;
+  /** Must be called before files are put into a folder. */
+  makeFolder(folder: string): Promise<void>;
+  /** Does nothing unless the folder is empty. */
+  removeFolder(folder: string): Promise<void>;
+  /** Removes what interrupted calls of `put` have left in a folder before this time. */
+  removeUnfinished(folder: string, beforeMs: number): Promise<void>;
+  close(): void;
+}
+
+export async function wholeOf(pieces: Pieces): Promise<Buffer> {
+  const all: Uint8Array[] = [];
+  for await (const piece of pieces) all.push(piece);
+  return Buffer.concat(all);
+}

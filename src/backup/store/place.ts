@@ -1,0 +1,32 @@
+/** Where backups are kept: a folder, or a prefix in a bucket. No error quotes a text that may contain a password. */
+import { type Parsed, parsed, quote, refused } from '../../base/go-text.js';
+
+export type Place =
+  | { readonly kind: 'folder'; readonly path: string }
+  /** `prefix` is empty or ends with a slash. */
+  | { readonly kind: 's3'; readonly bucket: string; readonly prefix: string };
+
+const expected = 'it must be a folder or s3://BUCKET/PREFIX';
+
+export function parsePlace(text: string): Parsed<Place> {
+  if (text.trim() === '') return refused(expected);
+  // A single letter is a drive of Windows.
+  const [, scheme, rest = ''] = /^\s*([a-z][a-z\d+.-]+):\/(.*)$/is.exec(text) ?? [];
+  if (scheme === undefined) return parsed({ kind: 'folder', path: text });
+  if (scheme.toLowerCase() !== 's3' || !rest.startsWith('/'))
+    return refused(`${expected}, not a URL that begins with ${quote(`${scheme}:/`)}`);
+  if (/^[^@]*:[^@]*@/.test(rest)) return refused('credentials belong in variables or a file, not in the URL');
+  const [bucket = '', ...folders] = rest.slice(1).trimEnd().split('/');
+  if (!/^[a-z\d][\w.-]{1,253}[a-z\d]$/i.test(bucket)) return refused(`${expected}, with a valid name of a bucket`);
+  if (folders.some((name) => name === '.' || name === '..' || name.includes('?')))
+    return refused('the prefix must not contain ".", ".." or "?"');
+  const prefix = folders.map((name) => (name === '' ? '' : `${name}/`)).join('');
+  return parsed({ kind: 's3', bucket, prefix });
+}
+
+export function endpointFault(endpoint: string): string | undefined {
+  if (!/^https?:\/\//i.test(endpoint) || !URL.canParse(endpoint))
+    return 'it must be a URL such as https://s3.example.com:9000';
+  const { username, password, search } = new URL(endpoint);
+  return username || password || search ? 'it must have no user, password or query' : undefined;
+}

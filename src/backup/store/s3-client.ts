@@ -1,0 +1,230 @@
+/** Sends signed requests to one bucket, and repeats those that fail for a passing reason, as AWS's SDKs do. */
+import { createHash, getFips } from 'node:crypto';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import aws4 from 'aws4';
+import { silentLogger } from '../../base/logger.js';
+import { visibleText } from '../../base/visible-text.js';
+import { HttpRoute, RouteAgent } from '../../net/http-route.js';
+import { peerPlace } from '../../net/peers/peer-url.js';
+import { SecureDialing } from '../../net/secure-dialing.js';
+import { dialErrorText } from '../../net/tls-errors.js';
+import { BackupError } from '../errors.js';
+import type { S3Options } from '../options.js';
+import { type AwsConfig, awsConfig, awsCredentials, bucketUrl, type Environment, isRegion } from './aws-config.js';
+import { textOf } from './xml.js';
+
+export interface S3Request {
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
+  /** Empty for the bucket itself. */
+  readonly key: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: Buffer;
+  /** The root element that the response must have. */
+  readonly expects?: string;
+}
+
+export interface S3Answer {
+  readonly headers: IncomingHttpHeaders;
+  readonly xml: string;
+}
+
+export class S3Error extends BackupError {
+  override readonly name = 'S3Error';
+
+  constructor(
+    message: string,
+    /** S3's code, such as `NoSuchKey`. Empty if there was no answer. */
+    readonly s3Code: string,
+    readonly isTransient: boolean,
+  ) {
+    super(message);
+  }
+}
+
+export interface S3Limits {
+  readonly attempts: number;
+  /** The pause before the second attempt. It doubles for each further one. */
+  readonly backoffMs: number;
+  /** A request fails if no byte moves for this long. */
+  readonly idleMs: number;
+}
+
+export const s3Limits: S3Limits = { attempts: 4, backoffMs: 200, idleMs: 15_000 };
+
+const transientStatuses = [408, 429, 500, 502, 503, 504];
+const transientCodes = ['InternalError', 'RequestTimeout', 'SlowDown', 'ServiceUnavailable', 'OperationAborted'];
+/** A page of a listing has 1,000 keys of at most 1 KiB. */
+const answerBytesMax = 8 << 20;
+
+export class S3Client {
+  readonly #bucket: string;
+  readonly #options: S3Options;
+  readonly #env: Environment;
+  readonly #limits: S3Limits;
+  readonly #config: AwsConfig;
+  readonly #dialing: SecureDialing;
+  readonly #agent = new RouteAgent({ keepAlive: true });
+  #region: string;
+  #isClosed = false;
+
+  constructor(bucket: string, options: S3Options, env: Environment = process.env, limits = s3Limits) {
+    this.#bucket = bucket;
+    this.#options = options;
+    this.#env = env;
+    this.#limits = limits;
+    this.#config = awsConfig(options, env);
+    this.#region = this.#config.region ?? 'us-east-1';
+    this.#dialing = new SecureDialing({ ca: this.#config.caFile }, silentLogger);
+  }
+
+  /** Sends a request whose response is XML or empty. */
+  call(request: S3Request): Promise<S3Answer> {
+    return this.#retried(request, async () => {
+      const response = await this.#open(request);
+      const xml = await bodyOf(response);
+      // S3 sends the status of a slow request before it knows the outcome.
+      if (/^\s*(<\?xml[^>]*>)?\s*<Error[\s>]/.test(xml)) throw this.#refusal(request, response, xml);
+      if (request.expects !== undefined && !xml.includes(`</${request.expects}>`))
+        throw new S3Error(`${this.#describe(request)}: the answer is not that of an S3 store`, '', true);
+      return { headers: response.headers, xml };
+    });
+  }
+
+  /** Yields an object. If the connection breaks, it continues where it was. */
+  async *download(key: string): AsyncIterable<Uint8Array> {
+    let received = 0;
+    for (let attempt = 1; ; attempt++) {
+      const request: S3Request = { method: 'GET', key, headers: received > 0 ? { Range: `bytes=${received}-` } : {} };
+      try {
+        const response = await this.#open(request);
+        // A store may ignore the range.
+        let skip = response.statusCode === 206 ? 0 : received;
+        for await (const piece of response as AsyncIterable<Buffer>) {
+          const fresh = piece.subarray(Math.min(skip, piece.length));
+          skip -= piece.length - fresh.length;
+          if (fresh.length === 0) continue;
+          received += fresh.length;
+          attempt = 1;
+          yield fresh;
+        }
+        return;
+      } catch (cause) {
+        await this.#beforeRetry(request, cause, attempt);
+      }
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#agent.destroy();
+  }
+
+  async #retried<T>(request: S3Request, send: () => Promise<T>): Promise<T> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await send();
+      } catch (cause) {
+        await this.#beforeRetry(request, cause, attempt);
+      }
+    }
+  }
+
+  /** Throws unless the request should be sent again. */
+  async #beforeRetry(request: S3Request, cause: unknown, attempt: number): Promise<void> {
+    const { attempts, backoffMs } = this.#limits;
+    const error =
+      cause instanceof BackupError
+        ? cause
+        : new S3Error(`${this.#describe(request)}: ${dialErrorText(cause as Error)}`, '', true);
+    if (!(error instanceof S3Error && error.isTransient) || attempt >= attempts || this.#isClosed) throw error;
+    await sleep(backoffMs * 2 ** (attempt - 1) * (0.5 + Math.random() / 2));
+  }
+
+  /** Resolves when a successful response begins. */
+  async #open(request: S3Request): Promise<IncomingMessage> {
+    const response = await this.#send(request);
+    const { statusCode = 0 } = response;
+    if (statusCode >= 200 && statusCode < 300) return response;
+    throw this.#refusal(request, response, await bodyOf(response));
+  }
+
+  #send({ method, key, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
+    const url = bucketUrl(this.#bucket, this.#config, this.#region);
+    const route = new HttpRoute(peerPlace(url.origin), { dialing: this.#dialing });
+    const search = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
+    const object = key === '' ? url.pathname.replace(/(?<=.)\/$/, '') : url.pathname + encodeKey(key);
+    const signed = aws4.sign(
+      {
+        service: 's3',
+        region: this.#region,
+        method,
+        path: search.length === 0 ? object : `${object}?${search.join('&')}`,
+        headers: { Host: route.server.authority, ...headers, ...(body && bodyHeaders(body)) },
+        ...(body && { body }),
+      },
+      awsCredentials(this.#options, this.#env),
+    );
+    return new Promise((resolve, reject) => {
+      let response: IncomingMessage | undefined;
+      const sent = this.#agent.open(
+        route,
+        { method, path: signed.path ?? '', headers: signed.headers ?? {} },
+        (begun) => {
+          response = begun;
+          resolve(begun);
+        },
+      );
+      const { idleMs } = this.#limits;
+      const giveUp = () => (response ?? sent).destroy(new Error(`no answer for ${idleMs / 1000}s`));
+      const dialing = setTimeout(giveUp, idleMs);
+      sent.on('socket', () => clearTimeout(dialing)).setTimeout(idleMs, giveUp);
+      sent.on('error', (cause) => {
+        clearTimeout(dialing);
+        reject(cause);
+      });
+      sent.end(body);
+    });
+  }
+
+  #refusal(request: S3Request, { statusCode = 0, statusMessage = '', headers }: IncomingMessage, xml: string): S3Error {
+    const code = textOf(xml, 'Code');
+    const why = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${textOf(xml, 'Message')}`;
+    const text = `${this.#describe(request)}: ${visibleText(why.slice(0, 300))}`;
+    const region = String(headers['x-amz-bucket-region'] ?? textOf(xml, 'Region'));
+    if (!isRegion(region) || region === this.#region)
+      return new S3Error(text, code, transientStatuses.includes(statusCode) || transientCodes.includes(code));
+    // Without a configured region, the store's answer says which one to use.
+    const follows = this.#config.region === undefined;
+    if (follows) this.#region = region;
+    return new S3Error(`${text} (the bucket is in the region ${region})`, code, follows);
+  }
+
+  #describe({ method, key }: S3Request): string {
+    return `${method} ${bucketUrl(this.#bucket, this.#config, this.#region).href}${key}`;
+  }
+}
+
+const encodeKey = (key: string): string =>
+  key.replace(/[^\w.~/-]+/g, (text) =>
+    [...Buffer.from(text)].map((byte) => `%${byte.toString(16).toUpperCase().padStart(2, '0')}`).join(''),
+  );
+
+/** A bucket with Object Lock requires the MD5. */
+const bodyHeaders = (body: Buffer) => ({
+  'Content-Type': 'application/octet-stream',
+  'Content-Length': String(body.length),
+  ...(getFips() === 0 && { 'Content-MD5': createHash('md5').update(body).digest('base64') }),
+});
+
+async function bodyOf(response: IncomingMessage): Promise<string> {
+  const pieces: Buffer[] = [];
+  let bytes = 0;
+  for await (const piece of response) {
+    pieces.push(piece);
+    bytes += piece.length;
+    if (bytes > answerBytesMax) throw new Error('the answer is too long');
+  }
+  return Buffer.concat(pieces).toString();
+}

@@ -1,0 +1,102 @@
+// Proves: the answers that S3 documents, and that a test store does not give on demand, are handled.
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { type TestContext, test } from 'node:test';
+import { wholeOf } from './object-store.js';
+import { S3Client } from './s3-client.js';
+import { partBytesFor, S3Store } from './s3-store.js';
+
+type Answer = (response: ServerResponse, request: IncomingMessage) => unknown;
+
+const xml =
+  (status: number, body = '', headers = {}): Answer =>
+  (response) =>
+    response.writeHead(status, headers).end(body);
+const error = (code: string) => `<?xml version="1.0"?>\n <Error><Code>${code}</Code><Message>why</Message></Error>`;
+
+/** A store that gives these answers, one for each request. */
+async function scripted(t: TestContext, answers: Answer[], idleMs = 60_000) {
+  const requests: IncomingMessage[] = [];
+  const server = createServer((request, response) => {
+    requests.push(request);
+    request.resume().on('end', () => answers.shift()?.(response, request));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const env = {
+    AWS_ACCESS_KEY_ID: 'id',
+    AWS_SECRET_ACCESS_KEY: 'secret',
+    AWS_SESSION_TOKEN: 'token',
+    AWS_CONFIG_FILE: 'none',
+  };
+  const client = new S3Client('bucket', { endpoint }, env, { attempts: 3, backoffMs: 1, idleMs });
+  t.after(() => {
+    client.close();
+    server.close().closeAllConnections();
+  });
+  return { store: new S3Store(client, { bucket: 'bucket', prefix: 'p/' }), requests };
+}
+
+test('passing failures are retried, and refusals are not', async (t) => {
+  const reset: Answer = (response) => response.destroy();
+  const { store, requests } = await scripted(t, [
+    xml(503, error('SlowDown')),
+    reset,
+    xml(200),
+    xml(403, error('AccessDenied')),
+  ]);
+  await store.put('a', [Buffer.of(1)], 1);
+  await rejects(store.put('a', [], 0), /^S3Error: PUT http:.*\/bucket\/p\/a: AccessDenied: why$/);
+  equal(requests.length, 4);
+  equal(requests[0]?.headers['x-amz-security-token'], 'token');
+});
+
+test('a store that does not answer is given up', async (t) => {
+  const { store } = await scripted(t, [], 50);
+  await rejects(store.remove('a'), /no answer/);
+});
+
+test('without a configured region, that of the bucket is used', async (t) => {
+  const moved = xml(301, error('PermanentRedirect'), { 'x-amz-bucket-region': 'eu-west-1' });
+  const { store, requests } = await scripted(t, [moved, xml(204)]);
+  await store.remove('a');
+  match(requests[1]?.headers.authorization ?? '', /\/eu-west-1\/s3\//);
+});
+
+test('a listing goes on after an empty page, and a page that is not a listing is no empty one', async (t) => {
+  const page = (inner: string) => xml(200, `<ListBucketResult xmlns="x">${inner}</ListBucketResult>`);
+  const { store, requests } = await scripted(t, [
+    page('<IsTruncated>true</IsTruncated><NextContinuationToken>a+b&amp;=</NextContinuationToken>'),
+    xml(200, '<html>Welcome</html>'),
+    page('<Contents><Key>p/</Key></Contents><Contents><Key>p/x&#x26;y</Key><Size>7</Size></Contents>'),
+  ]);
+  const listed = [];
+  for await (const each of store.list('')) listed.push(each);
+  deepEqual(listed, [{ name: 'x&y', isFolder: false, sizeBytes: 7 }]);
+  match(requests[2]?.url ?? '', /continuation-token=a%2Bb%26%3D/);
+});
+
+test('a download continues where its connection broke', async (t) => {
+  const cut: Answer = (response) =>
+    response.writeHead(200, { 'Content-Length': 6 }).write('abc', () => response.socket?.end());
+  const rest: Answer = (response, { headers }) =>
+    response.writeHead(206).end('abcdef'.slice(Number(/\d+/.exec(headers.range ?? '0'))));
+  const { store } = await scripted(t, [cut, rest, xml(404, error('NoSuchKey'))]);
+  equal(String(await wholeOf(store.get('a'))), 'abcdef');
+  await rejects(wholeOf(store.get('a')), /a is missing/);
+});
+
+test('an error in a response with status 200 fails an upload, which is then aborted', async (t) => {
+  const part = xml(200, '', { ETag: '"e"' });
+  const answers = [xml(200, '<R><UploadId>u</UploadId></R>'), part, part, xml(200, error('InvalidPart')), xml(204)];
+  const { store, requests } = await scripted(t, answers);
+  await rejects(store.put('a', [Buffer.alloc(9 << 20)], 9 << 20), /InvalidPart/);
+  deepEqual(
+    requests.slice(1, 3).map(({ headers }) => Number(headers['content-length']) >> 20),
+    [8, 1],
+  );
+  equal(`${requests[4]?.method} ${requests[4]?.url}`, 'DELETE /bucket/p/a?uploadId=u');
+  ok(1e12 / partBytesFor(1e12) < 10_000);
+});

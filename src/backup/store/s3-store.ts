@@ -1,0 +1,133 @@
+/** Backups in a bucket of S3, or of a store with the same API. */
+import { BackupError, Missing } from '../errors.js';
+import { type Listed, type ObjectStore, type Pieces, wholeOf } from './object-store.js';
+import { type S3Client, S3Error } from './s3-client.js';
+import { elementsOf, escapeXml, textOf } from './xml.js';
+
+/** S3 takes up to 10,000 parts. All but the last must have at least 5 MiB, and some stores want them equal. */
+const partsMax = 9000;
+const partBytesMin = 8 << 20;
+
+export const partBytesFor = (sizeBytes: number): number => Math.max(partBytesMin, Math.ceil(sizeBytes / partsMax));
+
+export class S3Store implements ObjectStore {
+  readonly name: string;
+  readonly #client: S3Client;
+  readonly #prefix: string;
+
+  constructor(client: S3Client, { bucket, prefix }: { readonly bucket: string; readonly prefix: string }) {
+    this.name = `s3://${bucket}/${prefix}`.replace(/\/$/, '');
+    this.#client = client;
+    this.#prefix = prefix;
+  }
+
+  async *list(folder: string, after = ''): AsyncIterable<Listed> {
+    const prefix = this.#prefix + folder;
+    let from: Readonly<Record<string, string>> = after === '' ? {} : { 'start-after': prefix + after };
+    for (;;) {
+      const query = { 'list-type': '2', prefix, delimiter: '/', ...from };
+      const { xml } = await this.#client.call({ method: 'GET', key: '', query, expects: 'ListBucketResult' });
+      for (const object of elementsOf(xml, 'Contents')) {
+        const name = textOf(object, 'Key').slice(prefix.length);
+        // Some tools create an empty object for each folder.
+        if (name > after) yield { name, isFolder: false, sizeBytes: Number(textOf(object, 'Size')) };
+      }
+      for (const common of elementsOf(xml, 'CommonPrefixes'))
+        yield { name: textOf(common, 'Prefix').slice(prefix.length, -1), isFolder: true, sizeBytes: 0 };
+      // A page may be short, or even empty, without being the last.
+      if (textOf(xml, 'IsTruncated') !== 'true') return;
+      const token = textOf(xml, 'NextContinuationToken');
+      if (token === '' || token === from['continuation-token'])
+        throw new BackupError(`${this.name} does not continue its listing: the store must support ListObjectsV2`);
+      from = { 'continuation-token': token };
+    }
+  }
+
+  async *get(path: string): AsyncIterable<Uint8Array> {
+    try {
+      yield* this.#client.download(this.#prefix + path);
+    } catch (cause) {
+      throw isNoSuchKey(cause) ? new Missing(path) : cause;
+    }
+  }
+
+  async put(path: string, pieces: Pieces, sizeBytes: number): Promise<void> {
+    const key = this.#prefix + path;
+    if (sizeBytes > partBytesMin) return this.#putInParts(key, partsOf(pieces, partBytesFor(sizeBytes)));
+    await this.#client.call({ method: 'PUT', key, body: await wholeOf(pieces) });
+  }
+
+  async remove(path: string): Promise<void> {
+    await this.#client.call({ method: 'DELETE', key: this.#prefix + path }).catch((cause: unknown) => {
+      if (!isNoSuchKey(cause)) throw cause;
+    });
+  }
+
+  async makeFolder(): Promise<void> {}
+
+  async removeFolder(): Promise<void> {}
+
+  /** The parts of an interrupted upload cost money until it is aborted. Each call handles one page of uploads. */
+  async removeUnfinished(folder: string, beforeMs: number): Promise<void> {
+    const prefix = this.#prefix + folder;
+    try {
+      const { xml } = await this.#client.call({ method: 'GET', key: '', query: { uploads: '', prefix } });
+      for (const upload of elementsOf(xml, 'Upload')) {
+        const key = textOf(upload, 'Key');
+        if (key.startsWith(prefix) && Date.parse(textOf(upload, 'Initiated')) < beforeMs)
+          await this.#abort(key, textOf(upload, 'UploadId'));
+      }
+    } catch (cause) {
+      // This needs a permission that backups can do without.
+      if (!(cause instanceof S3Error && ['AccessDenied', 'NotImplemented'].includes(cause.s3Code))) throw cause;
+    }
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+
+  async #putInParts(key: string, parts: AsyncIterable<Buffer>): Promise<void> {
+    const client = this.#client;
+    const begun = await client.call({ method: 'POST', key, query: { uploads: '' }, expects: 'UploadId' });
+    const uploadId = textOf(begun.xml, 'UploadId');
+    try {
+      const listed: string[] = [];
+      for await (const body of parts) {
+        const partNumber = String(listed.length + 1);
+        const { headers } = await client.call({ method: 'PUT', key, query: { partNumber, uploadId }, body });
+        listed.push(`<Part><PartNumber>${partNumber}</PartNumber><ETag>${escapeXml(headers.etag ?? '')}</ETag></Part>`);
+      }
+      const body = Buffer.from(`<CompleteMultipartUpload>${listed.join('')}</CompleteMultipartUpload>`);
+      await client.call({ method: 'POST', key, query: { uploadId }, body, expects: 'CompleteMultipartUploadResult' });
+    } catch (cause) {
+      // If this fails too, `removeUnfinished` does it later.
+      await this.#abort(key, uploadId).catch(() => {});
+      throw cause;
+    }
+  }
+
+  async #abort(key: string, uploadId: string): Promise<void> {
+    await this.#client.call({ method: 'DELETE', key, query: { uploadId } });
+  }
+}
+
+const isNoSuchKey = (cause: unknown): boolean => cause instanceof S3Error && cause.s3Code === 'NoSuchKey';
+
+/** Each part is valid until the next one is requested. */
+async function* partsOf(pieces: Pieces, partBytes: number): AsyncIterable<Buffer> {
+  const part = Buffer.allocUnsafe(partBytes);
+  let filled = 0;
+  for await (const piece of pieces) {
+    for (let at = 0; at < piece.length; ) {
+      const taken = piece.subarray(at, at + partBytes - filled);
+      part.set(taken, filled);
+      filled += taken.length;
+      at += taken.length;
+      if (filled < partBytes) continue;
+      yield part;
+      filled = 0;
+    }
+  }
+  if (filled > 0) yield part.subarray(0, filled);
+}

@@ -1,0 +1,206 @@
+/**
+ * Rebuilds the state at a restore point in a scratch folder.
+ *
+ *     snapshot -> plain file -> value store -> entries of the change files applied, up to the target
+ *
+ * The result depends only on the files and the target. Each member of a new cluster restores by itself, and the members
+ * work together only if their results are equal.
+ */
+import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { importDatabase } from '../../disk/restore-values.js';
+import { onFatal, untilFailure } from '../../disk/tool-failure.js';
+import { committed, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
+import type { Run } from '../chain.js';
+import { Damage } from '../errors.js';
+import { type Changes, newerFormat } from '../format/change-file.js';
+import { requireKey } from '../format/encryption.js';
+import { infoPath, type StoredChanges, type StoredFile } from '../format/names.js';
+import { backupFormat, type Repository } from '../repository.js';
+import type { RestorePoint, Target } from './restore-point.js';
+import { RestoredState } from './restored-state.js';
+
+export interface ReplayOptions {
+  /** It is created, and removed at the end. */
+  readonly scratch: string;
+  /** Called between steps of a few megabytes. It may throw to end the work. */
+  readonly progress?: (doneBytes: number, totalBytes: number) => void;
+  /** Called when a damaged file can be avoided. Without this, any damage is an error. */
+  readonly avoided?: (damage: Damage) => void;
+}
+
+const commitBytes = 16 << 20;
+const cacheBytes = 8 << 20;
+/** Change files are small, so a restore from S3 mostly waits for round trips. */
+const filesAhead = 8;
+
+/** Passes the state at `point` to `use`. */
+export async function withRestored<T>(
+  repository: Repository,
+  point: RestorePoint,
+  options: ReplayOptions,
+  use: (state: RestoredState) => Promise<T>,
+): Promise<T> {
+  requireReadable(repository, point);
+  let damage: Damage | undefined;
+  for (const run of point.runs) {
+    const files = filesTo(run, point.target);
+    if (files.some(({ path }) => path === damage?.path)) continue;
+    if (damage !== undefined) options.avoided?.(damage);
+    const outcome = await inScratch(options.scratch, async (values) => {
+      const replay = new Replay(repository, values, point.target, options);
+      const state = await replay.run(run.snapshot, files).catch((cause: unknown) => {
+        if (cause instanceof Damage && options.avoided !== undefined) return cause;
+        throw cause;
+      });
+      return state instanceof Damage ? state : { result: await use(state) };
+    });
+    if (!(outcome instanceof Damage)) return outcome.result;
+    damage = outcome;
+  }
+  throw damage;
+}
+
+export function requireReadable(repository: Repository, { chain }: Pick<RestorePoint, 'chain'>): void {
+  if (chain.info === undefined) return;
+  if (chain.info.format > backupFormat) throw newerFormat(infoPath(chain.name), chain.info.format);
+  requireKey(chain.name, chain.info.keyId, repository.key);
+}
+
+/** Leaves out the files that come after the target. Damage in those must not matter. */
+function filesTo({ snapshot, changes }: Run, target: Target): readonly StoredChanges[] {
+  const reaches = ({ index, revision, timeMs }: StoredFile) =>
+    (target.kind === 'revision' && revision >= target.revision) ||
+    (target.kind === 'index' && index >= target.index) ||
+    (target.kind === 'time' && timeMs > target.timeMs);
+  if (reaches(snapshot)) return [];
+  const last = changes.findIndex(reaches);
+  return last < 0 ? changes : changes.slice(0, last + 1);
+}
+
+async function inScratch<T>(scratch: string, use: (values: StoredValues) => Promise<T>): Promise<T> {
+  rmSync(scratch, { recursive: true, force: true });
+  mkdirSync(scratch, { mode: 0o700 });
+  let values: StoredValues | undefined;
+  try {
+    const opened = openStoredValues(join(scratch, 'values'), { onFatal, cacheBytes });
+    values = opened;
+    return await untilFailure(() => use(opened));
+  } finally {
+    await values?.close();
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+class Replay {
+  readonly #repository: Repository;
+  readonly #values: StoredValues;
+  readonly #target: Target;
+  readonly #options: ReplayOptions;
+  #doneBytes = 0;
+  #totalBytes = 0;
+  #uncommittedBytes = 0;
+  #committing: Promise<void> = Promise.resolve();
+
+  constructor(repository: Repository, values: StoredValues, target: Target, options: ReplayOptions) {
+    this.#repository = repository;
+    this.#values = values;
+    this.#target = target;
+    this.#options = options;
+  }
+
+  async run(snapshot: StoredFile, files: readonly StoredChanges[]): Promise<RestoredState> {
+    // The snapshot is handled twice.
+    this.#totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 2 * snapshot.sizeBytes);
+    await this.#import(snapshot);
+    let state: RestoredState | undefined;
+    for await (const [file, changes] of readAhead(this.#repository, files)) {
+      state ??= this.#load(snapshot, changes);
+      const isReached = this.#apply(state, file, changes);
+      this.#advance(file.sizeBytes);
+      if (isReached) break;
+      await this.#commitIfDue(state);
+    }
+    await this.#committing;
+    return state ?? this.#load(snapshot, undefined);
+  }
+
+  async #import(snapshot: StoredFile): Promise<void> {
+    const path = join(this.#options.scratch, 'snapshot.db');
+    const file = openSync(path, 'w', 0o600);
+    try {
+      for await (const piece of this.#repository.readSnapshot(snapshot)) {
+        for (let at = 0; at < piece.length; ) at += writeSync(file, piece, at);
+        this.#advance(piece.length);
+      }
+    } finally {
+      closeSync(file);
+    }
+    const downloaded = this.#doneBytes;
+    await importDatabase(path, this.#values, (done) => this.#advance(downloaded + done - this.#doneBytes));
+    rmSync(path);
+  }
+
+  #load(snapshot: StoredFile, first: Changes | undefined): RestoredState {
+    const state = new RestoredState(this.#values, first?.settings, snapshot.timeMs);
+    if (state.index === snapshot.index && state.revision === snapshot.revision) return state;
+    throw new Damage(snapshot.path, `does not belong here: it has revision ${state.revision} at entry ${state.index}`);
+  }
+
+  /** Returns true when the target is reached. */
+  #apply(state: RestoredState, file: StoredChanges, { entries, marks }: Changes): boolean {
+    const target = this.#target;
+    let next = 0;
+    for (const entry of entries) {
+      if (entry.index <= state.index) continue;
+      while ((marks[next]?.index ?? entry.index) < entry.index) next++;
+      const mark = marks[next];
+      const { timeMs } = mark ?? file;
+      if (target.kind === 'time' && timeMs > target.timeMs) return true;
+      state.apply(entry);
+      state.timeMs = timeMs;
+      this.#uncommittedBytes += entry.data.length + 100;
+      if (mark?.index === entry.index && mark.revision !== state.revision)
+        throw new Damage(
+          file.path,
+          `does not replay as it was applied: entry ${entry.index} gives revision ${state.revision}, not ${mark.revision}`,
+        );
+      if (target.kind === 'revision' && state.revision >= target.revision) return true;
+      if (target.kind === 'index' && state.index >= target.index) return true;
+    }
+    return false;
+  }
+
+  /** The next entries are applied while these are written. */
+  async #commitIfDue(state: RestoredState): Promise<void> {
+    await nextTurn();
+    if (this.#uncommittedBytes < commitBytes) return;
+    await this.#committing;
+    this.#uncommittedBytes = 0;
+    state.parts.machine.record();
+    this.#committing = committed(this.#values);
+  }
+
+  #advance(bytes: number): void {
+    this.#doneBytes += bytes;
+    this.#options.progress?.(this.#doneBytes, this.#totalBytes);
+  }
+}
+
+async function* readAhead(
+  repository: Repository,
+  files: readonly StoredChanges[],
+): AsyncIterable<readonly [StoredChanges, Changes]> {
+  const reading: Promise<Changes>[] = [];
+  for (const [i, file] of files.entries()) {
+    for (const ahead of files.slice(i + reading.length, i + filesAhead)) {
+      const read = repository.readChanges(ahead);
+      // A failure counts only when its file is due.
+      read.catch(() => {});
+      reading.push(read);
+    }
+    const changes = await reading.shift();
+    if (changes !== undefined) yield [file, changes];
+  }
+}

@@ -1,0 +1,118 @@
+/** The state of a cluster in scratch files: a snapshot, to which the member's own state machine applies log entries. */
+import { recordMembership } from '../../apply/cluster-requests.js';
+import { noTokens } from '../../auth/tokens.js';
+import type { Bytes } from '../../base/bytes.js';
+import { check } from '../../base/check.js';
+import { Counters } from '../../base/counters.js';
+import { type ClusterId, type LeaseId, noMember } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import { endOfPrefix } from '../../base/range-ends.js';
+import { decodeConfState } from '../../member/conf-state-record.js';
+import { memberDefaults } from '../../member/options.js';
+import { ReplicatedState } from '../../member/replicated-state.js';
+import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
+import { beginDump } from '../../member/snapshot/dump.js';
+import { appliedKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { isV2 } from '../../raft/conf-change.js';
+import { decodeConfChange } from '../../raft/conf-change-codec.js';
+import { emptyConfState } from '../../raft/memory-storage.js';
+import { KeyValue } from '../../wire/messages/key-value.js';
+import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { type Entry, entryType } from '../../wire/raftpb/types.js';
+import type { ApplySettings } from '../format/change-file.js';
+
+export interface StoredPair {
+  readonly key: Bytes;
+  readonly value: Bytes;
+  readonly lease: LeaseId;
+}
+
+const scannedKeysMax = 1000;
+
+export class RestoredState {
+  readonly parts: ReplicatedState;
+  /** The last entry that was applied. */
+  index: number;
+  /** When the cluster reached this state. */
+  timeMs: number;
+  readonly #values: ValueStore;
+  readonly #request = new InternalRaftRequest();
+  #term: number;
+
+  constructor(values: ValueStore, settings: ApplySettings | undefined, timeMs: number) {
+    const options = {
+      ...memberDefaults,
+      learnersMax: Number.POSITIVE_INFINITY,
+      ...settings,
+      quotaBytes: Number.POSITIVE_INFINITY,
+      memberId: noMember,
+      clusterId: 0n as ClusterId,
+      name: '',
+      clientUrls: [],
+    };
+    this.#values = values;
+    this.parts = new ReplicatedState(options, {
+      values,
+      log: silentLogger,
+      counters: new Counters(),
+      tokens: noTokens,
+    });
+    this.index = readRecordedNumber(values, appliedKey);
+    this.#term = readRecordedNumber(values, termKey);
+    this.timeMs = timeMs;
+  }
+
+  get revision(): number {
+    return this.parts.store.revision;
+  }
+
+  /** A compaction is only recorded. The member that starts on the restored data carries it out. */
+  apply(entry: Entry): void {
+    check(entry.index === this.index + 1, 'entries are applied one after the other, none twice');
+    if (entry.type !== entryType.normal) this.#changeMembers(entry);
+    else if (entry.data.length > 0) {
+      const { machine } = this.parts;
+      const failure = this.#request.decode(entry.data, 0, entry.data.length);
+      check(failure === decodeFailure.none, 'a committed entry holds a valid request');
+      let outcome = machine.apply(this.#request, false, entry.index);
+      while (outcome === undefined) outcome = machine.resume();
+    }
+    this.index = entry.index;
+    this.#term = entry.term;
+  }
+
+  /** A restore replaces the members, but until then they decide whether writes to the v2 store are accepted. */
+  #changeMembers(entry: Entry): void {
+    const { members } = this.parts;
+    const change = decodeConfChange(entry);
+    check(change !== undefined && !isV2(change), 'etcd changes one member at a time');
+    if (members.refusal(change) === undefined) recordMembership(this.#values, members.apply(change));
+  }
+
+  dump(): DatabaseDump {
+    this.parts.machine.record();
+    const recorded = this.#values.getRecord(buckets.meta, confStateKey);
+    const confState = recorded === undefined ? emptyConfState : decodeConfState(recorded);
+    return beginDump(this.#values, { index: this.index, term: this.#term, confState, revision: this.revision });
+  }
+
+  /** Yields the keys that begin with `prefix`, in their order. */
+  *pairs(prefix: Bytes): Generator<StoredPair, undefined> {
+    const { store } = this.parts;
+    const end = endOfPrefix(prefix);
+    const pair = new KeyValue();
+    for (let from: Bytes | undefined = prefix; from !== undefined; ) {
+      const found: (readonly [main: number, sub: number])[] = [];
+      from = store.index
+        .scan(from, end, 0, (_key, { main, sub }) => found.push([main, sub]) > 0, scannedKeysMax)
+        ?.slice();
+      for (const [main, sub] of found) {
+        const stored = store.stored(main, sub).slice();
+        pair.decode(stored, 0, stored.length);
+        yield { key: pair.key, value: pair.value, lease: pair.lease };
+      }
+    }
+  }
+}

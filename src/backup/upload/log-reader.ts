@@ -1,0 +1,99 @@
+/**
+ * Reads committed entries from the member's log files. The log is the backlog of backups: it is on disk anyway, survives
+ * a restart, and `--max-wals` bounds it.
+ *
+ * The log also has entries that were replaced later. An entry is returned only when it is certain to be committed:
+ *
+ * - a hard state after it says so, or
+ * - it leads up to an entry with the term of the applied one, because two logs that agree in an entry agree before it.
+ */
+import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
+import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';
+import { type Entry, entryType } from '../../wire/raftpb/types.js';
+import { recordType } from '../../wire/wal/format.js';
+import { decodePosition } from '../../wire/wal/records.js';
+import type { Anchor } from '../format/names.js';
+import { LogGap, SegmentRecords } from './segment-records.js';
+
+/** An entry that the member has applied. It is therefore committed, and durable in its log. */
+export interface Applied {
+  readonly index: number;
+  readonly term: number;
+}
+
+/** Memory of an entry in addition to its data. */
+const entryBytes = 100;
+
+export class LogReader {
+  /** The last entry that was returned. */
+  index: number;
+  readonly #folder: string;
+  #records: SegmentRecords | undefined;
+  /** The entries after `index`, as far as they were read. */
+  #pending: Entry[] = [];
+  #committed = 0;
+
+  constructor(folder: string, afterIndex: number) {
+    this.#folder = folder;
+    this.index = afterIndex;
+  }
+
+  /** Returns the next entries up to `lastIndex`: at least one, and about `bytesMax` at most. Throws `LogGap`. */
+  read(applied: Applied, lastIndex: number, bytesMax: number): Entry[] {
+    this.#records ??= new SegmentRecords(this.#folder, this.index + 1);
+    this.#records.refresh();
+    let count = 0;
+    for (let bytes = 0; bytes < bytesMax && this.index + count < lastIndex; count++) {
+      while (!this.#isCertain(count, applied)) this.#readRecord(this.#records, applied);
+      bytes += entryBytes + (this.#pending[count]?.data.length ?? 0);
+    }
+    this.index += count;
+    return this.#pending.splice(0, count);
+  }
+
+  #isCertain(at: number, applied: Applied): boolean {
+    const entry = this.#pending[at];
+    return entry !== undefined && (entry.index <= this.#committed || entry.term === applied.term);
+  }
+
+  #readRecord(records: SegmentRecords, applied: Applied): void {
+    records.next();
+    const { type, bytes, start, end } = records;
+    if (type === recordType.entry) {
+      const entry = decodeEntry(bytes, start, end);
+      if (typeof entry === 'number') throw new LogGap('the log has an entry that cannot be read');
+      this.#add(entry);
+      if (entry.term === applied.term)
+        this.#committed = Math.max(this.#committed, Math.min(entry.index, applied.index));
+    } else if (type === recordType.state) {
+      const state = decodeHardState(bytes, start, end);
+      if (typeof state !== 'number') this.#committed = Math.max(this.#committed, state.commit);
+    } else if (type === recordType.snapshot) {
+      const { index = 0, term } = decodePosition(bytes, start, end) ?? {};
+      // The member's own snapshots are at entries that it has. This one came from the leader, in place of entries.
+      if (index > this.index && this.#pending[index - this.index - 1]?.term !== term)
+        throw new LogGap(`this member received a snapshot in place of the entries up to ${index}`);
+    }
+  }
+
+  #add(entry: Entry): void {
+    const at = entry.index - this.index - 1;
+    if (at > this.#pending.length) throw new LogGap(`the log does not have entry ${entry.index - 1}`);
+    if (at < this.#pending.length) this.#pending.length = Math.max(0, at);
+    if (at >= 0) this.#pending.push(entry);
+  }
+}
+
+const request = new InternalRaftRequest();
+
+/** The anchor after `entries`, if `before` was the one before them. */
+export function anchorAfter(before: Anchor, entries: readonly Entry[]): Anchor {
+  const hasId = ({ type, data }: Entry) => {
+    if (type !== entryType.normal) return false;
+    request.decode(data, 0, data.length);
+    return request.idHi !== 0 || request.idLo !== 0;
+  };
+  const entry = entries.findLast(hasId);
+  if (entry === undefined) return before;
+  return { index: entry.index, id: ((BigInt(request.idHi) << 32n) | BigInt(request.idLo)).toString(16) };
+}

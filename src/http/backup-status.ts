@@ -1,0 +1,43 @@
+/** Backups as others see them: the metrics, and the status by which members decide which of them does the work. */
+import type { BackupCounters } from '../base/backup-counters.js';
+import { type Handler, jsonResponse } from './message.js';
+import type { Rows } from './metric-rows.js';
+import { onlyGet } from './router.js';
+
+export const backupStatusPath = '/quorate/backup';
+
+export function backupStatusRoute(backup: BackupCounters, wallMs: () => number): readonly [string, Handler] {
+  const status = () => ({
+    isWorking: wallMs() < backup.workingUntilMs,
+    chain: backup.chain,
+    savedIndex: backup.savedIndex,
+    savedMs: Math.round(backup.lastSuccessSeconds * 1000),
+    verifiedMs: Math.round(backup.lastVerifiedSeconds * 1000),
+  });
+  const handler: Handler = (_, respond) => respond(jsonResponse(JSON.stringify(backup.enabled === 1 ? status() : {})));
+  return [backupStatusPath, onlyGet(handler)];
+}
+
+export const backupRows: Rows<BackupCounters> = [
+  ['quorate_backup_enabled', 'gauge', 'enabled', '1 if this member has --backup-to, otherwise 0.'],
+  ['quorate_backup_active', 'gauge', 'active', '1 while this member is the one that makes the backup, otherwise 0.'],
+  [
+    'quorate_backup_last_success_timestamp_seconds',
+    'gauge',
+    'lastSuccessSeconds',
+    'Unix time up to which all writes are in the backup. 0 if that is not known.',
+  ],
+  [
+    'quorate_backup_last_verified_timestamp_seconds',
+    'gauge',
+    'lastVerifiedSeconds',
+    'Unix time at which the backup was last restored and found equal to the cluster. 0 for never.',
+  ],
+  [
+    'quorate_backup_verify_interval_seconds',
+    'gauge',
+    'verifyIntervalSeconds',
+    'How often the backup is verified. 0 for never.',
+  ],
+  ['quorate_backup_failures_total', 'counter', 'failures', 'Failed attempts of this member at any work on the backup.'],
+];

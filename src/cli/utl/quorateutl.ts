@@ -12,6 +12,7 @@ import { formatFlag } from '../formats.js';
 import { helpCommand } from '../help-command.js';
 import { standardOutput } from '../standard-output.js';
 import { versionCommand } from '../version-command.js';
+import { backupCommand } from './backup/backup-command.js';
 import { defragCommand } from './defrag-command.js';
 import { hashkvCommand } from './hashkv-command.js';
 import { migrateCommand } from './migrate-command.js';
@@ -32,6 +33,7 @@ export const quorateutl: Command = {
   flags,
   commands: [
     adoptCommand,
+    backupCommand,
     completionCommand('quorateutl'),
     defragCommand,
     exportCommand,

@@ -1,0 +1,85 @@
+/** The flags with which `quorateutl` and `quoratectl` name a backup, and a point in it. */
+import { addressingStyles, type S3Options } from '../backup/options.js';
+import type { Choice, Target } from '../backup/restore/restore-point.js';
+import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import type { CommandFlag, FlagValues } from './command-tree.js';
+import { text } from './flags.js';
+
+export interface BackupSource {
+  readonly place: string;
+  readonly s3: S3Options;
+  /** Empty if there is none. */
+  readonly keyFile: string;
+}
+
+export const sourceFlags: readonly CommandFlag[] = [
+  text('chain', 'Use only chains whose name contains this, such as a cluster id'),
+  text('encryption-key-file', 'File with the key of an encrypted backup'),
+  text('s3-endpoint', 'URL of an S3 store other than AWS (or AWS_ENDPOINT_URL)'),
+  text('s3-region', 'Region of the bucket (or AWS_REGION)'),
+  {
+    ...text('s3-addressing-style', 'Where the bucket is named: auto, path or virtual', 'auto'),
+    choices: addressingStyles,
+  },
+  text('s3-ca-file', "Authorities that sign the store's certificate (or AWS_CA_BUNDLE)"),
+  text(
+    's3-credentials-file',
+    'File in the format of ~/.aws/credentials (or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)',
+  ),
+];
+
+export const pointFlags: readonly CommandFlag[] = [
+  text('revision', 'The state right after the write that created this revision (default: the newest state)'),
+  text('time', 'The state at this time, such as 2026-03-01T14:30:00Z; without a zone, it is local time'),
+];
+
+export function sourceOf(place: string, flags: FlagValues): Parsed<BackupSource> {
+  const style = flags.get('s3-addressing-style') ?? '';
+  const addressingStyle = addressingStyles.find((each) => each === style);
+  if (addressingStyle === undefined)
+    return refused(`--s3-addressing-style: ${quote(style)} is none of ${addressingStyles.join(', ')}`);
+  const s3 = {
+    endpoint: flags.get('s3-endpoint'),
+    region: flags.get('s3-region'),
+    addressingStyle,
+    caFile: flags.get('s3-ca-file'),
+    credentialsFile: flags.get('s3-credentials-file'),
+  };
+  return parsed({ place, s3, keyFile: flags.get('encryption-key-file') ?? '' });
+}
+
+/**
+ * Reads `--revision` and `--time`, each with `prefix` before its name. A flag that is given but empty is refused: it comes
+ * from a variable that was not set, and must not mean the newest state.
+ */
+export function choiceOf(flags: FlagValues, given: ReadonlySet<string>, prefix = ''): Parsed<Choice> {
+  const [revision, time] = [`${prefix}revision`, `${prefix}time`];
+  if (given.has(revision) && given.has(time)) return refused(`--${revision} and --${time} cannot be used together`);
+  const flag = [revision, time].find((name) => given.has(name));
+  const chain = flags.get('chain');
+  if (flag === undefined) return parsed({ target: { kind: 'latest' }, chain });
+  const value = flags.get(flag)?.trim() ?? '';
+  const target = flag === revision ? parseRevision(value) : parseTime(value, Date.now());
+  return target.ok ? parsed({ target: target.value, chain }) : refused(`--${flag}: ${target.why}`);
+}
+
+function parseRevision(value: string): Parsed<Target> {
+  const revision = /^\d+$/.test(value) ? Number(value) : 0;
+  if (revision >= 1 && Number.isSafeInteger(revision)) return parsed({ kind: 'revision', revision });
+  return refused(`${quote(value)} is not a revision`);
+}
+
+const timePattern = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i;
+/** The clocks of two machines may differ by this much. */
+const skewMs = 60_000;
+
+export function parseTime(value: string, nowMs: number): Parsed<Target> {
+  const [, day = '', minute, seconds = '', zone = ''] = timePattern.exec(value) ?? [];
+  const offset = /^[+-]/.test(zone) ? `${zone.slice(0, 3)}:${zone.slice(3).replace(':', '') || '00'}` : zone && 'Z';
+  const timeMs = Date.parse(`${day}T${minute}${seconds.replace(',', '.')}${offset}`);
+  // JavaScript takes the 30th of February for a day in March.
+  if (day === '' || Number.isNaN(timeMs) || !new Date(`${day}T00:00Z`).toISOString().startsWith(day))
+    return refused(`${quote(value)} is not a time such as 2026-03-01T14:30:00Z`);
+  if (timeMs > nowMs + skewMs) return refused(`${new Date(timeMs).toISOString()} is in the future`);
+  return parsed({ kind: 'time', timeMs });
+}

@@ -1,0 +1,81 @@
+/** `quoratectl backup restore`: brings the keys of one prefix back from a backup into the running cluster. */
+import { faultText } from '../../../base/fault.js';
+import { idToHex } from '../../../base/ids.js';
+import { visibleLines } from '../../../base/visible-text.js';
+import { EtcdError } from '../../../client/errors.js';
+import { kvService } from '../../../gen/api.js';
+import { choiceOf, pointFlags, sourceFlags, sourceOf } from '../../backup-flags.js';
+import { openBundle } from '../../bundle.js';
+import type { Command } from '../../command-tree.js';
+import { on, text } from '../../flags.js';
+import { argumentBytes } from '../argument-bytes.js';
+import { badArguments, exitCode, Failure } from '../failure.js';
+import { groups } from '../groups.js';
+import { inSession, type Session } from '../session.js';
+import { PrefixRestore } from './prefix-restore.js';
+
+const restoreCommand: Command = {
+  use: 'restore <place> --prefix <prefix> [--revision N | --time T]',
+  short: 'Brings back the keys of one prefix from a backup',
+  long: `Brings back the keys of one prefix from a backup of --backup-to, as they were at a revision or a time. Try --dry-run first.
+
+By default, only keys that are missing now are created. A key gets its lease again if that still exists, and is left out
+if it has ended. The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
+  flags: [
+    text('prefix', 'restore the keys that begin with this; "" means all'),
+    on('dry-run', 'print what would happen to each key, and change nothing'),
+    on('overwrite', 'also restore keys that have another value now'),
+    on('delete', 'also delete keys of the prefix that did not exist then'),
+    on('with-leased', 'also restore keys whose lease has ended, without a lease'),
+    ...pointFlags,
+    ...sourceFlags,
+  ],
+  run: inSession(restorePrefix),
+};
+
+export const backupCommand: Command = {
+  use: 'backup <subcommand>',
+  short: 'Restores keys from the continuous backup',
+  group: groups.maintenance,
+  isOwn: true,
+  flags: [],
+  commands: [restoreCommand],
+};
+
+async function restorePrefix(session: Session): Promise<void> {
+  const place = session.onlyArgument('backup restore requires one place: a folder or s3://BUCKET/PREFIX');
+  if (!session.isGiven('prefix'))
+    throw badArguments('backup restore requires --prefix; a whole cluster is restored with quorateutl backup restore');
+  const [source, choice] = [sourceOf(place, session.flags), choiceOf(session.flags, session.line.given)];
+  if (!source.ok) throw badArguments(source.why);
+  if (!choice.ok) throw badArguments(choice.why);
+  const prefix = argumentBytes(session.text('prefix'));
+  // This fails before the download if the cluster cannot be reached.
+  const key = prefix.length > 0 ? prefix : Uint8Array.of(0);
+  const { header } = await session.call(kvService.range, { key, countOnly: true });
+  const wanted = { ...choice.value, preferredCluster: idToHex(header?.clusterId ?? 0n) };
+  const restore = new PrefixRestore(session);
+  try {
+    const { withBackup } = await backupReading();
+    await withBackup(source.value, wanted, session.output, async (state) => {
+      session.print(`From revision ${state.revision} (${new Date(state.timeMs).toISOString()}) of the backup:\n`);
+      await restore.run(prefix, state.pairs(prefix));
+    });
+  } catch (cause) {
+    if (cause instanceof EtcdError || cause instanceof Failure) throw cause;
+    throw new Failure(visibleLines(faultText(cause)), exitCode.error);
+  } finally {
+    session.print(restore.summary);
+  }
+  if (restore.summary === '') session.print('Neither the backup nor the cluster has a key with this prefix.\n');
+  if (session.isOn('dry-run')) session.print('This was a dry run: nothing has changed.\n');
+}
+
+type BackupReading = typeof import('../../backup-reading.js');
+
+/** It has a whole state machine, which no other command needs. */
+async function backupReading(): Promise<BackupReading> {
+  // The bundler leaves a module out if its name is a variable.
+  const module = '../../backup-reading.js';
+  return (openBundle('backup-reading')?.run() ?? (await import(module))) as BackupReading;
+}

@@ -1,0 +1,96 @@
+/** Compares the keys of a backup with those of a running cluster, and writes or previews the difference. */
+import type { StoredPair } from '../../../backup/restore/restored-state.js';
+import { type Bytes, equalBytes, noBytes } from '../../../base/bytes.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { spanOf } from '../../../client/kv/keys.js';
+import { pagesOf } from '../../../client/kv/pages.js';
+import { type KeyValue, leaseService } from '../../../gen/api.js';
+import { byKey } from '../../key-pairs.js';
+import { briefText } from '../data/plain-text.js';
+import type { Session } from '../session.js';
+import { type GuardedWrite, GuardedWrites } from './guarded-writes.js';
+
+/** For each thing that can happen to a key: its word in a preview, and its line in the summary. */
+const actions = {
+  create: ['create', 'missing keys are created'],
+  overwrite: ['overwrite', 'changed keys get their old value'],
+  delete: ['delete', 'newer keys are deleted'],
+  keepChanged: ['keep', 'keys have another value now, and are kept: --overwrite restores them'],
+  keepNewer: ['keep', 'keys are not in the backup, and are kept: --delete removes them'],
+  leaseEnded: ['skip', 'keys are left out because their lease has ended: --with-leased restores them without one'],
+  changedMeanwhile: ['skip', 'keys were written during the restore, and are left alone'],
+  same: ['', 'keys are the same'],
+} as const;
+type Action = keyof typeof actions;
+
+export class PrefixRestore {
+  readonly #session: Session;
+  readonly #writes: GuardedWrites;
+  readonly #counts = new Map<Action, number>();
+  readonly #leases = new Map<bigint, boolean>();
+
+  constructor(session: Session) {
+    this.#session = session;
+    this.#writes = new GuardedWrites(session, (write, outcome) =>
+      this.#count(outcome === 'written' ? actionOf(write) : outcome),
+    );
+  }
+
+  async run(prefix: Bytes, saved: Iterator<StoredPair>): Promise<void> {
+    const isPreview = this.#session.isOn('dry-run');
+    for await (const [old, live] of byKey(saved, this.#livePairs(prefix))) {
+      const decided = await this.#decide(old, live);
+      const action = typeof decided === 'string' ? decided : actionOf(decided);
+      if (isPreview && action !== 'same') this.#session.print(previewLine(action, old, live));
+      if (isPreview || typeof decided === 'string') this.#count(action);
+      else await this.#writes.add(decided);
+    }
+    await this.#writes.flush();
+  }
+
+  /** What has happened so far. */
+  get summary(): string {
+    const lines = Object.entries(actions).flatMap(([action, [, text]]) => {
+      const count = this.#counts.get(action as Action);
+      return count === undefined ? [] : [`${String(count).padStart(7)} ${text}\n`];
+    });
+    return lines.join('');
+  }
+
+  async #decide(old: StoredPair | undefined, live: KeyValue | undefined): Promise<Action | GuardedWrite> {
+    const session = this.#session;
+    const modRevision = live?.modRevision ?? 0;
+    if (old === undefined)
+      return live && session.isOn('delete') ? { key: live.key, modRevision, put: undefined } : 'keepNewer';
+    if (live !== undefined && equalBytes(old.value, live.value)) return 'same';
+    if (live !== undefined && !session.isOn('overwrite')) return 'keepChanged';
+    const hasEnded = old.lease !== 0n && !(await this.#isAlive(old.lease));
+    if (hasEnded && !session.isOn('with-leased')) return 'leaseEnded';
+    return { key: old.key, modRevision, put: { value: old.value, lease: hasEnded ? 0n : old.lease } };
+  }
+
+  async #isAlive(id: bigint): Promise<boolean> {
+    const isAlive =
+      this.#leases.get(id) ?? (await this.#session.call(leaseService.leaseTimeToLive, { ID: id })).TTL >= 0;
+    this.#leases.set(id, isAlive);
+    return isAlive;
+  }
+
+  async *#livePairs(prefix: Bytes): AsyncGenerator<KeyValue> {
+    const options = { timeoutMs: this.#session.durationMs('command-timeout') };
+    for await (const { kvs } of pagesOf(await this.#session.channel(), spanOf({ prefix }, noBytes), options))
+      yield* kvs;
+  }
+
+  #count(action: Action): void {
+    this.#counts.set(action, (this.#counts.get(action) ?? 0) + 1);
+  }
+}
+
+const actionOf = ({ put, modRevision }: GuardedWrite): Action =>
+  put === undefined ? 'delete' : modRevision === 0 ? 'create' : 'overwrite';
+
+function previewLine(action: Action, old: StoredPair | undefined, live: KeyValue | undefined): string {
+  const values = [live && `now ${briefText(live.value)}`, old && `was ${briefText(old.value)}`].filter(Boolean);
+  return `${actions[action][0].padEnd(9)} ${visibleText((old ?? live)?.key ?? noBytes)}  ${values.join(', ')}\n`;
+}

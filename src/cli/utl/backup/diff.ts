@@ -1,0 +1,76 @@
+/** `quorateutl backup diff`: what differs between two points in a backup. */
+import { readChains } from '../../../backup/chain.js';
+import { choosePoint, markText } from '../../../backup/restore/restore-point.js';
+import type { RestoredState, StoredPair } from '../../../backup/restore/restored-state.js';
+import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { choiceOf, pointFlags } from '../../backup-flags.js';
+import { withPoint } from '../../backup-reading.js';
+import type { Output } from '../../command-tree.js';
+import { colored } from '../../ctl/color.js';
+import { briefText } from '../../ctl/data/plain-text.js';
+import { text } from '../../flags.js';
+import { byKey } from '../../key-pairs.js';
+import { BadArguments, backupSubcommand, required } from './subcommand.js';
+
+export const diffCommand = backupSubcommand(
+  {
+    use: 'diff <place> --revision N | --time T',
+    short: 'Prints what has changed since a point in a backup, which is what a restore would undo',
+    long: `Prints what has changed since a point in a backup: '-' before what was then, '+' before what is in the newest state.
+A restore to that point would undo these changes.`,
+    flags: [
+      ...pointFlags,
+      text('to-revision', 'Compare with this revision instead of the newest state'),
+      text('to-time', 'Compare with this time instead of the newest state'),
+      text('prefix', 'Only keys that begin with this'),
+    ],
+  },
+  async ({ repository, flags, given, output, choice }) => {
+    if (choice.target.kind === 'latest') throw new BadArguments('backup diff requires --revision or --time');
+    const later = required(choiceOf(flags, given, 'to-'));
+    const chains = await readChains(repository);
+    const [from, to] = [choosePoint(chains, choice), choosePoint(chains, later)];
+    await withPoint(repository, from, { output }, (before) =>
+      withPoint(repository, to, { output }, async (after) => {
+        output.out(`--- ${markText(before)}\n+++ ${markText(after)}\n`);
+        await printKeys(before, after, utf8(flags.get('prefix') ?? ''), output);
+        if (!given.has('prefix')) output.out(otherChanges(before, after));
+      }),
+    );
+    return 0;
+  },
+);
+
+async function printKeys(before: RestoredState, after: RestoredState, prefix: Bytes, output: Output): Promise<void> {
+  const counts = { deleted: 0, changed: 0, created: 0 };
+  for await (const [old, young] of byKey(before.pairs(prefix), after.pairs(prefix))) {
+    if (old && young && equalBytes(old.value, young.value)) continue;
+    counts[young === undefined ? 'deleted' : old === undefined ? 'created' : 'changed']++;
+    if (old !== undefined) output.out(colored('red', `- ${lineOf(old)}`));
+    if (young !== undefined) output.out(colored('green', `+ ${lineOf(young)}`));
+  }
+  output.out(`keys: ${counts.deleted} deleted, ${counts.changed} changed, ${counts.created} created\n`);
+}
+
+const lineOf = ({ key, value }: StoredPair): string => `${visibleText(key)}  ${briefText(value)}\n`;
+
+function otherChanges({ parts: old }: RestoredState, { parts: young }: RestoredState): string {
+  const lines = [
+    ...namesChanged('users', old.auth.users, young.auth.users),
+    ...namesChanged('roles', old.auth.roles, young.auth.roles),
+    old.auth.isEnabled !== young.auth.isEnabled && `auth: ${young.auth.isEnabled ? 'enabled' : 'disabled'}`,
+    old.auth.revision !== young.auth.revision && `auth revision: ${old.auth.revision} -> ${young.auth.revision}`,
+    old.leases.size !== young.leases.size && `leases: ${old.leases.size} -> ${young.leases.size}`,
+    old.v2.index !== young.v2.index && `index of the v2 store: ${old.v2.index} -> ${young.v2.index}`,
+  ];
+  return lines.map((line) => (line === false ? '' : `${line}\n`)).join('');
+}
+
+function namesChanged(what: string, before: readonly string[], after: readonly string[]): string[] {
+  const only = (names: readonly string[], others: readonly string[], verb: string) => {
+    const left = names.filter((name) => !others.includes(name));
+    return left.length === 0 ? [] : [`${what} ${verb}: ${left.map(visibleText).join(', ')}`];
+  };
+  return [...only(before, after, 'deleted'), ...only(after, before, 'created')];
+}

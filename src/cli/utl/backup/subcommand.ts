@@ -1,0 +1,55 @@
+/** What the commands under `quorateutl backup` share: the place as their first argument, and how they fail. */
+import type { Repository } from '../../../backup/repository.js';
+import type { Choice } from '../../../backup/restore/restore-point.js';
+import { faultText } from '../../../base/fault.js';
+import type { Parsed } from '../../../base/go-text.js';
+import { visibleLines } from '../../../base/visible-text.js';
+import { choiceOf, sourceFlags, sourceOf } from '../../backup-flags.js';
+import { withRepository } from '../../backup-reading.js';
+import type { Command, FlagValues, Output } from '../../command-tree.js';
+import { exitCode, failed } from '../failure.js';
+
+export interface Invocation {
+  readonly repository: Repository;
+  /** The arguments after the place. */
+  readonly args: readonly string[];
+  readonly flags: FlagValues;
+  readonly given: ReadonlySet<string>;
+  readonly output: Output;
+  /** What `--revision`, `--time` and `--chain` say. */
+  readonly choice: Choice;
+}
+
+export class BadArguments extends Error {}
+
+export function required<T>(read: Parsed<T>): T {
+  if (read.ok) return read.value;
+  throw new BadArguments(read.why);
+}
+
+/** `use` names each argument in angle brackets. */
+export function backupSubcommand(
+  about: Omit<Command, 'run'>,
+  act: (invocation: Invocation) => Promise<number>,
+): Command {
+  const names = about.use.match(/<\w+>/g) ?? [];
+  return {
+    ...about,
+    flags: [...about.flags, ...sourceFlags],
+    async run([place, ...args], flags, output, { given }) {
+      try {
+        if (place === undefined || args.length !== names.length - 1)
+          throw new BadArguments(
+            `backup ${about.use.split(' ')[0]} requires ${names.join(' and ')}; a place is a folder or s3://BUCKET/PREFIX`,
+          );
+        const choice = required(choiceOf(flags, given));
+        return await withRepository(required(sourceOf(place, flags)), (repository) =>
+          act({ repository, args, flags, given, output, choice }),
+        );
+      } catch (cause) {
+        const code = cause instanceof BadArguments ? exitCode.badArguments : exitCode.failed;
+        return failed(output, code, visibleLines(faultText(cause)));
+      }
+    },
+  };
+}

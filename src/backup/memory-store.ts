@@ -32,6 +32,7 @@ export class MemoryStore implements ObjectStore {
     this.files.delete(path);
   }
 
+  prepare(): void {}
   async makeFolder(): Promise<void> {}
   async removeFolder(): Promise<void> {}
   async removeUnfinished(): Promise<void> {}

@@ -56,13 +56,13 @@ export type ForeignListener = (path: string) => void;
 
 const smallFileBytesMax = 64 << 10;
 
-export function openRepository({ place, s3, secret }: Access, use: 'read' | 'write'): Repository {
+export function openRepository({ place, s3, secret }: Access): Repository {
   const found = parsePlace(place);
   if (!found.ok) throw new BackupError(`the place of the backup is invalid: ${found.why}`);
   const { value } = found;
   const store =
     value.kind === 'folder'
-      ? new FolderStore(resolve(value.path), use === 'write')
+      ? new FolderStore(resolve(value.path))
       : new S3Store(new S3Client(value.bucket, s3), value);
   return new Repository(store, secret === undefined ? undefined : new EncryptionKey(secret));
 }
@@ -86,8 +86,11 @@ export class Repository {
   async beginChain(chain: string, origin: Pick<ChainInfo, 'follows' | 'reason'>): Promise<void> {
     await this.store.makeFolder(snapshotsFolder(chain));
     await this.store.makeFolder(changesFolder(chain));
-    const info: ChainInfo = { format: backupFormat, keyId: this.key?.id ?? '', ...origin };
-    await this.#putText(infoPath(chain), `${JSON.stringify(info, null, 2)}\n`);
+    await this.putInfo(chain, { format: backupFormat, keyId: this.key?.id ?? '', ...origin });
+  }
+
+  putInfo(chain: string, info: ChainInfo): Promise<void> {
+    return this.#putText(infoPath(chain), `${JSON.stringify(info, null, 2)}\n`);
   }
 
   /** Undefined if the file is missing or damaged. */

@@ -31,7 +31,7 @@ process.once('message', async (request: VerifyRequest) => {
 
 async function verify(request: VerifyRequest): Promise<Verdict> {
   const { access, chain, index, scratch } = request;
-  const repository = openRepository(access, 'read');
+  const repository = openRepository(access);
   const point = choosePoint([await readChainEnd(repository, chain)], { target: { kind: 'index', index } });
   // The snapshot is on disk twice for a moment: as a file, and as values.
   requireRoom(request, 2 * (point.runs[0]?.snapshot.sizeBytes ?? 0));

@@ -38,7 +38,7 @@ const reporter: Reporter = {
 
 // A member that was killed during a verification has left this behind.
 rmSync(settings.scratch, { recursive: true, force: true });
-const repository = openRepository(settings.access, 'write');
+const repository = openRepository(settings.access);
 const coordinator = new Coordinator({ settings, member, repository, reporter, verify: verifyInChild });
 
 parentPort?.on('message', (message: ToWorker) => {

@@ -16,7 +16,7 @@ import { ProgressLine } from './utl/progress-line.js';
 
 export async function withRepository<T>(source: BackupSource, use: (repository: Repository) => Promise<T>): Promise<T> {
   const { place, s3, keyFile } = source;
-  const repository = openRepository({ place, s3, secret: keyFile === '' ? undefined : readKeyFile(keyFile) }, 'read');
+  const repository = openRepository({ place, s3, secret: keyFile === '' ? undefined : readKeyFile(keyFile) });
   try {
     return await use(repository);
   } finally {

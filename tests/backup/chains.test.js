@@ -5,7 +5,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readChains } from '../../dist/backup/chain.js';
+import { headOf, readChains } from '../../dist/backup/chain.js';
 import { startCluster } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
 import { outputOf } from '../harness/processes.js';
@@ -87,6 +87,9 @@ test('two active members across a partition keep one chain, also when one then r
     await cluster.links.blackhole(isolated, other);
     await cluster.links.blackhole(other, isolated);
   }
+  // After a restart, a leader keeps no entries for a follower that it has never reached.
+  for (const other of others) await other.stop('SIGKILL');
+  await Promise.all(others.map((other) => cluster.start(other).ready()));
   const second = await activeOf(others);
   await untilSaved(second);
   const staleSeconds = await isolated.metric('quorate_backup_last_success_timestamp_seconds');
@@ -96,7 +99,7 @@ test('two active members across a partition keep one chain, also when one then r
   await cluster.links.heal();
   await untilSaved(isolated);
   await activeOf(cluster.members);
-  match(isolated.process.stderr, /applied snapshot/);
+  ok(isolated.process.stderr.includes('applied snapshot'), 'the member has received a snapshot');
   await second.stop('SIGKILL');
   await untilSaved(isolated);
   await putSome(isolated, 'last');
@@ -116,7 +119,7 @@ test('with the default interval, the loss of all members costs at most five seco
     await etcd.put('time', String(lastMs));
   }
   await Promise.all(cluster.members.map((member) => member.stop('SIGKILL')));
-  const lostMs = lastMs - Number((await (await place.restored([])).connect().get('time')).value);
+  const lostMs = lastMs - Number((await (await place.restored([])).connect().get('time')).text());
   t.diagnostic(`lost ${lostMs} ms of writes`);
   ok(lostMs <= 5000);
 });
@@ -128,7 +131,7 @@ test('a missing file, a damaged file and a log that has moved on each begin a ne
     await untilSaved(member);
     await putSome(member, prefix);
     await untilSaved(member);
-    return (await readChains(place.repository)).at(-1).changes.at(-1).path;
+    return headOf((await readChains(place.repository)).at(-1)).path;
   };
   const missing = await writtenFile('a');
   rmSync(join(place.name, missing));

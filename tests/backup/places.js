@@ -31,7 +31,7 @@ export class Place {
     this.comeBack = comeBack;
     this.toolFlags = s3 ? [`--s3-endpoint=${s3.endpoint}`, `--s3-credentials-file=${s3.credentialsFile}`] : [];
     this.flags = [`--backup-to=${name}`, ...this.toolFlags.map((flag) => flag.replace('--', '--backup-'))];
-    this.repository = openRepository({ place: name, s3: s3 ?? {}, secret: undefined }, 'read');
+    this.repository = openRepository({ place: name, s3: s3 ?? {}, secret: undefined });
     defer(scope, () => this.repository.close());
   }
 

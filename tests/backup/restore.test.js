@@ -137,7 +137,7 @@ test('an encrypted backup in S3 has parts and pages, and needs its key', async (
   match(await refusal(), /is encrypted: name its key with --encryption-key-file/);
   match(await refusal(`--encryption-key-file=${wrong}`), /wrong key/);
   const restored = await place.restored([`--encryption-key-file=${saved}`]);
-  equal((await restored.connect().get('late'))?.value, 'plain text');
+  equal((await restored.connect().get('late'))?.text(), 'plain text');
   equal((await contentOf(restored, '--keys-only')).length, 21);
 
   writeFileSync(wrong, '[default]\naws_access_key_id=test-key\naws_secret_access_key=not-this-one\n');
@@ -180,7 +180,7 @@ test('quoratectl previews and restores a prefix within the limits of transaction
     await restore(),
     /150 missing keys are created\n +1 keys have another.*\n +1 keys are not in.*\n +1 keys are left out/,
   );
-  equal((await etcd.get('app/1'))?.value, 'now');
+  equal((await etcd.get('app/1'))?.text(), 'now');
   match(
     await restore('--overwrite', '--delete', '--with-leased'),
     /1 missing.*\n +1 changed.*\n +1 newer.*\n +150 keys are the same/,
@@ -188,7 +188,7 @@ test('quoratectl previews and restores a prefix within the limits of transaction
   const values = (kvs) => kvs.map(({ key, value }) => [key, value]).slice(0, -1);
   deepEqual(values(await contentOf(member)), values(await contentOf(member, `--rev=${revision}`)));
   await alive.revoke();
-  const left = await Promise.all(['app/alive', 'app/ended', 'other'].map(async (key) => (await etcd.get(key))?.value));
+  const left = await Promise.all(['app/alive', 'app/ended', 'other'].map(async (key) => (await etcd.get(key))?.text()));
   deepEqual(left, [undefined, 'e', 'now']);
 });
 

@@ -22,13 +22,17 @@ const unfinished = /^\.quorate-[0-9a-f]{16}\.part$/;
 
 export class FolderStore implements ObjectStore {
   readonly name: string;
-  readonly #creates: boolean;
+  #creates = false;
   #seenMs = Number.NEGATIVE_INFINITY;
 
-  /** `creates`: the folder is created if it does not exist. */
-  constructor(path: string, creates: boolean) {
+  constructor(path: string) {
     this.name = path;
-    this.#creates = creates;
+  }
+
+  prepare(isInUse: boolean): void {
+    this.#creates = true;
+    if (isInUse) this.#seenMs = performance.now();
+    this.#requireRoot();
   }
 
   async *list(folder: string, after = ''): AsyncIterable<Listed> {

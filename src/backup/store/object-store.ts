@@ -13,6 +13,11 @@ export interface ObjectStore {
   /** The place, for messages. */
   readonly name: string;
   /**
+   * Called once by a member that will write. A folder that does not exist is created: at once, or after some time if
+   * `isInUse`, because it is then probably a mount that will return. A bucket is never created.
+   */
+  prepare(isInUse: boolean): void;
+  /**
    * Lists what is directly in a folder, with the files in the order of their names. `folder` is empty or ends with a
    * slash. A folder that does not exist is empty, but a place that does not exist is an error.
    */

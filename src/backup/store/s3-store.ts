@@ -21,6 +21,8 @@ export class S3Store implements ObjectStore {
     this.#prefix = prefix;
   }
 
+  prepare(): void {}
+
   async *list(folder: string, after = ''): AsyncIterable<Listed> {
     const prefix = this.#prefix + folder;
     let from: Readonly<Record<string, string>> = after === '' ? {} : { 'start-after': prefix + after };

@@ -12,13 +12,15 @@ import type { PeerStatus } from '../member/source.js';
 import type { UploadParts } from './parts.js';
 import { compareIds, type Rival, Rivals } from './rivals.js';
 import { Status } from './status.js';
-import { type Broken, beginChain, type Continuation, findChain, type NoChain } from './takeover.js';
+import { type Broken, beginChain, type Continuation, findChain, linkChains, type NoChain } from './takeover.js';
 import { BrokenChain, Tenure, Upkeep } from './upkeep.js';
 
 /** The longest pause after failures, in polls. */
 const backoffMax = 4;
 /** Polls that a member waits for one whose log reaches back further, before it gives up a chain. */
 const deferredPolls = 15;
+/** A member that begins a chain keeps its claim this much longer, so that a slow store does not get two chains. */
+const beginningMs = 30_000;
 
 export class Coordinator {
   readonly #parts: UploadParts;
@@ -32,6 +34,7 @@ export class Coordinator {
   /** Polls since another member was last seen working. */
   #vacantPolls = 0;
   #hasDeferred = false;
+  #isPrepared = false;
   #failures = 0;
 
   constructor(parts: UploadParts) {
@@ -77,8 +80,12 @@ export class Coordinator {
   }
 
   async #standBy(): Promise<void> {
-    const { member, settings } = this.#parts;
+    const { member, repository, settings } = this.#parts;
     const peers = await member.peers();
+    if (!this.#isPrepared) {
+      this.#isPrepared = true;
+      repository.store.prepare(peers.some(({ chain }) => chain !== ''));
+    }
     const rival = await this.#rivals.among(peers, this.#status.now.chain);
     if (rival !== undefined) return this.#follow(rival);
     const rank = peers.filter(({ id }) => compareIds(id, settings.memberId) < 0).length;
@@ -102,7 +109,7 @@ export class Coordinator {
       return undefined;
     }
     // Each member claims the work before it asks. So of two that get here together, at least one sees the other.
-    this.#status.update({ workedMs: Date.now() });
+    this.#status.update({ workedMs: Date.now() + beginningMs });
     if ((await this.#rivals.among(await member.peers(), this.#status.now.chain)) !== undefined) {
       this.#vacantPolls = 0;
       return undefined;
@@ -134,15 +141,21 @@ export class Coordinator {
     this.#hasDeferred = false;
     if (this.#isFinishing || this.#upkeep.isTakingSnapshot) return;
     const rival = await this.#rivals.among(await member.peers(), writer.chain);
-    if (rival?.isShared !== true || compareIds(rival.peer.id, settings.memberId) > 0) return;
+    if (rival?.isShared !== true || compareIds(rival.peer.id, settings.memberId) > 0) {
+      tenure.settle();
+      return this.#upkeep.poll(tenure);
+    }
     reporter.log('info', 'left the backup to another member', { 'remote-member-id': rival.peer.id });
     this.#standDown();
+    await this.#follow(rival);
   }
 
-  #follow({ peer, isShared }: Rival): void {
+  async #follow({ peer, isShared }: Rival): Promise<void> {
     this.#vacantPolls = 0;
     if (!isShared) return;
     const { chain, savedIndex, savedMs, verifiedMs } = peer;
+    const known = this.#status.now.chain;
+    if (known !== '' && known !== chain) await linkChains(this.#parts.repository, known, chain);
     // A member that only tries to take over is no sign that the store works.
     if (savedMs > this.#status.now.savedMs) {
       this.#status.handedOver();

@@ -45,7 +45,7 @@ export async function removeUnfinished({ store }: Repository, chain: string, now
 }
 
 /** A chain and those before it, newest first. It ends before a chain that this version may not understand. */
-async function lineageOf(repository: Repository, chain: string): Promise<string[]> {
+export async function lineageOf(repository: Repository, chain: string): Promise<string[]> {
   const lineage: string[] = [];
   for (let name = chain; clusterOf(name) === clusterOf(chain) && !lineage.includes(name); ) {
     const info = await repository.info(name);

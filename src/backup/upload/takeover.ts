@@ -10,11 +10,11 @@ import { type Chain, headOf, historiesOf, readChainEnd } from '../chain.js';
 import { BackupError } from '../errors.js';
 import { type Anchor, type ChangeSpan, chainName, clusterOf, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
-import { backupFormat } from '../repository.js';
+import { backupFormat, type Repository } from '../repository.js';
 import { ChangeWriter } from './change-writer.js';
 import { anchorAfter, LogReader } from './log-reader.js';
 import type { UploadParts } from './parts.js';
-import { removeChain } from './retention.js';
+import { lineageOf, removeChain } from './retention.js';
 import { LogGap } from './segment-records.js';
 
 export interface Broken {
@@ -143,6 +143,18 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
   }
   const chain = { name, info: undefined, snapshots: [], changes: [] };
   return { chain, writer: new ChangeWriter(parts, name, head, new LogReader(settings.logFolder, index)) };
+}
+
+/**
+ * Records that `current` has taken the place of `abandoned`, unless that is known already. Two members may each have begun
+ * a chain. Without a link, these would look like the backups of two clusters, and retention would keep both.
+ */
+export async function linkChains(repository: Repository, abandoned: string, current: string): Promise<void> {
+  const [before, info] = [await repository.info(abandoned), await repository.info(current)];
+  if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
+  if ((await lineageOf(repository, abandoned)).includes(current)) return;
+  const reason = info.reason || `${abandoned}: another member began a chain at the same time`;
+  await repository.putInfo(current, { ...info, follows: abandoned, reason });
 }
 
 /** A member that has just received a snapshot has few entries to look at, or none. */

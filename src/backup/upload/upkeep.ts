@@ -43,11 +43,18 @@ export class Tenure {
   /** Why the work must end, if the upkeep has found a reason. */
   failure: unknown;
   isOver = false;
+  /** After an outage, all members take over at once. Only the one that stays should take a snapshot. */
+  isSettled = false;
   nextUpkeepMs = 0;
 
   constructor({ writer, chain }: Continuation) {
     this.writer = writer;
     this.hasSnapshot = chain.snapshots.length > 0;
+  }
+
+  settle(): void {
+    if (!this.isSettled) this.nextUpkeepMs = 0;
+    this.isSettled = true;
   }
 }
 
@@ -100,6 +107,7 @@ export class Upkeep {
     if (verifiedMs > this.#status.now.verifiedMs) this.#status.update({ verifiedMs });
     // This comes first, because it may make room in a store that is full.
     await this.#attempt('retention', () => this.#prune(name));
+    if (!tenure.isSettled) return;
     if (!tenure.isOver && this.#isSnapshotDue(chain, head.index))
       await this.#attempt('snapshot', () => this.#takeSnapshot(tenure));
     const { verifyIntervalMs } = settings.schedule;

@@ -8,6 +8,7 @@
  */
 import type { Logger } from './base/logger.js';
 
+export type { BackupOptions, S3Options } from './backup/options.js';
 export type { Logger } from './base/logger.js';
 export { type EmbeddedMember, startMember } from './host/embed.js';
 export type { EmbedOptions } from './host/embed-options.js';

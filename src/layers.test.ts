@@ -33,11 +33,12 @@ const layers = [
   'client',
   'recipes',
   'proxy',
+  'backup',
   'host',
   'testkit',
   'cli',
 ];
-const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'host', 'testkit', 'cli']);
+const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'backup', 'host', 'testkit', 'cli']);
 
 /** Patterns that the core must not contain, and the text that reports each. */
 const banned: readonly [RegExp, string][] = [

@@ -308,6 +308,24 @@ export const suites = [
     proves: "an API server accepts the chart, and its pods' commands survive restarts, scaling and a wiped volume",
   },
   {
+    name: 'backup-takeover',
+    args: nodeTest('tests/backup/takeover.test.js'),
+    needs: ['micromamba'],
+    proves: 'after a kill and an outage of a folder or SeaweedFS, restores to 20 random revisions equal the cluster',
+  },
+  {
+    name: 'backup-chains',
+    args: nodeTest('tests/backup/chains.test.js'),
+    needs: ['go'],
+    proves: 'backups go on in mixed and partitioned clusters, name a broken chain, and delete only what is theirs',
+  },
+  {
+    name: 'backup-restore',
+    args: [...nodeTest('tests/backup/restore.test.js'), 'tests/backup/format.test.js'],
+    needs: ['go', 'micromamba'],
+    proves: 'leases, users, v2 keys and prefixes are restored, also from an encrypted backup and one of format 1',
+  },
+  {
     name: 'long',
     args: ['tools/test.js', '--long'],
     needs: [],

@@ -19,6 +19,7 @@ const entries = {
   quorateutl: 'utl/quorateutl',
   quoratectl: 'ctl/quoratectl',
   'etcd-files': 'ctl/cluster/migrate/etcd-files',
+  'backup-reading': 'backup-reading',
   'quoratectl-v2': 'ctl-v2/quoratectl-v2',
 };
 const parts = Object.keys(entries);

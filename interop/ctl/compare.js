@@ -20,7 +20,7 @@ function plain(text) {
 
 const isLog = /^\{"level":/;
 /** Help texts also list what only quoratectl has. */
-const isOwn = /^ *(--tree|--decode|--show-secrets|diff|doctor|export|history|import|migrate|reconcile|top)[ \t]/;
+const isOwn = /^ *(--tree|backup|--decode|--show-secrets|diff|doctor|export|history|import|migrate|reconcile|top)[ \t]/;
 
 const withoutFigures = (line) =>
   line

@@ -18,7 +18,7 @@ const work = mkdtempSync(join(tmpdir(), 'quorate-utl-'));
 const etcdutl = goProgram('etcdutl');
 
 /** Commands that only quorateutl has. */
-const ownCommands = /^ {2}(adopt|export|rollback|save|verify|wal) .*\n/gm;
+const ownCommands = /^ {2}(adopt|backup|export|rollback|save|verify|wal) .*\n/gm;
 const ownFlag = /^ +--without-auth .*\n/gm;
 
 /** What a person reads, without the program's name. */

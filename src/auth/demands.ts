@@ -160,6 +160,7 @@ export const routeDemands = {
     '/quorate/check-hash': 'nothing',
     // Figures like those of /metrics. It names no keys, users or paths.
     '/quorate/member': 'nothing',
+    '/quorate/backup': 'nothing',
     // These come with the token of the user who asked the other member.
     '/quorate/member/slow': 'root',
     '/quorate/member/configuration': 'root',

@@ -61,9 +61,7 @@ export function openRepository({ place, s3, secret }: Access): Repository {
   if (!found.ok) throw new BackupError(`the place of the backup is invalid: ${found.why}`);
   const { value } = found;
   const store =
-    value.kind === 'folder'
-      ? new FolderStore(resolve(value.path))
-      : new S3Store(new S3Client(value.bucket, s3), value);
+    value.kind === 'folder' ? new FolderStore(resolve(value.path)) : new S3Store(new S3Client(value.bucket, s3), value);
   return new Repository(store, secret === undefined ? undefined : new EncryptionKey(secret));
 }
 

@@ -4,6 +4,7 @@
  *
  * `http/etcd-metrics.ts` maps them to the names of the exported metrics.
  */
+import { BackupCounters } from './backup-counters.js';
 import { doubling, Histogram, HistogramsBy } from './histogram.js';
 import { Latency } from './latency.js';
 import { RecentTimes } from './recent-times.js';
@@ -242,6 +243,7 @@ export class Counters {
   readonly lease = new LeaseCounters();
   readonly client = new ClientCounters();
   readonly peers = new PeerCounters();
+  readonly backup = new BackupCounters();
   /** In the order in which the server registered its methods. */
   readonly methods: MethodCounters[] = [];
 }

@@ -1,4 +1,5 @@
 /** The options of `startMember`, and their validation. An error names the option in one line. */
+import type { BackupOptions } from '../backup/options.js';
 import { quote } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { type MemberOptions, memberDefaults } from '../member/options.js';
@@ -8,6 +9,7 @@ import type { SrvDiscovery } from './discovery/by-srv.js';
 import type { TokenDiscovery } from './discovery/by-token.js';
 import type { Discovery } from './discovery/discovery.js';
 import type { UrlDiscovery } from './discovery/url-registry.js';
+import { backupFault } from './embed-backup.js';
 import { warnOfMistakes } from './embed-warnings.js';
 
 export interface EmbedOptions {
@@ -52,6 +54,12 @@ export interface EmbedOptions {
   readonly initialClusterToken?: string;
   /** The tokens that users get when they log in: `simple`, which is the default, or `jwt,sign-method=...`. */
   readonly authToken?: string;
+  /**
+   * Backs up the cluster continuously, as `--backup-to` does. It needs `dir`.
+   *
+   *     backup: { to: 's3://bucket/prefix', encryptionKeyFile: 'backup.key' }
+   */
+  readonly backup?: BackupOptions;
   /** If true, the process may end while the member runs. Otherwise it runs until the member is closed. */
   readonly isBackground?: boolean;
   /** Default: nothing is logged. */
@@ -76,6 +84,7 @@ const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = 
   initialClusterToken: (value) => (typeof value === 'number' ? undefined : textFault(value)),
   authToken: textFault,
   isBackground: flag,
+  backup: (value) => backupFault(value, { text: textFault, milliseconds: numberFault, settings: settingsFault }),
   tls: tlsFault,
   peerTls: tlsFault,
   log: (value) => (typeof value === 'function' ? undefined : objectFault(value)),
@@ -83,7 +92,7 @@ const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = 
 };
 
 /** `false` turns these off, as in `tls: isSecure && { ... }`. */
-const switchable: readonly string[] = ['tls', 'peerTls', 'discovery'];
+const switchable: readonly string[] = ['tls', 'peerTls', 'discovery', 'backup'];
 
 /**
  * Returns the options that are set, and throws if one is invalid. `null` counts as not set. Other properties are left
@@ -115,6 +124,8 @@ function checkRelations(options: EmbedOptions): void {
   const { initialCluster, discovery, listenPeerUrls = '' } = options;
   checkTls('tls', options.tls, 'listenClientUrls', options.listenClientUrls ?? defaultClientUrls(options));
   checkTls('peerTls', options.peerTls, 'listenPeerUrls', listenPeerUrls);
+  if (options.backup !== undefined && (options.dir ?? 'memory') === 'memory')
+    refuse('needs dir for backup, because the changes are read from the log on disk');
   if (initialCluster !== undefined && discovery !== undefined)
     refuse('cannot use discovery: initialCluster already names the members');
   if (discovery !== undefined && listenPeerUrls === '')

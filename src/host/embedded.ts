@@ -82,6 +82,7 @@ export async function startEmbedded(
       openRepairs,
       openStorage: open,
       isBackground: options.isBackground ?? false,
+      backup: options.backup && { ...options.backup, walDir: '' },
       urls: {
         dataDir: dir,
         advertisePeerUrls: peerUrls,

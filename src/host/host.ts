@@ -8,6 +8,7 @@
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { Tokens } from '../auth/tokens.js';
+import type { BackupService, CreateBackups } from '../backup/member/service.js';
 import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
@@ -26,6 +27,7 @@ import { PeerTransport } from '../net/peers/transport.js';
 import { SecureDialing } from '../net/secure-dialing.js';
 import { Turn } from '../net/turn.js';
 import { Server, type ServerOptions } from '../server/server.js';
+import { type HostBackup, loadBackups } from './backups.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import { type Beginnings, beginningsOf, isEmpty } from './beginnings.js';
 import type { Bootstrap, BootstrapContext } from './bootstrap.js';
@@ -66,6 +68,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly initialCorruptCheck?: boolean;
   /** Continue as a cluster of one, whatever members the log names. */
   readonly forceNewCluster?: boolean;
+  readonly backup?: HostBackup | undefined;
   /** Finds out who this member and the others are. Called only if the log does not say. */
   bootstrap(context: BootstrapContext): Promise<Bootstrap>;
   /** Opens the log and the values. `identity` is called only if they have to be created. */
@@ -93,6 +96,7 @@ export interface Host {
 }
 
 export async function startHost(options: HostOptions, log: Logger): Promise<Host> {
+  const createBackups = await loadBackups(options.backup, options.urls.dataDir);
   const turn = new Turn();
   let storage: Storage | undefined;
   const shares = shareDescriptors({
@@ -122,7 +126,18 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
       throw cause;
     });
     warnOfCopy(storage, { name: options.member.name, advertisePeerUrls: urls.advertisePeerUrls }, log);
-    return RunningHost.start(options, { log, turn, ports, storage, beginnings, dialing, passwords, watch, repairHost });
+    return RunningHost.start(options, {
+      log,
+      turn,
+      ports,
+      storage,
+      beginnings,
+      dialing,
+      passwords,
+      watch,
+      createBackups,
+      repairHost,
+    });
   };
   const close = once(async () => {
     watch.close();
@@ -151,6 +166,7 @@ interface HostParts {
   readonly beginnings: Beginnings;
   readonly passwords: BcryptPasswords;
   readonly watch: ProcessWatch;
+  readonly createBackups: CreateBackups | undefined;
   readonly dialing: SecureDialing;
   readonly repairHost: RepairHost | undefined;
 }
@@ -163,6 +179,7 @@ class RunningHost implements Run {
   readonly #peers: PeerTransport;
   readonly server: Server;
   readonly #loop: Loop;
+  readonly #backups: BackupService | undefined;
   #stopping: Promise<void> | undefined;
   /** The member stops because it left its cluster, so there is no leadership to hand over. */
   #leaving = false;
@@ -206,6 +223,7 @@ class RunningHost implements Run {
     this.server = server;
     const { assembled } = server;
     this.#loop = new Loop(parts.turn, guardedServer(server), assembled.options.heartbeatMs);
+    this.#backups = parts.createBackups?.(assembled, parts.turn);
     milestones.restored(parts.storage.identity, assembled.store.revision, assembled.members.version);
     this.#servePeers();
     this.ready = this.#whenReady();
@@ -225,6 +243,7 @@ class RunningHost implements Run {
   }
 
   async release(): Promise<void> {
+    await this.#backups?.stop({ savesRest: false });
     this.#loop.stop();
     // The last messages leave at the end of this turn.
     await sleep(pollMs);
@@ -243,6 +262,7 @@ class RunningHost implements Run {
   #serveClients(): void {
     const { ports } = this.#parts;
     this.#milestones.ready();
+    this.#backups?.start();
     ports.serveMetrics(this.server.http.metrics);
     ports.serveClients(this.server);
     const isApart = ports.clientHttpPlaces.length > 0;
@@ -288,7 +308,7 @@ class RunningHost implements Run {
     if (!this.#leaving && !repair.hasHalted)
       await settledOr(new Promise<void>((resolve) => server.handOver(resolve)), () => repair.hasHalted);
     guarded<void, void>(repair, () => server.stop(), undefined)();
-    await ports.closeToClients(lastWordsMs);
+    await Promise.all([ports.closeToClients(lastWordsMs), this.#backups?.stop()]);
     this.#loop.stop();
     this.#peers.stop();
     this.#parts.watch.close();

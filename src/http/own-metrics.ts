@@ -1,5 +1,6 @@
 /** Metrics of the member that etcd does not have. Those of the process are in `process-metrics.ts`. */
 import type { ClientCounters, Counters, DiskCounters, MvccCounters, ServerCounters } from '../base/counters.js';
+import { backupRows } from './backup-status.js';
 import { areaFamilies, type Rows } from './metric-rows.js';
 import type { Family } from './metrics-text.js';
 
@@ -44,11 +45,12 @@ const mvccRows: Rows<MvccCounters> = [
   ],
 ];
 
-export function ownFamilies({ server, client, disk, mvcc }: Counters): readonly Family[] {
+export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): readonly Family[] {
   return [
     ...areaFamilies(server, serverRows),
     ...areaFamilies(client, clientRows),
     ...areaFamilies(disk, diskRows),
     ...areaFamilies(mvcc, mvccRows),
+    ...areaFamilies(backup, backupRows),
   ];
 }

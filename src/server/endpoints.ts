@@ -14,6 +14,7 @@ import { VitalsReader } from '../dashboard/vitals-reader.js';
 import type { Expirations } from '../diagnosis/vitals.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { AccessRules } from '../http/access.js';
+import { backupStatusRoute } from '../http/backup-status.js';
 import { type ClientPort, clientPort, metricsPort, versionRoute } from '../http/client-port.js';
 import { diagnosisFamilies, samplesAmong } from '../http/diagnosis-metrics.js';
 import { etcdFamilies } from '../http/etcd-metrics.js';
@@ -143,6 +144,7 @@ export function endpointsOf(
       'peer',
       wholeRoutes([
         versionRoute(port),
+        backupStatusRoute(counters.backup, assembled.wallMs),
         repairPeerRoute(assembled.repair),
         checkYourselfRoute(parts.services.hashCheck),
         ...leasePeerRoutes({ lessor, catchUp: member, internal: internalLeases(assembled) }),

@@ -110,7 +110,10 @@ function startLoad(t, cluster, random) {
     async stop() {
       isRunning = false;
       await Promise.all(writers);
-      await waitFor('the leases to end', async () => !(await ctlJson(cluster.members[0], 'lease', 'list')).leases?.length);
+      await waitFor(
+        'the leases to end',
+        async () => !(await ctlJson(cluster.members[0], 'lease', 'list')).leases?.length,
+      );
     },
   };
   const writers = [0, 1].map(async () => {

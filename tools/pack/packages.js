@@ -18,6 +18,8 @@ function modulesOfPrograms() {
 const loadedByPath = {
   ...modulesOfPrograms(),
   'host/password-worker': 'host/password-worker',
+  'backup/worker': 'backup/worker',
+  'backup/verifier': 'backup/verifier',
   'disk/catalog-worker': 'disk/catalog-worker',
   'lib/child': 'cli/dev/child',
   'lib/waker': 'cli/dev/waker',

@@ -10,6 +10,7 @@ import { versionCommand } from '../version-command.js';
 import { authCommand } from './access/auth.js';
 import { roleCommand } from './access/role.js';
 import { userCommand } from './access/user.js';
+import { backupCommand } from './backup/backup.js';
 import { doctorCommand } from './care/doctor.js';
 import { topCommand } from './care/top.js';
 import { checkCommand } from './check/check.js';
@@ -76,6 +77,7 @@ export const quoratectl: Command = {
     importCommand,
     historyCommand,
     diffCommand,
+    backupCommand,
     doctorCommand,
     migrateCommand,
     reconcileCommand,

@@ -3,6 +3,7 @@
  * `docs/flags.md` and the type `Config` are all derived from it. `validate.ts` checks relations between options.
  */
 import type { Option } from './option.js';
+import { backup } from './options-backup.js';
 import { clustering } from './options-clustering.js';
 import { member } from './options-member.js';
 import { features, logging, monitoring, recovery, tracing, unsafe } from './options-operation.js';
@@ -22,6 +23,7 @@ export const optionGroups = {
   Logging: logging,
   'Distributed tracing': tracing,
   Features: features,
+  Backups: backup,
   Recovery: recovery,
   'Unsafe features': unsafe,
 } as const;
@@ -37,6 +39,7 @@ export const options = {
   ...logging,
   ...tracing,
   ...features,
+  ...backup,
   ...recovery,
   ...unsafe,
 };

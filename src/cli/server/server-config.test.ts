@@ -2,9 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Note } from './note.js';
-import type { Config } from './options.js';
-import { recovery } from './options-operation.js';
-import { proxy } from './options-proxy.js';
+import { type Config, optionNames, options } from './options.js';
 import { type Start, startOf } from './server-config.js';
 import { start } from './tested-start.js';
 
@@ -211,9 +209,8 @@ test('--help lists every flag, and --version starts with the line that tools par
   const helped = start(['-h']);
   if (helped.kind !== 'print') throw new Error(helped.kind);
   equal(helped.exitCode, 0);
-  // etcd has 111 flags. Quorate adds the recovery flags of docs/recovery.md, those of etcd's old proxy, four for
-  // discovery, --ui, --enable-v2 and --client-cert-allowed-cn.
-  equal(helped.stdout.match(/^ {2}--[a-z]/gm)?.length, 111 + Object.keys({ ...recovery, ...proxy }).length + 4 + 3);
+  const listed = [...helped.stdout.matchAll(/^ {2}--([a-z][a-z0-9-]*)/gm)].map(([, flag]) => flag);
+  deepEqual(listed.sort(), optionNames.map((name) => options[name].flag).sort());
   const version = start(['--version']);
   if (version.kind !== 'print') throw new Error(version.kind);
   equal(version.stdout.split('\n')[0], 'etcd Version: 3.7.5');

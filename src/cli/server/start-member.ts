@@ -18,6 +18,7 @@ import { memberDefaults, requestDefaults, requestTimeoutMsOf } from '../../membe
 import { keepaliveDefaults } from '../../wire/http2/pings.js';
 import { sourceLine } from '../bundle-lines.js';
 import { autoCompactionOf } from './auto-compaction.js';
+import { backupOf } from './backup.js';
 import { tuneCollector } from './collector.js';
 import { type Origins, settingsOf } from './config-text.js';
 import { discoveryOf } from './discovery.js';
@@ -58,6 +59,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       localAddress,
       peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
       reusePort: config.socketReusePort,
+      backup: backupOf(config),
       initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),
       async openRepairs() {
         const { dataDir: dir, walDir, unsafeNoFsync, autoRepair, forceNewCluster } = config;

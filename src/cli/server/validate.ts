@@ -6,6 +6,7 @@
 import { printDuration, quote } from '../../base/go-text.js';
 import { parseIp } from '../../base/ip.js';
 import { parseMemberUrl, splitHostPort } from '../../base/urls.js';
+import { backupFlagFaults } from './backup.js';
 import { featureEnabled } from './feature-gates.js';
 import type { Note } from './note.js';
 import type { Config } from './options.js';
@@ -36,6 +37,7 @@ export function* faultsOf(config: Config, notes: Note[]): Faults {
   yield* featureFaults(config, notes);
   if (config.name === 'default') notes.push({ level: 'warn', msg: defaultName, fields: { name: config.name } });
   yield* tlsFaults(config);
+  yield* backupFlagFaults(config);
   yield* replacementFaults(config);
 }
 

@@ -11,6 +11,7 @@ import { plainBytes, utf8 } from '../../base/bytes.js';
 import { Reader } from '../../wire/proto/reader.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { decodeEntry, entrySize, writeEntry } from '../../wire/raftpb/codec.js';
+import { parseJson } from '../../base/json.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import { BackupError, Damage } from '../errors.js';
 import type { Mark } from './names.js';
@@ -42,6 +43,8 @@ const version = 1;
 const magic = Buffer.from(`quorate-changes ${version}\n`);
 const digestBytes = 32;
 const entryTag = 0x0a;
+/** More than any entry that members can send to each other. */
+const bodyBytesMax = 1 << 30;
 /** The fastest level that still finds repeated values. */
 const quality = 1;
 
@@ -67,11 +70,26 @@ export function decodeChanges(path: string, file: Buffer): Changes {
   if (!createHash('sha256').update(summed).digest().equals(file.subarray(-digestBytes)))
     throw new Damage(path, 'is damaged: its checksum is wrong');
   if (Number(found[1]) !== version) throw newerFormat(path, Number(found[1]));
-  const body = brotliDecompressSync(summed.subarray(magic.length));
+  const body = unpacked(path, summed.subarray(magic.length));
   const headEnd = body.indexOf('\n');
-  const header: Header = JSON.parse(body.toString('utf8', 0, headEnd));
+  const header = parseJson(body.toString('utf8', 0, Math.max(headEnd, 0)));
+  if (!isHeader(header)) throw new Damage(path, 'is damaged: its header cannot be read');
   if (header.path !== path) throw new Damage(path, `does not belong here: it was written as ${header.path}`);
   return { settings: header.settings, marks: marksOf(header.marks), entries: entriesIn(path, body, headEnd + 1) };
+}
+
+function unpacked(path: string, packed: Buffer): Buffer {
+  try {
+    return brotliDecompressSync(packed, { maxOutputLength: bodyBytesMax });
+  } catch {
+    throw new Damage(path, 'is damaged: it cannot be decompressed');
+  }
+}
+
+function isHeader(value: unknown): value is Header {
+  const { path, settings, marks }: Partial<Header> = Object(value);
+  const numbers = [settings?.heartbeatMs, settings?.electionMs, settings?.learnersMax];
+  return typeof path === 'string' && Array.isArray(marks) && [...numbers, ...marks].every(Number.isFinite);
 }
 
 export const newerFormat = (path: string, format: number): BackupError =>

@@ -4,7 +4,7 @@
  * Rule: the caller asks only for records that are known to be durable. So a record that cannot be read is not a write in
  * progress, and the end of a segment is final.
  */
-import { closeSync, openSync, readdirSync, readSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { checksum } from '../../disk/checksum.js';
@@ -97,10 +97,12 @@ export class SegmentRecords {
   #load(count: number): number {
     const at = this.#offset - this.#chunkOffset;
     if (at >= 0 && at + count <= this.bytes.length) return at;
-    const chunk = new Uint8Array(Math.max(count, chunkBytesMin, Math.min(4 * this.bytes.length, chunkBytesMax)));
+    const wanted = Math.max(count, chunkBytesMin, Math.min(4 * this.bytes.length, chunkBytesMax));
     // The file is not kept open, because Windows could then not rename or remove its folder.
     const file = this.#open();
     try {
+      // A damaged length must not decide how much is allocated.
+      const chunk = new Uint8Array(Math.min(wanted, Math.max(0, fstatSync(file).size - this.#offset)));
       this.bytes = chunk.subarray(0, readSync(file, chunk, 0, chunk.length, this.#offset));
     } finally {
       closeSync(file);

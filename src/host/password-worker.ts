@@ -16,11 +16,8 @@ parentPort?.on('message', (task: PasswordTask) => parentPort?.postMessage(result
 
 function resultOf(task: PasswordTask): string | boolean {
   if (task.kind === 'check') return verifySync(task.password, task.hash);
-  // Version 2 of the package takes options, and stays installed until the next `npm ci`.
-  const cost = hashSync.length === 0 ? task.cost : { cost: task.cost };
-  const hash: string = Reflect.apply(hashSync, undefined, [task.password, cost]);
   // Go writes the version 2a, and no other. The versions differ only for passwords of more than 255 bytes.
-  return `$2a${hash.slice(3)}`;
+  return `$2a${hashSync(task.password, task.cost).slice(3)}`;
 }
 
 /** On Linux, each thread has its own priority. Elsewhere, this would change the priority of the whole process. */

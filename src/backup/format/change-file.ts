@@ -8,10 +8,10 @@
 import { createHash } from 'node:crypto';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import { plainBytes, utf8 } from '../../base/bytes.js';
+import { parseJson } from '../../base/json.js';
 import { Reader } from '../../wire/proto/reader.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { decodeEntry, entrySize, writeEntry } from '../../wire/raftpb/codec.js';
-import { parseJson } from '../../base/json.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import { BackupError, Damage } from '../errors.js';
 import type { Mark } from './names.js';

@@ -58,7 +58,9 @@ export const checksumPath = (snapshotPath: string): string => `${snapshotPath}.s
 const time = String.raw`(\d{8}T\d{6}\.\d{3}Z)`;
 const chainPattern = new RegExp(`^${time}-([0-9a-f]{1,16})-[0-9a-f]{4}$`);
 const snapshotPattern = new RegExp(String.raw`^([0-8]\d{15})-r(\d{1,16})-${time}\.db(?:\.enc)?$`);
-const changesPattern = new RegExp(String.raw`^([0-8]\d{15})-(\d{1,16})-r(\d{1,16})-${time}-(\d{1,16})\.([0-9a-f]+)\.changes(?:\.enc)?$`);
+const changesPattern = new RegExp(
+  String.raw`^([0-8]\d{15})-(\d{1,16})-r(\d{1,16})-${time}-(\d{1,16})\.([0-9a-f]+)\.changes(?:\.enc)?$`,
+);
 
 export const chainName = (timeMs: number, clusterId: string, random: string): string =>
   `${stamp(timeMs)}-${clusterId}-${random}`;

@@ -38,7 +38,10 @@ function changeFile(body) {
   const stored = body.subarray(0, 2 ** 16);
   const head = ((stored.length - 1) << 4) | (1 << 20);
   // A few bodies are passed off as compressed data.
-  const packed = body.length % 16 === 15 && body[0] !== 0x7b ? [body] : [Uint8Array.of(head, head >> 8, head >> 16), stored, Uint8Array.of(3)];
+  const packed =
+    body.length % 16 === 15 && body[0] !== 0x7b
+      ? [body]
+      : [Uint8Array.of(head, head >> 8, head >> 16), stored, Uint8Array.of(3)];
   const summed = Buffer.concat([Buffer.from(magic), ...packed]);
   return Buffer.concat([summed, createHash('sha256').update(summed).digest()]);
 }
@@ -48,13 +51,23 @@ const changeFiles = {
   words: jsonTokens,
   refusal,
   valid(random) {
-    const entries = some(random, 3, (i) => ({ type: /** @type {const} */ (0), term: 2, index: 7 + i, data: random.bytes(9) }));
+    const entries = some(random, 3, (i) => ({
+      type: /** @type {const} */ (0),
+      term: 2,
+      index: 7 + i,
+      data: random.bytes(9),
+    }));
     const file = encodeChanges('p', { settings, entries, marks: [mark] });
     return plainBytes(brotliDecompressSync(file.subarray(magic.length, -32)));
   },
   parse(input) {
     const { marks, settings } = decodeChanges('p', changeFile(input));
-    const numbers = [...marks.flatMap(Object.values), settings?.heartbeatMs, settings?.electionMs, settings?.learnersMax];
+    const numbers = [
+      ...marks.flatMap(Object.values),
+      settings?.heartbeatMs,
+      settings?.electionMs,
+      settings?.learnersMax,
+    ];
     ok(numbers.every(Number.isFinite), 'marks and settings are numbers');
     return true;
   },
@@ -109,7 +122,8 @@ const fileNames = anyOf([
     valid: () => 's3://bucket/a//b',
     parse(input) {
       const place = parsePlace(text(input));
-      if (place.ok && place.value.kind === 's3') ok(!place.value.prefix.split('/').includes('..'), 'a prefix stays inside');
+      if (place.ok && place.value.kind === 's3')
+        ok(!place.value.prefix.split('/').includes('..'), 'a prefix stays inside');
       return place.ok;
     },
   },
@@ -118,7 +132,8 @@ const fileNames = anyOf([
 /** @type {Target} */
 const s3Responses = {
   words: ['<Contents>', '</Contents>', '<Key>', '</Key>', '<Key ', '&#x', '&#', '&constructor;', '&amp;'],
-  valid: (random) => some(random, 2, () => '<Contents a="b"><Key>a&amp;&#47;&#xe9;</Key><Size>7</Size></Contents>').join(''),
+  valid: (random) =>
+    some(random, 2, () => '<Contents a="b"><Key>a&amp;&#47;&#xe9;</Key><Size>7</Size></Contents>').join(''),
   parse(input) {
     const objects = elementsOf(text(input), 'Contents');
     for (const object of objects) {

@@ -43,6 +43,8 @@ export interface MemberOptions {
   readonly autoCompaction: AutoCompaction | undefined;
   /** Gate FastLeaseKeepAlive: a known lease is renewed without first applying all committed entries. */
   readonly fastLeaseKeepAlive: boolean;
+  /** @deprecated It has no effect: a lag in applying never keeps a lease from being revoked. */
+  readonly priorityRequests: boolean;
   /** Gate LeaseCheckpoint: interval at which the remaining time of each lease is recorded; 0 for never. */
   readonly leaseCheckpointMs: number;
   /** Gate LeaseCheckpointPersist: the remaining time of leases is stored on disk, whatever the cluster's version. */
@@ -102,6 +104,7 @@ export const memberDefaults = {
   compactionSleepMs: 10,
   autoCompaction: undefined,
   fastLeaseKeepAlive: true,
+  priorityRequests: false,
   leaseCheckpointMs: 0,
   leaseCheckpointPersist: false,
   corruptCheckMs: 0,

@@ -68,20 +68,16 @@ test('a member that waits to be repaired', async (t) => {
   const [seeing, gone, damaged] = cluster.members;
   await damaged.connect().put('a', 'x'.repeat(1000));
   await damaged.stop();
-  const folder = join(damaged.dataDir, 'member', 'snap', 'values');
-  const file = openSync(
-    join(
-      folder,
-      readdirSync(folder).find((name) => name.endsWith('.values')),
-    ),
-    'r+',
-  );
+  const folder = join(damaged.dataDir, 'member', 'wal');
+  const segment = readdirSync(folder).find((name) => name.endsWith('.wal'));
+  const file = openSync(join(folder, segment), 'r+');
   writeSync(file, 'damage', 60);
   closeSync(file);
-  // Without a leader, nobody gives it a copy.
+  // A member that has lost its log waits until it has heard from enough others.
   await gone.stop();
   await waitFor('the leader to step down', async () => (await seeing.metric('etcd_server_has_leader')) === 0);
   cluster.start(damaged);
+  await waitFor('the repair', async () => (await damaged.metric('quorate_repair_in_progress')) === 1);
   await waitFor('the dashboard to see the repair', async () => {
     const { members } = await (await fetch(`${seeing.url}/quorate/cluster?seconds=0`)).json();
     return members.find(({ name }) => name === 'm3').repair?.phase === 'waiting';

@@ -121,7 +121,7 @@ export const suites = [
   },
   {
     name: 'repair',
-    args: nodeTest('tests/chaos/repair.test.js'),
+    args: [...nodeTest('tests/chaos/repair.test.js'), 'tests/chaos/repair-embedded.test.js'],
     needs: ['go'],
     proves: 'damaged members repair themselves under load, also among Go members, or refuse by name',
   },

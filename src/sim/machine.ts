@@ -300,7 +300,7 @@ export class Machine implements Station {
       const stalledMs = Math.max(0, this.diskStallsToMs - schedule.nowMs);
       this.#after(stalledMs + this.diskMs * (0.3 + random.below(1000) / 700), () => {
         this.#diskDue = false;
-        this.deliver((process) => process.diskTurn());
+        this.deliver((running) => running.diskTurn());
       });
     }
   }
@@ -334,7 +334,7 @@ export class Machine implements Station {
   }
 
   #tick(): void {
-    this.deliver((process) => process.tick());
+    this.deliver((running) => running.tick());
   }
 
   #after(ms: number, act: () => void): void {

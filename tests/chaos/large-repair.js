@@ -97,6 +97,7 @@ test(`a member with ${keys} keys of ${valueBytes} bytes is repaired while the ot
     t.diagnostic(`repair of ${folder}: ${await restart()}; peak memory ${peakMegabytes(victim)} MB`);
     equal(await victim.metric('quorate_repairs_total'), 1);
     const { revision } = (await call(victim.url, 'range', { key: btoa('probe') })).header;
+    /** @type {Record<string, unknown>[]} */
     const hashes = await Promise.all([victim, leader].map(({ url }) => call(url, 'hashKV', { revision })));
     equal(hashes[0]?.hash, hashes[1]?.hash);
   }

@@ -6,7 +6,9 @@ import { basename, dirname } from 'node:path';
 
 const folder = 'fuzz-input';
 const descriptor = -7;
-let [name, content] = ['', Buffer.alloc(0)];
+let name = '';
+/** @type {Buffer} */
+let content = Buffer.alloc(0);
 
 /**
  * Makes `bytes` the only file of a folder, and returns its path.

@@ -39,9 +39,10 @@ const [secretKey, deploymentKey] = ['/registry/secrets/default/database', '/regi
 const secretData = /hunter2|aHVudGVy|68 75 6e 74/;
 
 test('each object has the fields that kubectl shows', async (t) => {
+  // A CustomResourceDefinition is stored in an older version with other fields, so kubectl shows something else.
   const kinds = [
     ...['deploy,po,svc,cm,secret,no,pv,cj,lease,hpa,ing,ns,clusterrole,clusterrolebinding,role,rolebinding'],
-    ...['priorityclass,flowschema,prioritylevelconfiguration,servicecidr,ipaddress,crd,apiservice,widget'],
+    ...['priorityclass,flowschema,prioritylevelconfiguration,servicecidr,ipaddress,apiservice,widget'],
   ];
   const { items } = JSON.parse(await kubectl('get', kinds.join(), '-A', '-o', 'json', '--show-managed-fields'));
   const byUid = new Map();

@@ -101,7 +101,15 @@ const refusals = [
   [{ persistence: { size: '10' } }, /persistence.size/],
   [{ fullnameOverride: 'x'.repeat(53) }, /at most 52/],
   [{ compaction: { mode: 'revision' } }, /must be a number of revisions/],
-  [{ compaction: { retention: '1d' } }, /compaction.retention/],
+  [{ compaction: { retention: '1d' } }, /compaction.retention.*168h/],
+  [{ backup: { interval: 5 } }, /backup.interval needs a unit/],
+  [{ backup: { retention: '7d' } }, /backup.retention.*168h/],
+  [{ image: { repository: 'registry:5000/quorate:0.2.0' } }, /image.repository ends with a tag/],
+  [{ resources: { limits: { memory: '256Mi' } } }, /below the request of 512Mi/],
+  [{ resources: { limits: { memory: '0.2Gi' }, requests: { memory: '128M' } } }, /at least 256Mi/],
+  [{ auth: { rootPasswordSecret: { name: 'root' } } }, /auth.enabled is false/],
+  [{ extraArgs: ['--snapshot-count 5'] }, /join a flag and its value/],
+  [{ extraEnv: [{ name: 'QUORATE_AUTO_COMPACTION_RETENTION', value: '2h' }] }, /extraEnv has QUORATE_AUTO/],
   [{ tls: { secretName: 'mine' } }, /tls.enabled is false/],
   [{ auth: { enabled: true } }, /needs auth.rootPasswordSecret.name/],
   [{ auth: { roles: [{ name: 'a' }] } }, /auth.enabled is false/],
@@ -113,6 +121,17 @@ const refusals = [
   [{ extraArgs: ['--auto-compaction-retention=5m'] }, /extraArgs has --auto-compaction-retention/],
   [{ monitoring: { podMonitor: { enabled: true }, serviceMonitor: { enabled: true } } }, /only one of/],
 ];
+
+test('values that only resemble mistakes are taken', async () => {
+  const find = await render({
+    image: { repository: 'registry:5000/quorate' },
+    resources: { limits: { memory: 2_000_000_000 } },
+    backup: { retention: 0, interval: '1m30s' },
+    extraArgs: ['--cors=a b'],
+    extraEnv: [{ name: 'ETCD_AUTO_COMPACTION', value: '' }],
+  });
+  match(find('StatefulSet').spec.template.spec.containers[0].image, /^registry:5000\/quorate:\d/);
+});
 
 for (const [values, text] of refusals) {
   test(`${JSON.stringify(values)} is refused`, async () => {

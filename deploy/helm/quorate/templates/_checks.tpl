@@ -7,6 +7,31 @@
 {{- fail (printf "the name %q must begin with a letter, and have at most 52 letters, digits and hyphens: set fullnameOverride" $name) -}}
 {{- end -}}
 
+{{- if regexMatch "(:[^/]*|@.*)$" $v.image.repository -}}
+{{- fail "image.repository ends with a tag or a digest, which belongs into a value of its own, such as image.tag" -}}
+{{- end -}}
+
+{{- with dig "limits" "memory" "" ($v.resources | default dict) -}}
+{{- $limit := include "quorate.bytes" . | float64 -}}
+{{- if lt $limit 268435456.0 }}{{ fail "resources.limits.memory must be at least 256Mi" }}{{ end -}}
+{{- $request := dig "requests" "memory" 0 $v.resources -}}
+{{- if lt $limit (include "quorate.bytes" $request | float64) -}}
+{{- fail (printf "resources.limits.memory is below the request of %v: lower resources.requests.memory too" $request) -}}
+{{- end -}}
+{{- end -}}
+
+{{- $durations := dict "compaction.retention" $v.compaction.retention -}}
+{{- range list "interval" "snapshotInterval" "retention" "verifyInterval" -}}
+{{- $given := get $v.backup . | toString -}}
+{{- if regexMatch "^[1-9][0-9]*$" $given }}{{ fail (printf "backup.%s needs a unit, as in 30s, 5m or 6h" .) }}{{ end -}}
+{{- $_ := set $durations (print "backup." .) $given -}}
+{{- end -}}
+{{- range $key, $given := $durations -}}
+{{- if and (kindIs "string" $given) (not (regexMatch "^([0-9]*|([0-9]+([.][0-9]+)?(ms|s|m|h))+)$" $given)) -}}
+{{- fail (printf "%s is %q, but the units are ms, s, m and h: a week is 168h" $key $given) -}}
+{{- end -}}
+{{- end -}}
+
 {{- if and (not $v.tls.enabled) (or $v.tls.certManager.enabled $v.tls.secretName $v.tls.peerSecretName) -}}
 {{- fail "tls has a Secret or cert-manager, but tls.enabled is false" -}}
 {{- end -}}
@@ -14,8 +39,8 @@
 {{- if and $v.auth.enabled (not $v.auth.rootPasswordSecret.name) -}}
 {{- fail "auth.enabled needs auth.rootPasswordSecret.name: kubectl create secret generic NAME --from-file=password=FILE" -}}
 {{- end -}}
-{{- if and (not $v.auth.enabled) (or $v.auth.users $v.auth.roles) -}}
-{{- fail "auth has users or roles, but auth.enabled is false, so everybody could do everything" -}}
+{{- if and (not $v.auth.enabled) (or $v.auth.users $v.auth.roles $v.auth.rootPasswordSecret.name) -}}
+{{- fail "auth has a password, users or roles, but auth.enabled is false, so everybody could do everything" -}}
 {{- end -}}
 {{- $roles := list "root" -}}
 {{- range $v.auth.roles -}}
@@ -54,7 +79,14 @@
 
 {{- /* The server refuses a flag beside its variable. */ -}}
 {{- $env := include "quorate.memberEnv" . -}}
+{{- range $v.extraEnv -}}
+{{- $pattern := regexReplaceAll "^(ETCD|QUORATE)_" (regexQuoteMeta .name) "(ETCD|QUORATE)_" -}}
+{{- if gt (len (regexFindAll (printf "name: %s\\b" $pattern) $env -1)) 1 -}}
+{{- fail (printf "extraEnv has %s, which the chart or extraEnv sets already" .name) -}}
+{{- end -}}
+{{- end -}}
 {{- range $v.extraArgs -}}
+{{- if regexMatch "^-[^= ]* " . }}{{ fail (printf "extraArgs has %q: join a flag and its value with =" .) }}{{ end -}}
 {{- $flag := splitList "=" . | first | trimAll "-" -}}
 {{- if or (has $flag (list "name" "data-dir" "config-file")) (regexMatch (printf "name: (ETCD|QUORATE)_%s\\b" (upper $flag | replace "-" "_" | regexQuoteMeta)) $env) -}}
 {{- fail (printf "extraArgs has --%s, which conflicts with what the chart or extraEnv sets" $flag) -}}
@@ -70,4 +102,11 @@
 {{- fail "a higher replicaCount needs replaceLostMembers, because new members add themselves" -}}
 {{- end -}}
 {{- end -}}
+{{- end }}
+
+{{/* The number of bytes in a quantity of Kubernetes, such as 512Mi. */}}
+{{- define "quorate.bytes" -}}
+{{- $units := dict "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 -}}
+{{- $unit := regexFind "[A-Za-z]+$" (toString .) -}}
+{{- mulf (trimSuffix $unit (toString .)) (get $units $unit | default 1) -}}
 {{- end }}

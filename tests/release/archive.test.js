@@ -64,6 +64,7 @@ test('a member serves, is the process that was started, and keeps its data', asy
   const args = ['etcd', '--data-dir=/tmp/data'];
   const member = await new Container(t, system, args).ready();
   deepEqual(readFileSync(`/proc/${member.pid}/cmdline`, 'utf8').split('\0'), [...args, '']);
+  deepEqual(readFileSync(`/proc/${member.pid}/comm`, 'utf8'), 'etcd\n');
   await checkMember(member, { etcdctl: 'etcdctl', url: 'http://localhost:2379' });
   await member.exec('etcdctl', 'put', 'flag', '--', '--version');
   await member.exec('etcdctl', 'snapshot', 'save', '/tmp/backup.db');

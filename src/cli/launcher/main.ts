@@ -3,7 +3,7 @@
  * of the programs from the folder `lib` next to the executable, in this same process.
  */
 import { subscribe } from 'node:diagnostics_channel';
-import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { readyChannel } from '../../host/ready-channel.js';
@@ -50,6 +50,7 @@ async function main(name: string, args: readonly string[]): Promise<void> {
 
 async function run({ name, args, hasImageDefaults }: Invocation, given: readonly string[]): Promise<void> {
   const program = programs.get(name);
+  showAs(name);
   // Worker threads would still obey it. quoratectl has none, and passes its variables on to the user's commands.
   if (program !== 'quoratectl') delete process.env.NODE_OPTIONS;
   const isMember = program === 'quorate' && (args[0] ?? '-').startsWith('-');
@@ -64,6 +65,15 @@ async function run({ name, args, hasImageDefaults }: Invocation, given: readonly
   if (!(isMember && hasImageDefaults)) return void load(`./bin/${program}.js`);
   const { quorate }: typeof import('../programs.js') = await load('./bin/load.js').load('cli/programs');
   await quorate(['quorate', ...args], imageDefaults());
+}
+
+/** Node renames its main thread, whose name `top` and `pgrep` show. `process.title` would also erase the arguments. */
+function showAs(name: string): void {
+  try {
+    writeFileSync('/proc/self/comm', name);
+  } catch {
+    // There may be no /proc.
+  }
 }
 
 /** etcd's image keeps the data in its working directory. A volume that was mounted for that must keep its use. */

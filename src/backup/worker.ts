@@ -28,6 +28,7 @@ const member: MemberSource = {
   readSnapshot: remote('readSnapshot'),
   closeSnapshot: remote('closeSnapshot'),
   fingerprint: remote('fingerprint'),
+  suspectIndex: remote('suspectIndex'),
 };
 
 const reporter: Reporter = {
@@ -43,6 +44,7 @@ const coordinator = new Coordinator({ settings, member, repository, reporter, ve
 
 parentPort?.on('message', (message: ToWorker) => {
   if (message.kind === 'finish') return coordinator.finish();
+  if (message.kind === 'hurry') return coordinator.hurry();
   const call = calls.get(message.id);
   calls.delete(message.id);
   if (message.kind === 'result') call?.resolve(message.value as never);

@@ -14,4 +14,6 @@ export class BackupCounters {
   chain = '';
   savedIndex = 0;
   workingUntilMs = 0;
+  /** A member's data was wrong, and has been repaired at this entry. Its snapshots from before that may be wrong too. */
+  suspectIndex = 0;
 }

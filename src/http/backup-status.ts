@@ -11,6 +11,7 @@ export function backupStatusRoute(backup: BackupCounters, wallMs: () => number):
     isWorking: wallMs() < backup.workingUntilMs,
     chain: backup.chain,
     savedIndex: backup.savedIndex,
+    suspectIndex: backup.suspectIndex,
     savedMs: Math.round(backup.lastSuccessSeconds * 1000),
     verifiedMs: Math.round(backup.lastVerifiedSeconds * 1000),
   });

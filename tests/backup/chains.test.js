@@ -18,6 +18,7 @@ import {
   ctlCommand,
   ctlJson,
   folderPlace,
+  restoresLike,
   untilSaved,
   untilVerified,
 } from './places.js';
@@ -30,12 +31,6 @@ async function putSome(member, prefix, count = 3) {
   const etcd = member.connect();
   for (let i = 0; i < count; i++) await etcd.put(`${prefix}${i}`, prefix);
   await etcd.close();
-}
-
-async function restoresLike(place, member, ...args) {
-  const restored = await place.restored(args);
-  deepEqual(await contentOf(restored), await contentOf(member));
-  await restored.stop('SIGKILL');
 }
 
 test('one member with the flag backs up a cluster with a Go leader, and changes nothing in it', async (t) => {

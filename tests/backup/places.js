@@ -1,5 +1,6 @@
 // @ts-check
 /** A place for backups, and the commands that read it. */
+import { deepEqual } from 'node:assert/strict';
 import { mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { openRepository } from '../../dist/backup/repository.js';
@@ -139,6 +140,18 @@ export function activeOf(members) {
 export function backupLog({ logFile }) {
   const lines = readFileSync(logFile, 'utf8').split('\n').slice(0, -1);
   return lines.filter((line) => line.includes('"logger":"backup"')).map((line) => JSON.parse(line));
+}
+
+/**
+ * Checks that the newest state in the backup has the keys of `member`.
+ *
+ * @param {Place} place
+ * @param {Member} member
+ */
+export async function restoresLike(place, member) {
+  const restored = await place.restored([]);
+  deepEqual(await contentOf(restored), await contentOf(member));
+  await restored.stop('SIGKILL');
 }
 
 /**

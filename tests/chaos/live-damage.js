@@ -1,6 +1,7 @@
 /** Damages the files of a member, which may be running, and waits for its scrub. */
-import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { crc32c } from '../../dist/base/crc32c.js';
 import { waitFor } from '../harness/wait.js';
 
 export function filesOf({ dataDir }, folder, end) {
@@ -41,6 +42,16 @@ export function damageLog(member, random) {
   // The first record has no data, and the last one may be half written.
   flipByte(path, (ends.length > 2 ? random.pick(ends.slice(1, -1)) : ends[1]) - 1);
   return path;
+}
+
+/** Changes a value in a stopped member so that no checksum shows it. */
+export function falsify(member, right, wrong) {
+  const isOurs = member.program === 'quorate';
+  const path = isOurs ? filesOf(member, 'snap/values', '.values')[0] : join(member.dataDir, 'member', 'snap', 'db');
+  const bytes = Buffer.from(readFileSync(path, 'latin1').replaceAll(right, wrong), 'latin1');
+  for (let at = 0; isOurs && at < bytes.length; at += 8 + bytes.readUInt32LE(at + 4))
+    bytes.writeUInt32LE(crc32c(bytes, at + 4, at + 8 + bytes.readUInt32LE(at + 4), 0) >>> 0, at);
+  writeFileSync(path, bytes);
 }
 
 /** Waits until a pass that has begun after this call finds nothing, and the member is healthy. */

@@ -1,17 +1,16 @@
 // Proves: damage to the files of running members is found without a request, and so are members whose data differs.
 // They are repaired where a majority can help, and named by CORRUPT otherwise. Healthy members raise no alarm.
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { crc32c } from '../../dist/base/crc32c.js';
 import { Random } from '../../dist/base/random.js';
 import { startCluster } from '../harness/cluster.js';
 import { Workload } from '../harness/history/workload.js';
 import { startMember } from '../harness/member.js';
 import { SmallDisk } from '../harness/small-disk.js';
 import { waitFor } from '../harness/wait.js';
-import { damageLog, damageValues, filesOf, flipByte, untilScrubbedClean } from './live-damage.js';
+import { damageLog, damageValues, falsify, filesOf, flipByte, untilScrubbedClean } from './live-damage.js';
 
 const random = new Random(1);
 const scrubbing = ['--scrub-interval=200ms', '--hash-check-interval=0'];
@@ -110,16 +109,6 @@ test('damage below the page cache is found', { skip: process.getuid() !== 0 }, a
   equal(await ownValue(member), right);
 });
 
-/** Changes a value in a stopped member so that no checksum shows it. */
-function falsify(member) {
-  const isOurs = member.program === 'quorate';
-  const path = isOurs ? filesOf(member, 'snap/values', '.values')[0] : join(member.dataDir, 'member', 'snap', 'db');
-  const bytes = Buffer.from(readFileSync(path, 'latin1').replaceAll(right, wrong), 'latin1');
-  for (let at = 0; isOurs && at < bytes.length; at += 8 + bytes.readUInt32LE(at + 4))
-    bytes.writeUInt32LE(crc32c(bytes, at + 4, at + 8 + bytes.readUInt32LE(at + 4), 0) >>> 0, at);
-  writeFileSync(path, bytes);
-}
-
 /** The last member is the one that differs. Resolves to its id. */
 async function withFalseMember(t, programs, flags = []) {
   const cluster = await startCluster(t, { programs });
@@ -127,7 +116,7 @@ async function withFalseMember(t, programs, flags = []) {
   const victim = cluster.members.at(-1);
   const { memberId } = await victim.connect().maintenance.status();
   await Promise.all(cluster.members.map((member) => member.stop()));
-  falsify(victim);
+  falsify(victim, right, wrong);
   for (const member of cluster.members) {
     if (member.program === 'quorate') member.flags = [...comparing, ...flags];
     cluster.start(member);

@@ -25,7 +25,6 @@ export class LiveSource implements MemberSource {
   #marked = -1;
   #dump: DatabaseDump | undefined;
   #isStopping = false;
-  #isTrusted = true;
 
   constructor(assembled: Assembled, beginTurn: () => void) {
     this.#assembled = assembled;
@@ -42,6 +41,7 @@ export class LiveSource implements MemberSource {
 
   async position(afterIndex: number, waitMs: number): Promise<Position> {
     const askedMs = Date.now();
+    this.#requireSound();
     const isConfirmed = await this.#confirm(waitMs);
     this.#requireSound();
     this.mark();
@@ -58,7 +58,14 @@ export class LiveSource implements MemberSource {
         peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => resolve(statusIn(id, answer))),
       );
     const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-    return (await Promise.all(connected.map(({ id }) => ask(id)))).filter((status) => status !== undefined);
+    const statuses = (await Promise.all(connected.map(({ id }) => ask(id)))).filter((status) => status !== undefined);
+    const { backup } = this.#assembled.counters;
+    backup.suspectIndex = Math.max(backup.suspectIndex, ...statuses.map(({ suspectIndex }) => suspectIndex));
+    return statuses;
+  }
+
+  async suspectIndex(): Promise<number> {
+    return this.#assembled.counters.backup.suspectIndex;
   }
 
   async openSnapshot() {
@@ -82,13 +89,17 @@ export class LiveSource implements MemberSource {
   }
 
   fingerprint() {
-    const { member, store } = this.#assembled;
+    const { member, repair, store } = this.#assembled;
     return this.#betweenEntries(async () => {
       const mark = { index: member.applied, revision: member.revision, timeMs: Date.now() };
       const { resets } = store;
       const fingerprint = await fingerprintOf(this.#assembled, () => {
         this.#requireRunning();
         if (store.resets !== resets) throw new BackupError(receiving);
+      }).catch((cause: unknown) => {
+        // The hash reads all values, so it may be the first to find damage.
+        repair.caught(cause);
+        throw new BackupError(beingRepaired);
       });
       return { ...mark, fingerprint };
     });
@@ -98,11 +109,6 @@ export class LiveSource implements MemberSource {
   stop(): void {
     this.#isStopping = true;
     this.#closeDump();
-  }
-
-  /** The member's data is about to be replaced. */
-  distrust(): void {
-    this.#isTrusted = false;
   }
 
   #confirm(waitMs: number): Promise<boolean> | boolean {
@@ -134,8 +140,8 @@ export class LiveSource implements MemberSource {
   }
 
   #requireSound(): void {
-    const { alarms, member, restoring } = this.#assembled;
-    if (!this.#isTrusted) throw new BackupError('this member is being repaired');
+    const { alarms, member, repair, restoring } = this.#assembled;
+    if (repair.hasHalted) throw new BackupError(beingRepaired);
     if (restoring.active) throw new BackupError(receiving);
     if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId))
       throw new BackupError('this member has the alarm CORRUPT, so its data is not backed up');
@@ -143,6 +149,7 @@ export class LiveSource implements MemberSource {
 
   #openDump(): DatabaseDump {
     if (this.#dump !== undefined) return this.#dump;
+    this.#requireRunning();
     throw new BackupError('the snapshot was given up, because the member needs the disk space that it held back');
   }
 
@@ -153,15 +160,16 @@ export class LiveSource implements MemberSource {
 }
 
 const receiving = 'this member is receiving a snapshot from the leader';
+const beingRepaired = 'this member is being repaired';
 
 /** Members without backups answer with an empty object, and those of etcd with 404. */
 function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStatus | undefined {
   if (answer?.status !== 200) return undefined;
   try {
-    const { isWorking, chain, savedIndex, savedMs, verifiedMs } = JSON.parse(text(answer.body));
-    if (![savedIndex, savedMs, verifiedMs].every(Number.isSafeInteger)) return undefined;
+    const { isWorking, chain, savedIndex, savedMs, verifiedMs, suspectIndex } = JSON.parse(text(answer.body));
+    if (![savedIndex, savedMs, verifiedMs, suspectIndex].every(Number.isSafeInteger)) return undefined;
     if (typeof chain !== 'string' || (chain !== '' && clusterOf(chain) === undefined)) return undefined;
-    return { id: idToHex(id), isWorking: isWorking === true, chain, savedIndex, savedMs, verifiedMs };
+    return { id: idToHex(id), isWorking: isWorking === true, chain, savedIndex, savedMs, verifiedMs, suspectIndex };
   } catch {
     return undefined;
   }

@@ -42,7 +42,9 @@ export function prepareBackups(options: MemberBackup): CreateBackups {
   return (assembled, turn) => new BackupService(settingsOf(options, access, assembled), assembled, turn);
 }
 
-function settingsOf(backup: MemberBackup, access: Access, { options, store }: Assembled): WorkerSettings {
+type Settings = Omit<WorkerSettings, 'chain'>;
+
+function settingsOf(backup: MemberBackup, access: Access, { options, store }: Assembled): Settings {
   const { heartbeatMs, electionMs, learnersMax, leaseCheckpointPersist } = options;
   const recorded = store.values.getRecord(buckets.local, skippedEntriesKey);
   return {
@@ -59,34 +61,54 @@ function settingsOf(backup: MemberBackup, access: Access, { options, store }: As
 }
 
 export class BackupService {
-  readonly #settings: WorkerSettings;
+  readonly #settings: Settings;
+  readonly #assembled: Assembled;
   readonly #source: LiveSource;
   readonly #counters: Assembled['counters']['backup'];
   readonly #log: Logger;
   readonly #turn: Turn;
-  #report = idle;
+  #report: Report;
+  #hurriedFor = 0;
   #worker: Worker | undefined;
   #restart: NodeJS.Timeout | undefined;
   #isStopping = false;
   #finished = () => {};
 
-  constructor(settings: WorkerSettings, assembled: Assembled, turn: Turn) {
+  constructor(settings: Settings, assembled: Assembled, turn: Turn) {
     this.#settings = settings;
+    this.#assembled = assembled;
     this.#source = new LiveSource(assembled, () => turn.begin());
     this.#log = assembled.log.named('backup');
     this.#counters = assembled.counters.backup;
     this.#counters.enabled = 1;
     this.#counters.verifyIntervalSeconds = settings.schedule.verifyIntervalMs / 1000;
+    // The counters outlive a repair. The new log may lack the entry that proves whose the chain is.
+    this.#report = { ...idle, chain: this.#counters.chain };
     this.#turn = turn;
     turn.onEnd(this.#source.mark);
   }
 
   /** Call this when the member serves. */
   start(): void {
+    const { member, repair } = this.#assembled;
+    if (repair.status?.cause === 'hash') this.#counters.suspectIndex = member.applied;
+    this.#startWorker();
+  }
+
+  /** Whether the worker is about to read the log up to `index`. If so, it is told to do that at once. */
+  readonly holdsLog = (index: number): boolean => {
+    const { isActive, savedIndex } = this.#report;
+    if (!isActive || savedIndex >= index || Date.now() >= this.#counters.workingUntilMs) return false;
+    if (index > this.#hurriedFor) this.#worker?.postMessage({ kind: 'hurry' } satisfies ToWorker);
+    this.#hurriedFor = index;
+    return true;
+  };
+
+  #startWorker(): void {
     if (this.#isStopping) return;
     const worker = new Worker(workerUrl(), {
       execArgv: [],
-      workerData: this.#settings,
+      workerData: { ...this.#settings, chain: this.#report.chain } satisfies WorkerSettings,
       resourceLimits: { maxYoungGenerationSizeMb: 16, maxOldGenerationSizeMb: 512 },
     });
     worker.on('message', (message: FromWorker) => this.#received(worker, message));
@@ -96,7 +118,7 @@ export class BackupService {
   }
 
   /** Call this when the member applies no more entries, while it can still reach the others. Before a repair, nothing more is saved. */
-  async stop({ savesRest } = { savesRest: true }): Promise<void> {
+  async stop(): Promise<void> {
     this.#isStopping = true;
     this.#reported(this.#report);
     clearTimeout(this.#restart);
@@ -104,7 +126,6 @@ export class BackupService {
     this.#turn.offEnd(this.#source.mark);
     const worker = this.#worker;
     if (worker === undefined) return;
-    if (!savesRest) this.#source.distrust();
     await new Promise<void>((done) => {
       const late = setTimeout(done, finishMs);
       this.#finished = () => {
@@ -169,6 +190,6 @@ export class BackupService {
     this.#reported({ ...this.#report, isActive: false, workedMs: 0, error });
     this.#log.warn('backup failed', { task: 'worker', error });
     void this.#source.closeSnapshot();
-    this.#restart = setTimeout(() => this.start(), restartMs).unref();
+    this.#restart = setTimeout(() => this.#startWorker(), restartMs).unref();
   }
 }

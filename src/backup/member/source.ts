@@ -18,6 +18,8 @@ export interface WorkerSettings {
   readonly apply: ApplySettings;
   /** Entries that the member has left out, as `--skip-entries` names them. */
   readonly skipped: readonly string[];
+  /** The cluster's chain, if the process knows it from before a repair or a crash of the worker. Otherwise empty. */
+  readonly chain: string;
 }
 
 /** How far the member has applied its log. */
@@ -42,6 +44,7 @@ export interface PeerStatus extends Progress {
   readonly id: string;
   /** The member does the work, or is about to, and has made progress lately. */
   readonly isWorking: boolean;
+  readonly suspectIndex: number;
 }
 
 export interface Report extends Progress {
@@ -63,6 +66,8 @@ export interface MemberSource {
   readSnapshot(): Promise<Uint8Array | undefined>;
   closeSnapshot(): Promise<void>;
   fingerprint(): Promise<Mark & { readonly fingerprint: Fingerprint }>;
+  /** Snapshots before this index may be those of a member whose data was wrong. */
+  suspectIndex(): Promise<number>;
 }
 
 export type SourceMethod = keyof MemberSource;
@@ -84,4 +89,6 @@ export type FromWorker =
 export type ToWorker =
   | { readonly kind: 'result'; readonly id: number; readonly value: unknown }
   | { readonly kind: 'error'; readonly id: number; readonly message: string }
+  /** The log is about to be shortened. */
+  | { readonly kind: 'hurry' }
   | { readonly kind: 'finish' };

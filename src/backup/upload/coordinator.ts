@@ -27,8 +27,10 @@ export class Coordinator {
   readonly #status: Status;
   readonly #rivals: Rivals;
   readonly #upkeep: Upkeep;
-  readonly #finishing = new AbortController();
   readonly #pollMs: number;
+  #isFinishing = false;
+  /** Ends the pause after the current step. */
+  #waking = new AbortController();
   #tenure: Tenure | undefined;
   #broken: Broken | undefined;
   /** Polls since another member was last seen working. */
@@ -39,7 +41,7 @@ export class Coordinator {
 
   constructor(parts: UploadParts) {
     this.#parts = parts;
-    this.#status = new Status(parts.reporter, parts.repository.store.name);
+    this.#status = new Status(parts.reporter, parts.repository.store.name, parts.settings.chain);
     this.#rivals = new Rivals(parts);
     this.#upkeep = new Upkeep(parts, this.#status);
     this.#pollMs = Math.min(parts.settings.schedule.intervalMs, 1000);
@@ -47,8 +49,9 @@ export class Coordinator {
 
   /** Resolves after `finish`, when the last changes are saved or cannot be. */
   async run(): Promise<void> {
-    const { signal } = this.#finishing;
-    while (!signal.aborted) {
+    while (!this.#isFinishing) {
+      this.#waking = new AbortController();
+      const { signal } = this.#waking;
       const beganMs = performance.now();
       await this.step();
       await sleep(Math.max(0, beganMs + this.#pauseMs - performance.now()), undefined, { signal }).catch(() => {});
@@ -57,7 +60,13 @@ export class Coordinator {
   }
 
   finish(): void {
-    this.#finishing.abort();
+    this.#isFinishing = true;
+    this.#waking.abort();
+  }
+
+  /** Saves the changes now, instead of at the end of the interval. */
+  hurry(): void {
+    this.#waking.abort();
   }
 
   /** One poll of a standby, or one round of saving. */
@@ -169,9 +178,5 @@ export class Coordinator {
     if (this.#tenure !== undefined) this.#tenure.isOver = true;
     this.#tenure = undefined;
     this.#status.update({ isActive: false, workedMs: 0 });
-  }
-
-  get #isFinishing(): boolean {
-    return this.#finishing.signal.aborted;
   }
 }

@@ -58,6 +58,14 @@ test('a reader follows a log that grows', () => {
   deepEqual(read(reader, 3, 2), '2:2 3:2');
 });
 
+test('a reader goes on when the segment that it has read is removed', () => {
+  const folder = logOf({ 0: '1:1 2:1', 3: '3:1' });
+  const reader = new LogReader(folder, 0);
+  deepEqual(read(reader, 2, 1), '1:1 2:1');
+  rmSync(join(folder, segmentName(0, 0)));
+  deepEqual(read(reader, 3, 1), '3:1');
+});
+
 test('entries that a snapshot has replaced, or that were purged, are a gap', () => {
   const folder = logOf({ 0: '1:1 c1 2:1 3:1 4:1 s3:2 c3 4:2' });
   throws(() => read(new LogReader(folder, 0), 4, 2), /received a snapshot/);

@@ -40,6 +40,20 @@ export class LogReader {
 
   /** Returns the next entries up to `lastIndex`: at least one, and about `bytesMax` at most. Throws `LogGap`. */
   read(applied: Applied, lastIndex: number, bytesMax: number): Entry[] {
+    const isResumed = this.#records !== undefined;
+    try {
+      return this.#read(applied, lastIndex, bytesMax);
+    } catch (cause) {
+      if (!isResumed || !(cause instanceof LogGap)) throw cause;
+      // A segment may have been removed after its last entry was read, but before its end was seen.
+      this.#records = undefined;
+      this.#pending = [];
+      this.#committed = 0;
+      return this.#read(applied, lastIndex, bytesMax);
+    }
+  }
+
+  #read(applied: Applied, lastIndex: number, bytesMax: number): Entry[] {
     this.#records ??= new SegmentRecords(this.#folder, this.index + 1);
     this.#records.refresh();
     let count = 0;

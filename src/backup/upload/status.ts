@@ -7,12 +7,13 @@ export type Task = 'changes' | 'snapshot' | 'verification' | 'retention';
 const repeatMs = 60_000;
 
 export class Status {
-  now: Report = { chain: '', savedIndex: 0, savedMs: 0, verifiedMs: 0, isActive: false, workedMs: 0, error: '' };
+  now: Report;
   readonly #reporter: Reporter;
   readonly #place: string;
   readonly #failing = new Map<Task, { readonly error: string; readonly loggedMs: number }>();
 
-  constructor(reporter: Reporter, place: string) {
+  constructor(reporter: Reporter, place: string, chain: string) {
+    this.now = { chain, savedIndex: 0, savedMs: 0, verifiedMs: 0, isActive: false, workedMs: 0, error: '' };
     this.#reporter = reporter;
     this.#place = place;
   }

@@ -97,7 +97,7 @@ export class Upkeep {
   }
 
   async #round(tenure: Tenure): Promise<void> {
-    const { repository, settings } = this.#parts;
+    const { member, repository, settings } = this.#parts;
     const { chain: name, head } = tenure.writer;
     const chain = await readChainEnd(repository, name);
     const fault = faultIn(chain, head.index, tenure.hasSnapshot);
@@ -108,7 +108,8 @@ export class Upkeep {
     // This comes first, because it may make room in a store that is full.
     await this.#attempt('retention', () => this.#prune(name));
     if (!tenure.isSettled) return;
-    if (!tenure.isOver && this.#isSnapshotDue(chain, head.index))
+    const suspectIndex = await member.suspectIndex();
+    if (!tenure.isOver && this.#isSnapshotDue(chain, head.index, suspectIndex))
       await this.#attempt('snapshot', () => this.#takeSnapshot(tenure));
     const { verifyIntervalMs } = settings.schedule;
     if (!tenure.isOver && tenure.hasSnapshot && verifyIntervalMs > 0 && isOlder(verifiedMs, verifyIntervalMs))
@@ -142,10 +143,11 @@ export class Upkeep {
     if (files > 0) reporter.log('info', 'deleted old backup files', { chain, files });
   }
 
-  #isSnapshotDue({ snapshots, changes }: Chain, savedIndex: number): boolean {
+  #isSnapshotDue({ snapshots, changes }: Chain, savedIndex: number, suspectIndex: number): boolean {
     const newest = snapshots.at(-1);
     if (newest === undefined) return true;
     if (savedIndex <= newest.index) return false;
+    if (newest.index < suspectIndex && suspectIndex <= savedIndex) return true;
     const replayBytes = changes.reduce(
       (bytes, file) => bytes + file.sizeBytes,
       entryBytes * (savedIndex - newest.index),

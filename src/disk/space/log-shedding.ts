@@ -3,7 +3,8 @@
  *
  *     start a new segment -> the member takes snapshots -> the old segments are released -> they are removed
  *
- * Nothing is lost: as always, a segment is released only when the values have everything in it.
+ * Nothing is lost: as always, a segment is released only when the values have everything in it. Backups read the log
+ * too, so the removal waits a moment for them.
  */
 import type { Logger } from '../../base/logger.js';
 import { segmentBytes } from '../../wire/wal/format.js';
@@ -13,24 +14,38 @@ import type { WalWriter } from '../../wire/wal/writer.js';
 const shedBytesMin = 256 << 10;
 /** After a segment could not be removed, lack of space starts no other attempt for this long. */
 const pauseMs = 30_000;
+const holdMsMax = 3000;
+
+/** Whether a backup is about to read entries up to this index. */
+export type LogHold = (index: number) => boolean;
+
+export type SegmentedLog = Pick<WalWriter, 'segments' | 'neededSequence' | 'writtenTo' | 'startSegment' | 'purge'>;
 
 export interface LogSheddingOptions {
   readonly directory: string;
   /** `--max-wals=0`: no segment is ever removed. */
   readonly keepsAll: boolean;
   readonly log: Pick<Logger, 'info' | 'warn'>;
+  /** Tests replace it. */
+  readonly nowMs?: () => number;
 }
 
 export class LogShedding {
-  readonly #writer: WalWriter;
+  hold: LogHold = () => false;
+  readonly #writer: SegmentedLog;
   readonly #options: LogSheddingOptions;
+  readonly #nowMs: () => number;
   /** The segments before the one with this sequence number have to go. */
   #until = 0;
   #pausedUntilMs = 0;
+  #headroomBytes = Number.POSITIVE_INFINITY;
+  /** Set while released segments wait for a backup: the time and the headroom at which they stop waiting. */
+  #held: { readonly untilMs: number; readonly headroomBytesMin: number } | undefined;
 
-  constructor(writer: WalWriter, options: LogSheddingOptions) {
+  constructor(writer: SegmentedLog, options: LogSheddingOptions) {
     this.#writer = writer;
     this.#options = options;
+    this.#nowMs = options.nowMs ?? (() => performance.now());
   }
 
   get wantsSnapshot(): boolean {
@@ -43,8 +58,11 @@ export class LogShedding {
 
   /** On a disk with little room, the log may take half as much as is left. */
   fitInto(headroomBytes: number): void {
-    if (headroomBytes >= 2 * segmentBytes || this.#options.keepsAll || performance.now() < this.#pausedUntilMs) return;
-    this.#purge();
+    this.#headroomBytes = headroomBytes;
+    if (this.#options.keepsAll || this.#nowMs() < this.#pausedUntilMs) return;
+    const isShort = headroomBytes < 2 * segmentBytes;
+    if (isShort || this.#held !== undefined) this.#purge();
+    if (!isShort) return;
     const { segments, writtenTo } = this.#writer;
     if ((segments[0]?.sequence ?? 0) < this.#until) return;
     if (segments.length > 1 || writtenTo > Math.max(shedBytesMin, headroomBytes / 2)) this.begin();
@@ -55,12 +73,23 @@ export class LogShedding {
     if ((this.#writer.segments[0]?.sequence ?? 0) < this.#until && !this.#options.keepsAll) this.#purge();
   }
 
+  /** A store that hangs must not fill the disk, so the wait also ends when it has cost half of the headroom. */
+  #isHeld(): boolean {
+    const { segments, neededSequence } = this.#writer;
+    const kept = segments.find(({ sequence }) => sequence >= neededSequence);
+    if (kept === undefined || kept === segments[0] || !this.hold(kept.firstIndex - 1)) return false;
+    this.#held ??= { untilMs: this.#nowMs() + holdMsMax, headroomBytesMin: this.#headroomBytes / 2 };
+    return this.#nowMs() < this.#held.untilMs && this.#headroomBytes >= this.#held.headroomBytesMin;
+  }
+
   #purge(): void {
+    if (this.#isHeld()) return;
+    this.#held = undefined;
     const { directory, log } = this.#options;
     this.#writer.purge(1, (name, failure) => {
       const path = `${directory}/${name}`;
       if (failure === undefined) return log.info('purged', { path });
-      this.#pausedUntilMs = performance.now() + pauseMs;
+      this.#pausedUntilMs = this.#nowMs() + pauseMs;
       log.warn('failed to purge file', { path, error: failure.message });
     });
   }

@@ -3,12 +3,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readChains } from '../backup/chain.js';
+import { BackupError } from '../backup/errors.js';
 import { readKeyFile } from '../backup/format/key-file.js';
 import { timeText } from '../backup/format/names.js';
 import { openRepository, type Repository } from '../backup/repository.js';
 import { withRestored } from '../backup/restore/replay.js';
 import { type Choice, choosePoint, type RestorePoint } from '../backup/restore/restore-point.js';
 import type { RestoredState } from '../backup/restore/restored-state.js';
+import { faultText } from '../base/fault.js';
 import { writeFailure } from '../disk/tool-failure.js';
 import type { BackupSource } from './backup-flags.js';
 import type { Output } from './command-tree.js';
@@ -26,7 +28,7 @@ export async function withRepository<T>(source: BackupSource, use: (repository: 
 
 /** The folder has decrypted data, so it is also removed when the command is interrupted. */
 export async function withScratch<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
-  const folder = mkdtempSync(join(parent, '.quorate-restore-'));
+  const folder = makeScratch(parent);
   const remove = () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   const interrupted = (signal: NodeJS.Signals) => {
     remove();
@@ -43,6 +45,15 @@ export async function withScratch<T>(parent: string, use: (folder: string) => Pr
     for (const signal of signals) process.off(signal, interrupted);
     process.off('exit', remove);
     remove();
+  }
+}
+
+function makeScratch(parent: string): string {
+  try {
+    return mkdtempSync(join(parent, '.quorate-restore-'));
+  } catch (cause) {
+    const advice = parent === tmpdir() ? '; name another folder in TMPDIR' : '';
+    throw new BackupError(`cannot unpack the backup in ${parent}: ${faultText(cause).replace(/.*: /, '')}${advice}`);
   }
 }
 

@@ -2,13 +2,18 @@
 // snapshots; encryption works in S3; and quoratectl brings back a prefix.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { createServer } from 'node:tls';
 import { readChains } from '../../dist/backup/chain.js';
 import { wholeOf } from '../../dist/backup/store/object-store.js';
 import { startMember as embedMember } from '../../dist/index.js';
+import { authority, server } from '../../dist/net/tls-places.js';
 import { Member, startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
@@ -105,11 +110,24 @@ test('three members that restore by themselves form a cluster, and etcdutl resto
   deepEqual([status.revision, status.totalKey], [2, 1]);
 });
 
-test('an encrypted backup in S3 has parts and pages, and needs its key', async (t) => {
+/** Puts TLS in front of a store, and returns its URL. */
+async function withTls(t, endpoint) {
+  const { port } = new URL(endpoint);
+  const front = createServer({ cert: server.cert, key: server.key }, (socket) =>
+    pipeline(socket, connect(port, '127.0.0.1'), socket, () => socket.destroy()),
+  );
+  await once(front.listen(0, '127.0.0.1').unref(), 'listening');
+  defer(t, () => void front.close());
+  return `https://127.0.0.1:${front.address().port}`;
+}
+
+test('an encrypted backup in S3 goes over TLS, has parts and pages, and needs its key', async (t) => {
   const seaweed = await startSeaweed(t);
   const place = bucketPlace(t, seaweed, 'encrypted');
   const dir = tempDir(t);
-  const [key, saved, wrong] = ['key', 'saved', 'wrong'].map((name) => join(dir, name));
+  const [key, saved, wrong, ca] = ['key', 'saved', 'wrong', 'ca'].map((name) => join(dir, name));
+  const secure = await withTls(t, seaweed.s3.endpoint);
+  writeFileSync(ca, authority.cert);
   const secret = randomBytes(32).toString('hex');
   writeFileSync(key, secret);
   writeFileSync(saved, `\ufeff${secret}\r\n`);
@@ -119,6 +137,7 @@ test('an encrypted backup in S3 has parts and pages, and needs its key', async (
   for (let i = 0; i < 20; i++) await etcd.put(`large/${i}`, 'plain text '.repeat(90_000));
   await member.stop();
   member.flags = [...place.flags, ...quick, `--backup-encryption-key-file=${key}`, '--backup-verify-interval=2s'];
+  member.flags.push(`--backup-s3-endpoint=${secure}`, `--backup-s3-ca-file=${ca}`);
   await member.start().ready();
   await untilSaved(member);
   await etcd.put('late', 'plain text');
@@ -136,6 +155,7 @@ test('an encrypted backup in S3 has parts and pages, and needs its key', async (
   const refusal = async (...args) => (await place.tool('restore', `--data-dir=${join(dir, 'new')}`, ...args)).stderr;
   match(await refusal(), /is encrypted: name its key with --encryption-key-file/);
   match(await refusal(`--encryption-key-file=${wrong}`), /wrong key/);
+  match(await refusal(`--s3-endpoint=${secure}`), /^Error: GET https.*unknown authority/);
   const restored = await place.restored([`--encryption-key-file=${saved}`]);
   equal((await restored.connect().get('late'))?.text(), 'plain text');
   equal((await contentOf(restored, '--keys-only')).length, 21);
@@ -164,6 +184,10 @@ test('quoratectl previews and restores a prefix within the limits of transaction
   await untilSaved(member);
   const restore = (...flags) =>
     ctl(member, 'backup', 'restore', place.name, '--prefix=app/', `--revision=${revision}`, ...flags);
+
+  const env = { TMPDIR: join(tempDir(t), 'missing') };
+  const unpacked = await run(commandOf('quorateutl', 'backup', 'verify', place.name), { env });
+  match(unpacked.stderr, /cannot unpack the backup in .*missing: no such file.*TMPDIR/);
 
   const before = await contentOf(member);
   const preview = await restore('--dry-run');

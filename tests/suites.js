@@ -320,6 +320,13 @@ export const suites = [
     proves: 'backups go on in mixed and partitioned clusters, name a broken chain, and delete only what is theirs',
   },
   {
+    name: 'backup-repair',
+    args: nodeTest('tests/backup/repair.test.js'),
+    needs: ['unshare', 'mount'],
+    proves:
+      'backups stay whole on small and full disks, and while the scrub or a repair replaces the files of a member',
+  },
+  {
     name: 'backup-restore',
     args: [...nodeTest('tests/backup/restore.test.js'), 'tests/backup/format.test.js'],
     needs: ['go', 'micromamba'],

@@ -84,7 +84,10 @@ export const advice = {
   backupUnverified: {
     title: 'No backup has been verified for {agoSeconds}.',
     text: 'Backups are written, but it is not known whether they can be restored.',
-    steps: [{ text: 'Verify them by hand, to see why it fails:', command: 'quorateutl backup verify PLACE' }],
+    steps: [
+      { text: 'Look for "backup failed" in the logs of the members.' },
+      { text: 'Verify them by hand, to see why it fails:', command: 'quorateutl backup verify PLACE' },
+    ],
   },
   noCompaction: {
     title: 'Old revisions are not compacted.',

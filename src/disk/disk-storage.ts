@@ -33,6 +33,7 @@ import { ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
 import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
 import type { Scrub } from './scrub/scrub.js';
+import type { LogHold } from './space/log-shedding.js';
 import { MemberSpace } from './space/member-space.js';
 import { ReservedDisk } from './space/reserved-disk.js';
 import { refuseStaleLog } from './stale-log.js';
@@ -231,6 +232,10 @@ class DiskStorage implements Storage {
   defragment(done: (failed: string | undefined) => void): void {
     const { path } = this.#parts.values;
     defragment({ values: this.values, path, log: this.#options.log }, done);
+  }
+
+  holdLog(hold: LogHold): void {
+    this.#parts.memberLog.shedding.hold = hold;
   }
 
   scrub(settings: ScrubSettings): void {

@@ -10,6 +10,7 @@ import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
+import type { LogHold } from './space/log-shedding.js';
 
 export interface Identity {
   readonly memberId: MemberId;
@@ -57,6 +58,8 @@ export interface Storage {
    * line.
    */
   defragment(done: (failed: string | undefined) => void): void;
+  /** Segments that have to go early, for lack of space or because of damage, wait a moment while `hold` says so. */
+  holdLog?(hold: LogHold): void;
   /** Checks the files in the background, until `close`. */
   scrub?(settings: ScrubSettings): void;
   /** `hardState` holds a commit index that was not worth a separate write. */

@@ -224,6 +224,7 @@ class RunningHost implements Run {
     const { assembled } = server;
     this.#loop = new Loop(parts.turn, guardedServer(server), assembled.options.heartbeatMs);
     this.#backups = parts.createBackups?.(assembled, parts.turn);
+    if (this.#backups !== undefined) parts.storage.holdLog?.(this.#backups.holdsLog);
     milestones.restored(parts.storage.identity, assembled.store.revision, assembled.members.version);
     this.#servePeers();
     this.ready = this.#whenReady();
@@ -243,7 +244,7 @@ class RunningHost implements Run {
   }
 
   async release(): Promise<void> {
-    await this.#backups?.stop({ savesRest: false });
+    await this.#backups?.stop();
     this.#loop.stop();
     // The last messages leave at the end of this turn.
     await sleep(pollMs);

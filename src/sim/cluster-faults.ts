@@ -180,7 +180,12 @@ export const clusterViolations = {
   progressTooEarly: [/^a watch is told of revision/],
   bitFlipped: [changesDiffer],
   // Members that end nodes at different entries give different indexes to the writes that follow.
-  v2EndsByOwnClock: [/^a v2 write (got|was refused at) index/, /^two v2 writes got index/, /^v2 (event|state) \d+/],
+  v2EndsByOwnClock: [
+    /^a v2 write (got|was refused at) index/,
+    /^two v2 writes got index/,
+    /^v2 (event|state) \d+/,
+    /^a v2 listing is from index/,
+  ],
   v2LosesEvents: [/^index of the first v2 event since/],
   proposalDoubled: [/^request \d+ is in the log twice/],
   snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/],

@@ -1,11 +1,20 @@
 /** Cases that cover every flag, variable and file key, made from the table of options. */
 
 import { anyOption, environmentName, optionNames } from '../../dist/cli/server/options.js';
+import { backup } from '../../dist/cli/server/options-backup.js';
 import { recovery } from '../../dist/cli/server/options-operation.js';
 import { proxy } from '../../dist/cli/server/options-proxy.js';
+import { replacement } from '../../dist/cli/server/options-replacement.js';
 
 /** Options that etcd does not have, or no more. */
-const own = new Set([...Object.keys({ ...recovery, ...proxy }), 'discovery', 'discoveryProxy', 'enableV2', 'ui']);
+const own = new Set([
+  ...Object.keys({ ...backup, ...recovery, ...replacement, ...proxy }),
+  'discovery',
+  'discoveryProxy',
+  'diskReserveBytes',
+  'enableV2',
+  'ui',
+]);
 /** Options that etcd takes from the file only. Here they are flags too. */
 const onlyInFile = /^(discovery-(server-name|auth-token)|client-cert-allowed-cn)$/;
 /** Options that etcd takes from flags and variables only. Here the file may have them too. */

@@ -23,6 +23,7 @@ import { DamagedFile } from './damage.js';
 import { dataFormat, recordFormat } from './data-format.js';
 import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
+import { type DamageHandler, StorageFaults } from './faults.js';
 import { hasGoDatabase } from './go-data-dir.js';
 import type { V2Wishes } from './go-state.js';
 import { makeDurableFolders } from './make-folders.js';
@@ -42,7 +43,7 @@ import { catalogIn } from './values/catalog.js';
 import { folderInUse } from './values/replacement.js';
 import { checkCatalog } from './values/stopped-catalog.js';
 import { committed, type StoredValues } from './values/stored-values.js';
-import { diskFailedExitCode, logExists } from './wal.js';
+import { logExists } from './wal.js';
 
 export interface DiskStorageOptions extends V2Wishes {
   readonly dir: string;
@@ -86,14 +87,22 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const space = new MemberSpace({ dataDir: dir, walDir, reserveBytes: options.reserveBytes ?? 0, log, counters });
   const snaps = new SnapDirectory(new ReservedDisk(space.data), folders.snap, checksum, log);
   const from = snaps.newest()?.metadata;
-  const memberLog = new MemberLog({ directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space });
+  const faults = new StorageFaults(dir, log);
+  // The log may be in the middle of an append.
+  const missing = (cause: Error) =>
+    queueMicrotask(() => faults.failed({ message: 'the disk failed; stopping', path: directory, cause }));
+  const logOptions = { directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space, missing };
+  const memberLog = new MemberLog(logOptions);
   let values: MemberValues | undefined;
   try {
     refuseGap(folders, applied, memberLog.startIndex);
     if (recordFormat(dir) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
     snaps.clean();
     const beganMs = performance.now();
-    const onFatal = (cause: unknown) => endProcess(log, 'the value store cannot be written; stopping', cause);
+    const onFatal = (cause: unknown) => {
+      const message = 'the value store cannot be written; stopping';
+      faults.failed({ message, path: folders.values, cause, canClose: values?.canClose === true });
+    };
     const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
     const sizes = { cacheBytes: options.cacheBytes, fileBytes: space.valueFileBytes };
     values = new MemberValues(folders, { onFatal, onCollectFailed, counters, space, room: space.data, ...sizes });
@@ -119,6 +128,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       memberLog,
       values,
       space,
+      faults,
     });
   } catch (cause) {
     // A program that embeds the member may try again, and the log is locked until it is closed.
@@ -132,7 +142,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
 const withoutLog = (directory: string): Unservable =>
   new Unservable(
     `the data directory has data, but there is no log in ${directory}`,
-    'start with the --wal-dir that the member had; if its log is lost, see docs/recovery.md',
+    'start with the --wal-dir that the member had; if its log is lost, a member of a cluster repairs itself when it is started without --auto-repair=false; see docs/recovery.md',
   );
 
 /** The values must reach the snapshot at which the log starts, unless its database still waits to be taken in. */
@@ -152,6 +162,7 @@ interface DiskStorageParts {
   readonly memberLog: MemberLog;
   readonly values: MemberValues;
   readonly space: MemberSpace;
+  readonly faults: StorageFaults;
 }
 
 class DiskStorage implements Storage {
@@ -197,7 +208,7 @@ class DiskStorage implements Storage {
   }
 
   saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void {
-    const { snaps } = this.#parts;
+    const { snaps, faults, snapFolder: path } = this.#parts;
     const { counters, log, snapshotsMax } = this.#options;
     const { index } = snapshot.metadata;
     const beganMs = performance.now();
@@ -206,7 +217,9 @@ class DiskStorage implements Storage {
       counters.snapFsyncSeconds.observe(seconds);
       counters.snapSaveSeconds.observe(seconds);
       if (failure !== undefined) {
-        if (failed === undefined) return endProcess(log, 'a snapshot cannot be written; stopping', failure);
+        if (failed === undefined)
+          return faults.failed({ message: 'a snapshot cannot be written; stopping', path, cause: failure });
+        if (faults.repairs(path, failure)) return;
         log.warn('failed to save snapshot; the log is kept until the next one', { error: failure.message });
         return failed();
       }
@@ -217,12 +230,17 @@ class DiskStorage implements Storage {
   }
 
   receiveDatabase(index: number): DatabaseIntake {
-    return new ReceivedDatabase(this.#parts.snapFolder, index, this.#options.counters, this.#parts.space.data);
+    const { snapFolder, faults, space } = this.#parts;
+    if (!existsSync(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
+    return new ReceivedDatabase(snapFolder, index, this.#options.counters, space.data);
   }
 
   restore(index: number, done: () => void): void {
-    const failed = (cause: unknown) => endProcess(this.#options.log, 'failed to open snapshot backend', cause);
-    this.#parts.values.restore(index).then(done, failed);
+    const { values, faults, snapFolder: path } = this.#parts;
+    // The old values may be half closed.
+    const failed = (cause: unknown) =>
+      faults.failed({ message: 'failed to open snapshot backend', path, cause, canClose: false });
+    values.restore(index).then(done, failed);
   }
 
   release(index: number): void {
@@ -236,6 +254,10 @@ class DiskStorage implements Storage {
 
   holdLog(hold: LogHold): void {
     this.#parts.memberLog.shedding.hold = hold;
+  }
+
+  onDamage(handler: DamageHandler): void {
+    this.#parts.faults.handler = handler;
   }
 
   scrub(settings: ScrubSettings): void {
@@ -252,13 +274,6 @@ class DiskStorage implements Storage {
     await this.#parts.memberLog.close(hardState);
     await this.#parts.values.close();
   }
-}
-
-/** The disk has failed. What reached it is unknown, so nothing is tried again. */
-function endProcess(log: Logger, what: string, cause: unknown): never {
-  const advice = cause instanceof Unservable && { 'what-to-do': cause.whatToDo };
-  log.error(what, { error: cause instanceof Error ? cause.message : String(cause), ...advice });
-  process.exit(diskFailedExitCode);
 }
 
 /** As Go prints a duration of less than a second. */

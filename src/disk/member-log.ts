@@ -1,7 +1,7 @@
 /**
  * A member's log on disk: what it held at the start, what is added to it, and who is told that this is durable.
  *
- * Rule: the process ends if the disk fails (`startWal`), so there is no failure to report here.
+ * Rule: the process ends if the disk fails (`startWal`), so only a missing folder is reported.
  */
 import type { DiskCounters } from '../base/counters.js';
 import { emptyLog, type RecoveredLog } from '../member/recovered-log.js';

@@ -22,6 +22,7 @@ export class MemberValues {
   readonly #snapFolder: string;
   readonly #options: StoredValuesOptions;
   #restoring: Promise<void> = Promise.resolve();
+  #isRestoring = false;
 
   constructor(folders: DataDirectory, options: StoredValuesOptions) {
     this.path = folders.values;
@@ -45,8 +46,16 @@ export class MemberValues {
 
   /** Replaces all values by the database received with the snapshot at `index`. */
   restore(index: number): Promise<void> {
-    this.#restoring = this.#restore(index);
+    this.#isRestoring = true;
+    this.#restoring = this.#restore(index).finally(() => {
+      this.#isRestoring = false;
+    });
     return this.#restoring;
+  }
+
+  /** Whether `close` would end, when a commit has failed. A restore waits for its commits. */
+  get canClose(): boolean {
+    return !this.#isRestoring && this.store.canClose;
   }
 
   async #restore(index: number): Promise<void> {

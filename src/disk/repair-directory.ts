@@ -7,12 +7,13 @@ import { identityFileIn, removeIdentity } from '../member/repair/identity-file.j
 import { isUnreadable } from '../member/repair/rebuild.js';
 import type { Damage } from '../member/repair/status.js';
 import { checksum } from './checksum.js';
-import { DamagedFile } from './damage.js';
+import { DamagedFile, isBadPage } from './damage.js';
 import { NodeDisk } from './disk.js';
 import { isGoDataDir, keepGoOut } from './go-data-dir.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, snapFolderOf } from './member-folders.js';
 import { codeOf } from './platform.js';
+import { catalogIn } from './values/catalog-entries.js';
 
 export interface RepairPlace {
   readonly dir: string;
@@ -55,8 +56,9 @@ export function damageIn(cause: unknown, { options }: RepairDirectory): Damage |
   if (cause instanceof DamagedFile) return found(cause.path, cause.what);
   if (isUnreadable(cause)) return found(cause.path, cause.message);
   const isBadRead = cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read';
-  const isBadPage = cause instanceof Error && /^MDB_(CORRUPTED|PAGE_NOTFOUND)\b/.test(cause.message);
-  return isBadRead || isBadPage ? found(join(options.memberFolder, 'snap', 'values'), cause.message) : undefined;
+  const values = join(options.memberFolder, 'snap', 'values');
+  if (isBadRead) return found(values, cause.message);
+  return isBadPage(cause) ? found(catalogIn(values), cause.message) : undefined;
 }
 
 /** For the tools that work on a stopped member. Throws `Unservable` if a repair has left the directory incomplete. */

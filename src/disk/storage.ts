@@ -9,6 +9,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
+import type { DamageHandler } from './faults.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
 import type { LogHold } from './space/log-shedding.js';
 
@@ -60,6 +61,8 @@ export interface Storage {
   defragment(done: (failed: string | undefined) => void): void;
   /** Segments that have to go early, for lack of space or because of damage, wait a moment while `hold` says so. */
   holdLog?(hold: LogHold): void;
+  /** Names who is told of damage that a write finds. Without one, the process ends then. */
+  onDamage?(handler: DamageHandler): void;
   /** Checks the files in the background, until `close`. */
   scrub?(settings: ScrubSettings): void;
   /** `hardState` holds a commit index that was not worth a separate write. */

@@ -43,6 +43,8 @@ export interface WalOptions {
   readonly observe?: (tookMs: number, bytes: number) => void;
   /** Without it, a full disk is a failure like any other. */
   readonly volume?: Volume | undefined;
+  /** Called if the log's folder, or a file in it, is gone. Nothing more is written. Without it, that is a failure. */
+  readonly missing?: (failure: DiskFailure) => void;
   /** Called instead of ending the process. */
   readonly fatal?: (failure: DiskFailure) => void;
 }
@@ -78,6 +80,7 @@ export function startWal(options: WalOptions): WalStart {
   const { wal } = opening;
   logOpened(wal, log);
   const failed = (failure: DiskFailure) => {
+    if (failure.code === 'ENOENT' && options.missing !== undefined) return options.missing(failure);
     log.warn('the disk failed; stopping', { path: failure.path, error: failure.message });
     if (options.fatal === undefined) process.exit(diskFailedExitCode);
     options.fatal(failure);

@@ -33,11 +33,13 @@ import { type Beginnings, beginningsOf, isEmpty } from './beginnings.js';
 import type { Bootstrap, BootstrapContext } from './bootstrap.js';
 import { watchCertificates } from './certificate-watch.js';
 import { warnOfCopy } from './copied-directory.js';
+import { adviceFor } from './damage-advice.js';
 import { guarded, guardedServer } from './guarded-server.js';
 import { Loop } from './loop.js';
 import { type MemberUrls, Milestones } from './milestones.js';
 import { type MemberTls, Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process-figures.js';
+import { reportingIntake } from './repair-intake.js';
 import { RepairingHost, type Run } from './repairing-host.js';
 import { startScrub } from './scrubbing.js';
 
@@ -151,7 +153,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     const transport = (identity: Identity, events: PeerEvents) =>
       transportOf(options, { log, turn, dialing }, identity, events);
     const parts = { directory, ports, log, counters: options.counters.disk, times: options.member, isBackground };
-    return await RepairingHost.start({ ...parts, transport, start, close });
+    return await RepairingHost.start({ ...parts, autoRepair: options.member.autoRepair, transport, start, close });
   } catch (cause) {
     await close();
     throw cause;
@@ -212,6 +214,7 @@ class RunningHost implements Run {
     }
     const host = new RunningHost(parts, milestones, peers, server);
     if (options.isBackground === true) host.#loop.unref();
+    host.#repairOnDamage();
     startScrub(storage, server.assembled);
     return host;
   }
@@ -250,6 +253,20 @@ class RunningHost implements Run {
     await sleep(pollMs);
     this.#peers.stop();
     await this.#parts.storage.close(undefined);
+  }
+
+  #repairOnDamage(): void {
+    const { storage, repairHost } = this.#parts;
+    const { repair, options } = this.server.assembled;
+    if (repairHost === undefined) return;
+    storage.onDamage?.({
+      repairs: (found) => {
+        const damage = repairHost.damageOf(found);
+        // A stop that has begun waits for writes that would never end.
+        return repair.hasHalted || (this.#stopping === undefined && damage !== undefined && repair.report(damage));
+      },
+      advice: () => adviceFor(repairHost.directory, options.autoRepair),
+    });
   }
 
   #servePeers(): void {
@@ -385,7 +402,7 @@ function peersOf(options: HostOptions, parts: HostParts, server: () => Server): 
       const { repair, departure } = server().assembled;
       if (!repair.hasHalted) departure.removedByPeer();
     },
-    receiveDatabase: (index) => storage.receiveDatabase(index),
+    receiveDatabase: (index) => reportingIntake(storage.receiveDatabase(index), parts.repairHost?.directory),
     isRemoved: (id) => server().assembled.members.isRemoved(id),
   });
 }

@@ -13,6 +13,7 @@ import { snapFolderIn } from '../member/repair/replacement.js';
 import type { PeerEvents } from '../net/peers/peer-setup.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import type { Ports } from './ports.js';
+import { reportingIntake } from './repair-intake.js';
 
 export interface RebuildingParts {
   readonly directory: RepairDirectory;
@@ -36,7 +37,7 @@ export async function rebuild(parts: RebuildingParts): Promise<string | undefine
     received: (message) => running?.received(message),
     unreachable() {},
     removedByPeer: () => running?.removedByPeer(),
-    receiveDatabase: (index) => countedIntake(directory, index, parts.counters),
+    receiveDatabase: (index) => reportingIntake(countedIntake(directory, index, parts.counters), directory),
     isRemoved: () => false,
   });
   const ticker = setInterval(() => running?.tick(), times.heartbeatMs);
@@ -47,7 +48,9 @@ export async function rebuild(parts: RebuildingParts): Promise<string | undefine
       stop = () => done(undefined);
       if (signal.aborted) return stop();
       signal.addEventListener('abort', stop);
-      running = new Rebuild({ directory, peers, log, electionMs: times.electionMs, done });
+      const { memberFolder, logFolder } = directory.options;
+      const freeBytes = () => Math.min(freeBytesOf(memberFolder), freeBytesOf(logFolder));
+      running = new Rebuild({ directory, peers, log, electionMs: times.electionMs, freeBytes, done });
       ports.servePeers((exchange) => peers.serve(exchange) ?? peerPort(exchange));
       running.tick();
     });

@@ -18,6 +18,7 @@ import { stoppedReport } from '../member/repair/rebuild.js';
 import type { RepairHost } from '../member/repair/repair.js';
 import type { Server } from '../server/server.js';
 import { handleBeforeCrash } from './crash.js';
+import { adviceFor, adviceWithoutRepair } from './damage-advice.js';
 import type { Host } from './host.js';
 import { type RebuildingParts, rebuild } from './rebuilding.js';
 
@@ -28,6 +29,8 @@ export interface Run extends Host {
 }
 
 export interface RepairingHostParts extends Omit<RebuildingParts, 'identity' | 'peerPort' | 'signal'> {
+  /** `--auto-repair`. */
+  readonly autoRepair: boolean;
   start(repairHost: RepairHost): Promise<Run>;
   /** Closes what all runs share. A run that stops does that by itself. */
   close(): Promise<void>;
@@ -126,7 +129,8 @@ export class RepairingHost implements Host {
         return this.#follow(await this.#parts.start({ directory, damageOf, halted }));
       } catch (cause) {
         const damage = damageOf(cause);
-        if (damage === undefined || !directory.canRepair) throw cause;
+        if (damage === undefined) throw cause;
+        if (!directory.canRepair) throw new DamagedFile(damage.path, damage.error, { cause, advice: this.#advice });
         directory.begin(damage);
       }
       await this.#rebuild();
@@ -159,8 +163,15 @@ export class RepairingHost implements Host {
     const refusal = await rebuild({ ...this.#parts, identity, peerPort: this.#peerPort, signal: this.#stopped.signal });
     if (refusal === undefined) return;
     const { path = '', error = '' } = progress.status ?? {};
-    const damage = new DamagedFile(path || this.#directory.options.memberFolder, `${error}; not repaired: ${refusal}`);
-    throw this.#hasServed ? new Unservable(`${damage.path}: ${damage.what}`, 'see docs/recovery.md') : damage;
+    const advice = adviceWithoutRepair(this.#directory);
+    const damage = new DamagedFile(path || this.#directory.options.memberFolder, `${error}; not repaired: ${refusal}`, {
+      advice,
+    });
+    throw this.#hasServed ? new Unservable(`${damage.path}: ${damage.what}`, advice) : damage;
+  }
+
+  get #advice(): string {
+    return adviceFor(this.#directory, this.#parts.autoRepair);
   }
 
   #standBy(): void {
@@ -179,6 +190,9 @@ export class RepairingHost implements Host {
   /** Catches damage that was found where no guard is. Returns false if the process must end. */
   #caught(cause: unknown): boolean {
     const damage = damageIn(cause, this.#directory);
-    return damage !== undefined && (this.#run?.server.assembled.repair.report(damage) ?? this.#isStandingBy);
+    if (damage === undefined) return false;
+    if (this.#run?.server.assembled.repair.report(damage) ?? this.#isStandingBy) return true;
+    this.#parts.log.error('the damaged file is not repaired', { path: damage.path, 'what-to-do': this.#advice });
+    return false;
   }
 }

@@ -90,8 +90,8 @@ function answerOf({ path, query }: HttpHead, report: () => RepairReport): HttpRe
     );
   }
   if (path !== repairPath) return unavailable;
-  // Nobody can log in now, so paths and addresses are left out.
+  // Nobody can log in now, so paths and addresses are left out. The error of the damage has them too.
   const { repair, ...rest } = report();
-  const shown = repair && { ...repair, path: '', error: '', setAside: '' };
+  const shown = repair && { ...repair, path: '', error: repair.failure, setAside: '' };
   return jsonResponse(jsonText(reportJson({ ...rest, members: [], repair: shown })));
 }

@@ -35,6 +35,7 @@ export interface ScrubOptions {
 }
 
 const advice = 'take a backup now with `quoratectl snapshot save`, before this member stops; see docs/recovery.md';
+const adviceIfOff = `in a cluster, restart without --auto-repair=false, and the next scrub repairs it; alone, ${advice}`;
 
 export class Scrub {
   readonly #options: ScrubOptions;
@@ -128,8 +129,8 @@ export class Scrub {
     const { path } = check;
     if (!this.#known.has(path)) counters.damagedFiles++;
     log.error('scrub found a damaged file', { path, error });
-    if (!autoRepair || check.repair?.(error) !== true)
-      log.error('the damaged file is not repaired', { path, 'what-to-do': advice });
+    if (autoRepair && check.repair?.(error) === true) return;
+    log.error('the damaged file is not repaired', { path, 'what-to-do': autoRepair ? advice : adviceIfOff });
   }
 
   #rest(ms: number): Promise<void> {

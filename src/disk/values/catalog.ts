@@ -10,7 +10,10 @@
  * All values also end with a checksum, and a seal covers them all: see `catalog-sums.ts`. Records that are set but not yet
  * committed are served from memory.
  *
- * LMDB ends the process if its file is damaged, so a file from an earlier run must pass `checkCatalog` first.
+ * LMDB may end the process if its file is damaged, so a file from an earlier run must pass `checkCatalog` first.
+ *
+ * Rule: a transaction does all its reads before LMDB gets its first write. So damage that a read finds leaves no part of
+ * a transaction behind, and the catalog can still be closed.
  */
 import { type Database, open, type RootDatabase } from 'lmdb';
 import { type Bytes, equalBytes, plainBytes } from '../../base/bytes.js';
@@ -35,7 +38,14 @@ const metaPages = 2;
 
 export type SealedRecords = ReadonlyMap<string, NamedRecord>;
 
+/** Without a value, the entry is removed. */
+type Change = readonly [tree: Database<Buffer, Buffer>, name: Buffer, value: Buffer | undefined];
+
 export class Catalog {
+  /** LMDB has failed to write or sync a transaction. It does not close after that. */
+  hasFailed = false;
+  /** What the next `sync` writes. */
+  readonly #changes: Change[] = [];
   readonly #root: RootDatabase<Buffer, Buffer>;
   readonly #records: Database<Buffer, Buffer>;
   readonly #valueFiles: Database<Buffer, Buffer>;
@@ -154,7 +164,7 @@ export class Catalog {
     const sum = value && addSum(name, value);
     if (sum !== undefined) this.#seal.add(sum);
     written.set(id, sum);
-    this.#ignoreFailure(value === undefined ? tree.remove(name) : tree.put(name, value));
+    this.#changes.push([tree, name, value]);
   }
 
   /** Writes everything that a commit has changed in a value file. */
@@ -214,13 +224,16 @@ export class Catalog {
       eachRow(checkedValue(this.#path, key, value), visit);
   }
 
-  /** Resolves when everything written in this turn is on the disk. Nothing may be written until then. */
+  /** Resolves when everything written since the last call is on the disk. Nothing may be written until then. */
   async sync(): Promise<void> {
-    const written = this.#valueFiles.put(sealKey, this.#seal.encode());
     try {
-      await written;
+      // LMDB puts all writes of one turn into one transaction.
+      for (const [tree, name, value] of this.#changes.splice(0))
+        this.#ignoreFailure(value === undefined ? tree.remove(name) : tree.put(name, value));
+      await this.#valueFiles.put(sealKey, this.#seal.encode());
       await this.#root.flushed;
     } catch (error) {
+      this.hasFailed = true;
       throw await causeOf(error);
     }
     this.#writtenSums.clear();

@@ -67,6 +67,7 @@ function writesOf({ sources, into }: Copy): Writes {
 export class Collector {
   readonly #parts: CollectorParts;
   #copy: Copy | undefined;
+  #copying: Promise<void> | undefined;
   #isStopped = false;
   /** Callbacks of `collectAll` calls that have not finished. */
   #asked: Collected[] = [];
@@ -89,6 +90,13 @@ export class Collector {
   /** Starts no more copies. The current one is still placed. */
   stop(): void {
     this.#isStopped = true;
+  }
+
+  /** Waits for the current copy and deletes it, when there will be no commit to place it. */
+  async discard(): Promise<void> {
+    await this.#copying;
+    this.#copy?.into.remove();
+    this.#copy = undefined;
   }
 
   /** Reclaims even small amounts of space, in all files but the last. Calls `done` when nothing is left to reclaim. */
@@ -157,7 +165,7 @@ export class Collector {
       copy.isWhole = true;
     };
     const space = { checkRoom: () => this.#checkRoom(reserve), repeat: room?.repeatOptional.bind(room) };
-    void collect(folder, sources, copy.into, space)
+    this.#copying = collect(folder, sources, copy.into, space)
       .then(whole, (cause: unknown) => this.#giveUp(cause))
       .finally(copied);
   }

@@ -30,7 +30,7 @@ export interface CommitterParts {
   readonly changes: Changes;
   readonly counters: DiskCounters;
   readonly room: Room | undefined;
-  /** Called when a write or sync failed. There will be no more commits. */
+  /** Called when a write or sync failed, or a commit has found damage. There will be no more commits. */
   readonly onFatal: (error: unknown) => void;
   /** Does work that must not overlap with a commit. Called when none is running or requested. */
   readonly between: () => Promise<void>;
@@ -130,7 +130,6 @@ export class Committer {
       changes.written(blocks.length);
     }
     if (room !== undefined) await catalog.makeRoom(writesOf(commits));
-    // LMDB puts all writes of one turn into one transaction.
     const spillMs = performance.now();
     for (const { records, marks } of commits) {
       catalog.writeRecords(records);

@@ -32,8 +32,8 @@ import { unwrittenAt } from './write-blocks.js';
 
 export interface StoredValuesOptions {
   /**
-   * Called when a write or sync failed, after which nothing more is committed. It must end the process before LMDB's
-   * own unhandled rejections do.
+   * Called when a write or sync failed, or a commit has found damage. Nothing more is committed. Unless the store
+   * `canClose`, it must end the process before LMDB's own unhandled rejections do.
    */
   readonly onFatal: (error: unknown) => void;
   /** Called when space could not be reclaimed. The store goes on, and tries again later. */
@@ -285,13 +285,18 @@ export class StoredValues implements ValueStore {
     this.commit(() => {});
   }
 
+  /** False after a failed transaction of LMDB. */
+  get canClose(): boolean {
+    return !this.#content.catalog.hasFailed;
+  }
+
   /** Closes the files once no commit is running. Changes that were not committed are lost. */
   async close(): Promise<void> {
     await this.#untilIdle();
-    const { catalog, valueFiles, committer } = this.#content;
+    const { catalog, valueFiles, committer, collector } = this.#content;
+    if (committer.failed) await collector.discard();
     this.#held.closeViews();
-    // LMDB does not close after a failed transaction. The process ends in that case.
-    if (!committer.failed) await catalog.close();
+    if (this.canClose) await catalog.close();
     valueFiles.close();
   }
 

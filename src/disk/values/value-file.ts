@@ -3,8 +3,9 @@
  * ordered by revision, and only the last one grows.
  */
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { DamagedFile } from '../damage.js';
+import { dirname, join } from 'node:path';
+import { DamagedFile, missingFrom } from '../damage.js';
+import { codeOf } from '../platform.js';
 import { withDescriptor } from '../spare-descriptors.js';
 import type { BlockWriter } from './block.js';
 import { BlockIndex } from './block-index.js';
@@ -142,7 +143,7 @@ function openForUse(path: string): number {
     return openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
   } catch (cause) {
     if (cause instanceof Error && 'code' in cause && cause.code === 'EROFS') return openSync(path, constants.O_RDONLY);
-    throw cause;
+    throw cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFrom(dirname(path), cause) : cause;
   }
 }
 

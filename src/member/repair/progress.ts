@@ -1,13 +1,15 @@
 /** The repairs of one process, for its log, its metrics and whoever asks. It also slows down repairs on a bad disk. */
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
-import type { Damage, RepairCause, RepairPhase, RepairStatus } from './status.js';
+import { type Damage, noSpaceFailure, type RepairCause, type RepairPhase, type RepairStatus } from './status.js';
 
 /** A repair counts as a relapse if the member has served for less than this since the last one. */
 const relapseMs = 60_000;
 /** After this many relapses in a row, each repair waits twice as long as the one before. */
 const promptRelapses = 3;
 const delayMsMax = 600_000;
+const spaceAdvice =
+  'make room on the disk, or delete keys and compact through the other members; the repair then goes on; see docs/repair.md';
 
 export interface Clocks {
   nowMs(): number;
@@ -38,7 +40,7 @@ export class RepairProgress {
     const nowMs = this.#clocks.nowMs();
     this.#relapses = this.isActive || nowMs - this.#endedMs < relapseMs ? this.#relapses + 1 : 0;
     this.counts[cause]++;
-    const rest = { detail: '', receivedBytes: 0, endedAtMs: 0, setAside: '' };
+    const rest = { detail: '', failure: '', freeBytes: 0, receivedBytes: 0, endedAtMs: 0, setAside: '' };
     this.status = { cause, path, error, phase: 'waiting', votes, beganAtMs, ...rest };
     this.#log.warn('repairing this member', { cause, path, error });
     if (this.#relapses < promptRelapses) return;
@@ -58,6 +60,18 @@ export class RepairProgress {
     this.#log.info('repair in progress', { phase, detail });
   }
 
+  /** An attempt has failed. Lack of space is logged once, because only an operator can end it. */
+  blocked(failure: string, freeBytes: number): void {
+    if (!this.isActive) return;
+    if (failure === noSpaceFailure && this.status?.failure !== failure)
+      this.#log.warn('the repair lacks disk space', { 'available-bytes': freeBytes, 'what-to-do': spaceAdvice });
+    this.update({ failure, freeBytes: Number.isFinite(freeBytes) ? freeBytes : 0 });
+  }
+
+  unblocked(): void {
+    this.update({ failure: '', freeBytes: 0 });
+  }
+
   update(change: Partial<RepairStatus>): void {
     if (this.status !== undefined) this.status = { ...this.status, ...change };
   }
@@ -67,6 +81,7 @@ export class RepairProgress {
     if (status === undefined || !this.isActive) return;
     const endedAtMs = this.#clocks.wallMs();
     this.#endedMs = this.#clocks.nowMs();
+    this.unblocked();
     this.update({ phase: 'done', detail: 'the member serves again', votes: true, endedAtMs });
     const took = printDuration(Math.max(0, endedAtMs - status.beganAtMs));
     this.#log.info('repaired this member', { cause: status.cause, took, 'damaged-files': status.setAside });

@@ -21,6 +21,7 @@ import type { RepairDirectory } from './directory.js';
 import type { StoredIdentity } from './identity-file.js';
 import { type Plan, planRepair } from './plan.js';
 import { type MemberFiles, type NewLog, snapFolderIn } from './replacement.js';
+import { noSpaceFailure } from './status.js';
 import { askPeer, type PeerState, type RepairReport, repairPath, type Surveyed } from './survey.js';
 
 /** A reason to refuse must last for this many election timeouts. Meanwhile, other damaged members learn of it too. */
@@ -28,12 +29,16 @@ const refusalElections = 5;
 /** The pause before a database is requested again doubles up to this. A peer ignores the request while it is sending. */
 const requestMsMax = 30_000;
 const reminderMs = 30_000;
+/** For the record of the repair, the folders of the damaged files, and an empty log. */
+const replacementBytes = 64 << 10;
 
 export interface RebuildParts {
   readonly directory: RepairDirectory;
   readonly peers: Peers;
   readonly log: Logger;
   readonly electionMs: number;
+  /** The free disk space. By default, there is enough. */
+  freeBytes?(): number;
   /** The files are replaced, and the member can start. With a `refusal`, it cannot be repaired, and none was replaced. */
   done(refusal: string | undefined): void;
 }
@@ -172,6 +177,10 @@ export class Rebuild {
 
   #replace(log: NewLog | undefined, losesEntries: boolean): void {
     const { directory } = this.#parts;
+    directory.makeRoom();
+    const freeBytes = this.#parts.freeBytes?.() ?? Number.POSITIVE_INFINITY;
+    if (freeBytes < replacementBytes) return directory.progress.blocked(noSpaceFailure, freeBytes);
+    directory.progress.unblocked();
     directory.recordMembers(this.#members);
     directory.replace(log, losesEntries);
     directory.progress.advance('loading', 'the damaged files are set aside; starting again');

@@ -18,10 +18,16 @@ export type Damage = {
 export const repairPhases = ['waiting', 'receiving', 'loading', 'catching-up', 'done'] as const;
 export type RepairPhase = (typeof repairPhases)[number];
 
+export const noSpaceFailure = 'no space left on device';
+
 export type RepairStatus = Damage & {
   readonly phase: RepairPhase;
   /** What the member does or waits for, in one sentence. */
   readonly detail: string;
+  /** Why the last attempt has failed, without any path. Empty if it has not. The member tries again. */
+  readonly failure: string;
+  /** The free disk space that this attempt had. 0 without a failure. */
+  readonly freeBytes: number;
   /** False if entries that the member has acknowledged may be missing. It then takes no part in elections. */
   readonly votes: boolean;
   /** How much of a peer's database has arrived. */
@@ -61,6 +67,8 @@ export function repairOf(answer: unknown): RepairStatus | undefined {
     ...damage,
     phase,
     detail: textOf(json, 'detail'),
+    failure: textOf(json, 'failure'),
+    freeBytes: countOf(json, 'freeBytes'),
     votes: fieldOf(json, 'votes') === true,
     receivedBytes: countOf(json, 'receivedBytes'),
     beganAtMs: countOf(json, 'beganAtMs'),

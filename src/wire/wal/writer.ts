@@ -12,7 +12,8 @@
  *
  * - A batch is reported once, in order, when all its bytes and all bytes before it are durable.
  * - A batch that need not be durable is reported once the bytes before it are.
- * - A failure is final. It is reported once, and nothing is reported or written after it.
+ * - A failure is final. It is reported once, and nothing is reported or written after it. A missing folder (`ENOENT`)
+ *   is as final, but the writer can still be closed, and a write that was in flight may still report its own failure.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -34,7 +35,7 @@ export interface WriterOptions {
    * `append`.
    */
   readonly persisted: (batches: number) => void;
-  /** The disk failed. What reached it is unknown, so the process must end. */
+  /** The disk failed. What reached it is unknown, so the process must end, unless only a name was missing. */
   readonly failed: (failure: DiskFailure) => void;
   /** Tests use smaller segments. */
   readonly segmentBytes?: number;
@@ -82,6 +83,12 @@ export class WalWriter {
 
   // Writing: what the disk is doing.
   #file: DiskFile;
+  /** The segment before `#file`, until that has its name. */
+  #previous: DiskFile | undefined;
+  /** A write or a truncation is in flight, so no file may be closed. */
+  #isFileBusy = false;
+  /** The failure is that a folder or a file is gone. */
+  #isMissing = false;
   #writing: Region | undefined;
   #segments: Segment[];
   #neededSequence = 0;
@@ -200,9 +207,9 @@ export class WalWriter {
   /** Writes what is left. Nothing may be appended afterwards. */
   close(closed: () => void): void {
     check(this.#state === 'open' || this.#state === 'failed', 'a log is closed once');
-    if (this.#state === 'failed') return;
-    this.#state = 'closing';
     this.#closed = closed;
+    if (this.#state === 'failed') return this.#abandon();
+    this.#state = 'closing';
     this.#filling.mustSync = this.#filling.writer.at > 0;
     this.#pump();
   }
@@ -285,13 +292,15 @@ export class WalWriter {
   #write(region: Region): void {
     const { writer, offset } = region;
     check(offset === this.#writtenTo, 'each write starts where the previous one ended');
+    this.#isFileBusy = true;
     this.#file.write(writer.bytes, writer.at, offset, this.#written);
   }
 
   #onWritten(failure: DiskFailure | undefined): void {
     const region = this.#writing;
+    this.#isFileBusy = false;
     if (failure !== undefined) this.#fail(failure);
-    if (this.#state === 'failed' || region === undefined) return;
+    if (this.#state === 'failed' || region === undefined) return this.#abandon();
     this.#writing = undefined;
     if (this.#barrier === region) this.#barrier = undefined;
     const { batches, writer } = region;
@@ -310,10 +319,12 @@ export class WalWriter {
    */
   #cut(region: Region, segment: Segment): void {
     const old = this.#file;
+    this.#previous = old;
     const path = `${this.#directory}/${segment.name}`;
     const { writer } = region;
     const named = this.#unlessFailed(() => {
       old.close();
+      this.#previous = undefined;
       this.#segments.push(segment);
       this.#onWritten(undefined);
     });
@@ -322,25 +333,42 @@ export class WalWriter {
         this.#file = file;
         const renamed = this.#unlessFailed(() => this.#disk.syncDirectory(this.#directory, named));
         const written = this.#unlessFailed(() => this.#disk.rename(file.path, path, renamed));
+        this.#isFileBusy = true;
         file.write(writer.bytes, writer.at, 0, written);
       }),
     );
+    this.#isFileBusy = true;
     if (old.sizeBytes > this.#writtenTo) old.truncate(this.#writtenTo, begin);
     else begin(undefined);
   }
 
   #unlessFailed(next: () => void): Done {
     return (failure) => {
-      if (this.#state === 'failed') return;
+      this.#isFileBusy = false;
       if (failure !== undefined) this.#fail(failure);
+      if (this.#state === 'failed') this.#abandon();
       else next();
     };
   }
 
   #fail(failure: DiskFailure): void {
-    if (this.#state === 'failed') return;
+    const isMissing = failure.code === 'ENOENT';
+    if (this.#state === 'failed' && (isMissing || !this.#isMissing)) return;
     this.#state = 'failed';
+    this.#isMissing = isMissing;
     this.#options.failed(failure);
+    this.#abandon();
+  }
+
+  /** Ends a `close` of a log whose folder is gone. What was not written yet is dropped; it was never reported. */
+  #abandon(): void {
+    const closed = this.#closed;
+    if (!this.#isMissing || this.#isFileBusy || closed === undefined) return;
+    this.#closed = undefined;
+    if (this.#previous !== this.#file) this.#previous?.close();
+    this.#file.close();
+    this.#supply.close();
+    closed();
   }
 
   #hasFailed(): boolean {

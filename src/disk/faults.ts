@@ -1,0 +1,86 @@
+/**
+ * Decides what follows when a running member cannot write its files: a repair if they are damaged or missing, and the
+ * end of the process if the disk has failed.
+ *
+ * Rule: only an error that no failed write or sync can cause begins a repair.
+ */
+import { existsSync } from 'node:fs';
+import type { Logger } from '../base/logger.js';
+import { Unservable } from '../base/unservable.js';
+import { damageAdvice } from '../wire/wal/open.js';
+import { DamagedFile, isBadPage, missingFrom } from './damage.js';
+import { formatFileOf } from './data-format.js';
+import { valuesFolderOf } from './member-folders.js';
+import { codeOf } from './platform.js';
+import { catalogIn } from './values/catalog-entries.js';
+import { diskFailedExitCode } from './wal.js';
+
+/** As for damage that is refused at the start. */
+const damagedExitCode = 1;
+const failedAdvice = 'check the disk, then start this member again; see docs/recovery.md';
+const deletedAdvice =
+  'the data directory was deleted or moved; put it back, or replace this member: see docs/replacing.md';
+
+export interface DamageHandler {
+  /** Begins a repair, which closes the storage. Returns false if there is none. */
+  repairs(damage: DamagedFile): boolean;
+  /** What the operator should do if the process ends instead. */
+  advice(): string;
+}
+
+export interface Fault {
+  /** The line for the log if the disk has failed. */
+  readonly message: string;
+  /** The folder that was written to. */
+  readonly path: string;
+  readonly cause: unknown;
+  /** False if the files cannot be closed any more. By default, they can. */
+  readonly canClose?: boolean;
+}
+
+export class StorageFaults {
+  handler: DamageHandler | undefined;
+  readonly #dataDir: string;
+  readonly #log: Logger;
+  readonly #exit: (code: number) => void;
+
+  constructor(dataDir: string, log: Logger, exit: (code: number) => void = (code) => process.exit(code)) {
+    this.#dataDir = dataDir;
+    this.#log = log;
+    this.#exit = exit;
+  }
+
+  /** For work that may fail. Returns true if the cause is damage, and a repair has begun. */
+  repairs(path: string, cause: unknown): boolean {
+    const damage = this.#damageOf(path, cause);
+    return damage !== undefined && !this.#isDeleted && this.handler?.repairs(damage) === true;
+  }
+
+  /** For work that must not fail. Begins a repair, or ends the process. */
+  failed({ message, path, cause, canClose = true }: Fault): void {
+    if (canClose && this.repairs(path, cause)) return;
+    const damage = this.#damageOf(path, cause);
+    if (damage === undefined) {
+      const error = cause instanceof Error ? cause.message : String(cause);
+      const advice = cause instanceof Unservable ? cause.whatToDo : failedAdvice;
+      this.#log.error(message, { path, error, 'what-to-do': advice });
+      return this.#exit(diskFailedExitCode);
+    }
+    const advice = this.#isDeleted ? deletedAdvice : (this.handler?.advice() ?? damageAdvice);
+    const fields = { path: damage.path, error: damage.what, 'what-to-do': advice };
+    // In a transaction that has failed, LMDB may report a failed write like a bad page.
+    this.#log.error(canClose ? 'a file of the data directory is damaged; stopping' : message, fields);
+    this.#exit(canClose ? damagedExitCode : diskFailedExitCode);
+  }
+
+  /** The lock and the record of the vote went with the directory, so this process must not go on. */
+  get #isDeleted(): boolean {
+    return !existsSync(formatFileOf(this.#dataDir));
+  }
+
+  #damageOf(path: string, cause: unknown): DamagedFile | undefined {
+    if (cause instanceof DamagedFile) return cause;
+    if (isBadPage(cause)) return new DamagedFile(catalogIn(valuesFolderOf(this.#dataDir)), cause.message, { cause });
+    return cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFrom(path, cause) : undefined;
+  }
+}

@@ -84,17 +84,19 @@ async function writingDuring(member, act) {
 test(`a member with ${keys} keys of ${valueBytes} bytes is repaired while the others serve`, async (t) => {
   // The log must not reach back to the first entry, whatever the number of keys.
   const cluster = await startCluster(t, { flags: ['--snapshot-count=200', '--snapshot-catchup-entries=200'] });
+  const beganMs = performance.now();
   await fill(await cluster.leader());
+  console.log(`wrote the keys in ${((performance.now() - beganMs) / 1000).toFixed(1)} s`);
   const leader = await cluster.leader();
   const victim = cluster.members.find((member) => member !== leader);
   ok(victim !== undefined);
   await victim.stop('SIGKILL');
   const restart = () => writingDuring(leader, () => cluster.start(victim).ready());
-  t.diagnostic(`start without damage: ${await restart()}; peak memory ${peakMegabytes(victim)} MB`);
+  console.log(`start without damage: ${await restart()}; peak memory ${peakMegabytes(victim)} MB`);
   for (const folder of ['snap/values', 'wal']) {
     await victim.stop('SIGKILL');
     damageNewest(join(victim.dataDir, 'member', folder));
-    t.diagnostic(`repair of ${folder}: ${await restart()}; peak memory ${peakMegabytes(victim)} MB`);
+    console.log(`repair of ${folder}: ${await restart()}; peak memory ${peakMegabytes(victim)} MB`);
     equal(await victim.metric('quorate_repairs_total'), 1);
     const { revision } = (await call(victim.url, 'range', { key: btoa('probe') })).header;
     /** @type {Record<string, unknown>[]} */

@@ -121,7 +121,11 @@ export const suites = [
   },
   {
     name: 'repair',
-    args: [...nodeTest('tests/chaos/repair.test.js'), 'tests/chaos/repair-embedded.test.js'],
+    args: [
+      ...nodeTest('tests/chaos/repair.test.js'),
+      'tests/chaos/repair-embedded.test.js',
+      'tests/chaos/repair-running.test.js',
+    ],
     needs: ['go'],
     proves: 'damaged members repair themselves under load, also among Go members, or refuse by name',
   },

@@ -158,7 +158,7 @@ function resourceChecks({ members, now }: ClusterState, fails: Fails): readonly 
       name: t('Free disk'),
       value: size(Math.min(...freeBytes)),
       limit: '',
-      isBad: fails('diskLow', 'diskFull'),
+      isBad: fails('diskLow', 'diskFull', 'diskWasFull', 'repairNoSpace'),
       about: t('A member needs room for a second copy of its database. On a full disk, writes are refused.'),
       command: 'df -h',
     },

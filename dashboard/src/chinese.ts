@@ -564,6 +564,20 @@ export const chinese = {
   'Your certificate in {flag} expires in {leftSeconds}.': '您在 {flag} 中的证书将在 {leftSeconds}后过期。',
   'Delete other files on that disk, or enlarge it. Do not delete files in the data directory.':
     '删除该磁盘上的其他文件，或扩容磁盘。不要删除数据目录中的文件。',
+  'The folder member/damaged is an exception: you may delete it. It holds {setAsideBytes} that a repair has set aside.':
+    '目录 member/damaged 是例外，可以删除。其中是修复时移出的文件，共 {setAsideBytes}。',
+  'Or shrink the database, which takes {dataBytes}. Delete keys that you can spare:':
+    '或者缩小数据库，它占用 {dataBytes}。删除不再需要的键：',
+  'Look here again, because that raises the revision. Then drop old revisions:':
+    '删除会提高修订版本号，请重新查看此处，然后丢弃旧的修订版本：',
+  'Give their space back:': '释放它们占用的空间：',
+  '{name} has raised the alarm for a full disk.': '{name} 因磁盘已满触发了告警。',
+  'The cluster refuses writes, although the database is below its quota.': '数据库未达到配额，但集群拒绝写入。',
+  'Make sure that its disk has room.': '请确保其磁盘有可用空间。',
+  '{name} lacks the disk space to repair its data.': '{name} 的磁盘空间不足，无法修复数据。',
+  'It needs about {neededBytes}, and {freeBytes} are free. It goes on by itself when there is room.':
+    '约需 {neededBytes}，剩余 {freeBytes}。有空间后，修复会自动继续。',
+  'Do not stop another member meanwhile.': '在此期间，不要停止其他成员。',
   'The disk of {name} is full.': '{name} 的磁盘已满。',
   '{freeBytes} of {diskBytes} are free. The cluster refuses writes.':
     '共 {diskBytes}，剩余 {freeBytes}。集群拒绝写入。',

@@ -19,8 +19,8 @@ import type { Facts, Note, Verdict } from './troubles/trouble';
 
 /** All others come after these. */
 const byCost: readonly Finding['kind'][] = [
-  ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'noSpace'] as const),
-  ...(['certificateExpired', 'silent', 'neverStarted'] as const),
+  ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'diskWasFull', 'noSpace'] as const),
+  ...(['certificateExpired', 'repairNoSpace', 'silent', 'neverStarted'] as const),
   ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged'] as const),
   ...([
     'slowDisk',

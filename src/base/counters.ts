@@ -87,6 +87,7 @@ export class DiskCounters {
   volumeBytes = 0;
   availableBytes = 0;
   reservedBytes = 0;
+  setAsideBytes = 0;
   scrubbedBytes = 0;
   damagedFiles = 0;
   /** Unix time in seconds, 0 for never. */

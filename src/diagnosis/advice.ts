@@ -10,16 +10,42 @@ export interface Advice<Text extends string = string> {
   readonly title: Text;
   /** What it means for clients. */
   readonly text?: Text;
-  readonly steps: readonly { readonly text?: Text; readonly command?: string }[];
+  /** A step with `needs` is left out if the value of that name is 0. */
+  readonly steps: readonly { readonly text?: Text; readonly command?: string; readonly needs?: string }[];
 }
+
+export const stepsOf = <Text extends string>({ steps }: Advice<Text>, values: Values): Advice<Text>['steps'] =>
+  steps.filter(({ needs }) => needs === undefined || values[needs] !== 0);
 
 const replacingCertificate = [
   { text: 'Issue a new one, and replace the file. Quorate reads it again without a restart.' },
 ] as const;
 const replacingOwn = [{ text: 'Get a new one, and name it with {flag}.' }] as const;
-const freeingDisk = [
-  { text: 'Delete other files on that disk, or enlarge it. Do not delete files in the data directory.' },
+const otherFiles = {
+  text: 'Delete other files on that disk, or enlarge it. Do not delete files in the data directory.',
+} as const;
+const shrinkingData = [
+  {
+    needs: 'dataBytes',
+    text: 'Or shrink the database, which takes {dataBytes}. Delete keys that you can spare:',
+    command: 'quoratectl del --prefix PREFIX',
+  },
+  {
+    needs: 'dataBytes',
+    text: 'Look here again, because that raises the revision. Then drop old revisions:',
+    command: 'quoratectl compaction --physical {revision}',
+  },
+  { needs: 'dataBytes', text: 'Give their space back:', command: 'quoratectl defrag --cluster' },
 ] as const;
+const freeingDisk = [
+  otherFiles,
+  {
+    needs: 'setAsideBytes',
+    text: 'The folder member/damaged is an exception: you may delete it. It holds {setAsideBytes} that a repair has set aside.',
+  },
+  ...shrinkingData,
+] as const;
+const disarming = { text: 'Then take writes again:', command: 'quoratectl alarm disarm' } as const;
 
 const repairing = {
   title: '{name} is repairing its data.',
@@ -42,12 +68,22 @@ export const advice = {
   diskFull: {
     title: 'The disk of {name} is full.',
     text: '{freeBytes} of {diskBytes} are free. The cluster refuses writes.',
-    steps: [...freeingDisk, { text: 'Then take writes again:', command: 'quoratectl alarm disarm' }],
+    steps: [...freeingDisk, disarming],
+  },
+  diskWasFull: {
+    title: '{name} has raised the alarm for a full disk.',
+    text: 'The cluster refuses writes, although the database is below its quota.',
+    steps: [{ text: 'Make sure that its disk has room.' }, disarming],
   },
   diskLow: {
     title: 'The disk of {name} is nearly full.',
     text: '{freeBytes} of {diskBytes} are free. When it is full, the cluster refuses writes.',
     steps: freeingDisk,
+  },
+  repairNoSpace: {
+    title: '{name} lacks the disk space to repair its data.',
+    text: 'It needs about {neededBytes}, and {freeBytes} are free. It goes on by itself when there is room.',
+    steps: [otherFiles, ...shrinkingData, { text: 'Do not stop another member meanwhile.' }],
   },
   repairWaiting: { ...repairing, text: 'It waits until another member can give it a copy.' },
   repairReceiving: { ...repairing, text: 'It has received {receivedBytes} of about {totalBytes} from another member.' },

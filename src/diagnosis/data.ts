@@ -1,8 +1,8 @@
 /** Rules about whether the data is right: members that differ, damaged files, and repairs. */
-import { type Finding, risky } from './finding.js';
+import { broken, type Finding, risky } from './finding.js';
 import { majorityOf } from './groups.js';
 import { repairAdvice } from './repair.js';
-import type { ClusterState, MemberState, Members } from './state.js';
+import { type ClusterState, type MemberState, type Members, revisionOf } from './state.js';
 
 export function dataFindings({ members, data }: ClusterState): Finding[] {
   if (data === undefined) return [];
@@ -33,8 +33,19 @@ export function integrityFindings({ members, alarms }: ClusterState): Finding[] 
 function damageFindings(member: MemberState, members: Members): Finding[] {
   const { name, answers, repair, behindEntries = 0, vitals: { damagedFiles = 0 } = {} } = member;
   if (repair === undefined) return damagedFiles > 0 ? [risky('damaged', { name, n: damagedFiles })] : [];
-  const { phase, detail, receivedBytes } = repair;
+  const { phase, detail, receivedBytes, shortage } = repair;
   const totalBytes = Math.max(receivedBytes, ...members.map(({ database }) => database?.inUseBytes ?? 0));
+  // The member needs room for the database that it receives, and for the values that it makes from that.
+  if (shortage !== undefined)
+    return [
+      broken('repairNoSpace', {
+        name,
+        ...shortage,
+        neededBytes: 2 * totalBytes,
+        dataBytes: totalBytes,
+        revision: String(revisionOf(members)),
+      }),
+    ];
   const values = { name, detail, receivedBytes, totalBytes, n: behindEntries };
   return [{ kind: repairAdvice[phase], level: answers ? 'risky' : 'broken', values }];
 }

@@ -1,7 +1,8 @@
 // Proves: each rule is silent below its threshold and without its figures, and reports from the threshold on.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { advice, filled } from './advice.js';
+import { noSpaceFailure } from '../member/repair/status.js';
+import { advice, filled, stepsOf } from './advice.js';
 import { diagnose } from './diagnose.js';
 import { isAdvised } from './finding.js';
 import { repairIn } from './repair.js';
@@ -90,6 +91,40 @@ test('the alarm NOSPACE is blamed on the disk if the database is far from its qu
   const alarmed = (sizeBytes: number) =>
     kinds([{ database: database(sizeBytes), vitals: disk(0, GiB) }], { alarms: [{ member: '1', alarm: 'NOSPACE' }] });
   deepEqual([alarmed(1e6), alarmed(1e9)], ['diskFull', 'noSpace,diskLow']);
+});
+
+/** The steps of the findings in a cluster whose first member has raised NOSPACE. */
+function stepsWhenFull(first: Partial<MemberState>): string {
+  const others = [2, 3].map((id) => member(id, { revision: 12_345, database: database(3e7) }));
+  return diagnose({ now, alarms: [{ member: '1', alarm: 'NOSPACE' }], members: [member(1, first), ...others] })
+    .filter(isAdvised)
+    .map(({ kind, values }) => filled(JSON.stringify(stepsOf<string>(advice[kind], values)), values))
+    .join();
+}
+
+test('a full disk names the database and the damaged files if they take much of it', () => {
+  const named = (sizeBytes: number, setAsideBytes: number, change: Partial<MemberState> = {}) => {
+    const steps = stepsWhenFull({
+      database: database(sizeBytes),
+      vitals: { ...disk(0, 1e8), setAsideBytes },
+      ...change,
+    });
+    return [steps.includes('compaction --physical 12345'), steps.includes('member/damaged')];
+  };
+  deepEqual(named(1e7 - 1, 1e7 - 1), [false, false]);
+  deepEqual(named(1e7, 0), [true, false]);
+  deepEqual(named(0, 1e7), [false, true]);
+  deepEqual(named(0, 1e7, { repair: { phase: 'catching-up', detail: '', receivedBytes: 0 } }), [false, false]);
+});
+
+test('a repair that lacks space is blamed on the disk, and so is its alarm', () => {
+  const repair = repairIn({ repair: { phase: 'receiving', failure: noSpaceFailure, freeBytes: 5 } });
+  const found = (sizeBytes: number) =>
+    kinds([{ answers: false, repair }, { database: database(sizeBytes) }], {
+      alarms: [{ member: '1', alarm: 'NOSPACE' }],
+    });
+  deepEqual([found(3e7), found(1e9)], ['noSpare,repairNoSpace,diskWasFull', 'noSpare,repairNoSpace,noSpace']);
+  equal(stepsWhenFull({ answers: false, repair }).includes('compaction --physical 12345'), true);
 });
 
 test('a member under repair is reported as that alone', () => {

@@ -13,17 +13,24 @@ export type RepairProgress = {
   /** What it does or waits for, in its own words. */
   readonly detail: string;
   readonly receivedBytes: number;
+  /** Set if its last attempt has failed for lack of disk space. */
+  readonly shortage?: { readonly freeBytes: number };
 };
 
 /** Takes the parsed answer. Undefined unless a repair is under way. */
 export function repairIn(answer: unknown): RepairProgress | undefined {
   const fieldOf = (json: unknown, name: string): unknown =>
     typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;
-  const [phase, detail, received] = ['phase', 'detail', 'receivedBytes'].map((name) =>
-    fieldOf(fieldOf(answer, 'repair'), name),
+  const [phase, detail, received, failure, free] = ['phase', 'detail', 'receivedBytes', 'failure', 'freeBytes'].map(
+    (name) => fieldOf(fieldOf(answer, 'repair'), name),
   );
   if (!isPhase(phase)) return undefined;
-  return { phase, detail: typeof detail === 'string' ? detail : '', receivedBytes: Number(received) || 0 };
+  return {
+    phase,
+    detail: typeof detail === 'string' ? detail : '',
+    receivedBytes: Number(received) || 0,
+    ...(failure === 'no space left on device' && { shortage: { freeBytes: Number(free) || 0 } }),
+  };
 }
 
 const isPhase = (phase: unknown): phase is RepairProgress['phase'] =>

@@ -1,18 +1,20 @@
 /** Rules about space: the quota, the disk, and old revisions that nobody drops. */
 import { shellWord } from '../base/shell-word.js';
 import { broken, type Finding, risky } from './finding.js';
-import type { ClusterState, Database, MemberState, Members } from './state.js';
+import { type ClusterState, type Database, type MemberState, type Members, revisionOf } from './state.js';
 import { thresholds } from './thresholds.js';
 
 export function spaceFindings(cluster: ClusterState): Finding[] {
   const { members, alarms } = cluster;
-  const revision = Math.max(0, ...members.map((member) => member.revision ?? 0));
+  const revision = revisionOf(members);
   const full = alarms.filter(({ alarm }) => alarm === 'NOSPACE').map(({ member }) => member);
   const quota = full.length > 0 ? full.map((id) => alarmFinding(id, members, revision)) : growth(members, revision);
   const isToldFull = (member: MemberState) => full.includes(member.id) && isDiskToBlame(member);
   return [
     ...quota,
-    ...members.filter((each) => isDiskLow(each) && !isToldFull(each)).map((each) => risky('diskLow', diskValues(each))),
+    ...members
+      .filter((each) => isDiskLow(each) && !isToldFull(each))
+      .map((each) => risky('diskLow', diskValues(each, revision))),
     ...members.flatMap(unusedSpace),
     ...missingCompaction(cluster, revision),
   ];
@@ -28,7 +30,14 @@ const isDiskToBlame = (member: MemberState): boolean =>
 
 function alarmFinding(id: string, members: Members, revision: number): Finding {
   const member = members.find((each) => each.id === id);
-  if (member !== undefined && isDiskToBlame(member)) return broken('diskFull', diskValues(member));
+  if (member !== undefined && isDiskToBlame(member)) return broken('diskFull', diskValues(member, revision));
+  // A member that does not answer tells no figures, but the database of the others has about the same size.
+  const shares = members.flatMap(({ database }) => (database?.quotaBytes ? quotaShareOf(database) : []));
+  if (member?.answers === false && shares.length > 0 && Math.max(...shares) < thresholds.quotaShare)
+    return broken('diskWasFull', {
+      name: member.name,
+      dataBytes: Math.max(...members.map(({ database }) => database?.sizeBytes ?? 0)),
+    });
   const isLiveData = members.some(
     ({ database }) =>
       database && quotaShareOf({ ...database, sizeBytes: database.inUseBytes }) >= thresholds.quotaShare,
@@ -67,11 +76,20 @@ export function isDiskLow({ vitals = {}, database }: Pick<MemberState, 'vitals' 
   return freeBytes < Math.max(wantedBytes, database?.sizeBytes ?? 0);
 }
 
-const diskValues = ({ name, vitals }: MemberState) => ({
-  name,
-  freeBytes: vitals?.diskAvailableBytes ?? 0,
-  diskBytes: vitals?.diskSizeBytes ?? 0,
-});
+function diskValues({ name, vitals = {}, database, repair }: MemberState, revision: number) {
+  const { diskAvailableBytes: freeBytes = 0, diskSizeBytes: diskBytes = 0 } = vitals;
+  const ifLarge = (bytes = 0) => (bytes >= thresholds.diskUserShare * diskBytes ? bytes : 0);
+  // Until a repair is done, the files that it has set aside may be the last copy.
+  const setAsideBytes = repair === undefined ? ifLarge(vitals.setAsideBytes) : 0;
+  return {
+    name,
+    freeBytes,
+    diskBytes,
+    setAsideBytes,
+    dataBytes: ifLarge(database?.sizeBytes),
+    revision: String(revision),
+  };
+}
 
 function unusedSpace({ name, endpoint, database }: MemberState): Finding[] {
   const { sizeBytes = 0, inUseBytes = 0 } = database ?? {};

@@ -71,4 +71,5 @@ export interface ComparedData {
 
 export const namesOf = (members: readonly Pick<MemberState, 'name'>[]): string =>
   members.map(({ name }) => name).join(', ');
+export const revisionOf = (members: Members): number => Math.max(0, ...members.map(({ revision = 0 }) => revision));
 export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;

@@ -30,6 +30,8 @@ export const thresholds = {
   /** Free disk space is low if it is below both, because a tenth of a large disk is plenty. */
   diskFreeShare: 0.1,
   diskFreeBytes: 5 * 2 ** 30,
+  /** The database and the files that a repair has set aside are named from this share of a disk that is short. */
+  diskUserShare: 0.1,
   memoryShare: 0.9,
   heapShare: 0.85,
   descriptorShare: 0.7,

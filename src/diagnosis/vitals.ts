@@ -18,6 +18,7 @@ export const vitalMetrics = {
   maxFds: 'process_max_fds',
   diskAvailableBytes: 'quorate_disk_available_bytes',
   diskSizeBytes: 'quorate_disk_size_bytes',
+  setAsideBytes: 'quorate_disk_set_aside_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
   keys: 'etcd_debugging_mvcc_keys_total',
   compactRevision: 'etcd_debugging_mvcc_compact_revision',

@@ -1,5 +1,13 @@
 /** The findings whose words the page shares with `quoratectl`. */
-import { type Advice, type AdviceKind, advice, filled, shownValues, type Values } from '../../../src/diagnosis/advice';
+import {
+  type Advice,
+  type AdviceKind,
+  advice,
+  filled,
+  shownValues,
+  stepsOf,
+  type Values,
+} from '../../../src/diagnosis/advice';
 import type { Advised } from '../../../src/diagnosis/finding';
 import { duration, size } from '../figures';
 import { type Text, t } from '../texts';
@@ -8,12 +16,13 @@ import type { Note, Verdict } from './trouble';
 const shown = ({ values }: Advised): Values => shownValues(values, { size, duration });
 
 export function noteOf(finding: Advised): Note {
-  const { title, text, steps }: Advice<Text> = advice[finding.kind];
+  const words: Advice<Text> = advice[finding.kind];
+  const { title, text } = words;
   const values = shown(finding);
   return {
     title: t(title, values),
     text: text === undefined ? '' : t(text, values),
-    steps: steps.map((step) => ({
+    steps: stepsOf(words, finding.values).map((step) => ({
       text: step.text === undefined ? '' : t(step.text, values),
       ...(step.command !== undefined && { command: filled(step.command, values) }),
     })),
@@ -37,6 +46,7 @@ const repair = { short: '{name}: repair', todo: 'Let {name} finish its repair' }
 /** Those that are urgent enough to be the verdict. */
 const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   diskFull: { short: 'disk full', ...freeDisk },
+  diskWasFull: { short: 'disk full', todo: freeDisk.todo, one: ['Database', 'dataBytes'] },
   diskLow: { short: 'disk nearly full', ...freeDisk },
   certificateExpired: {
     short: 'certificate expired',
@@ -48,6 +58,7 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
     todo: 'Replace the certificate',
     one: ['Valid for', 'leftSeconds'],
   },
+  repairNoSpace: { short: 'disk full', todo: freeDisk.todo, one: ['Free disk', 'freeBytes'] },
   repairWaiting: { ...repair, one: ['Received', 'receivedBytes'] },
   repairReceiving: { ...repair, one: ['Received', 'receivedBytes', 'of about {totalBytes}'] },
   repairLoading: { ...repair, one: ['Received', 'receivedBytes'] },

@@ -8,6 +8,7 @@ import type { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import type { Fields, Logger } from '../../base/logger.js';
 import type { LogShedding } from './log-shedding.js';
+import { setAsideBytesIn } from './set-aside.js';
 import { mebibyte, reserveBytesMin, Volume, type VolumeOptions } from './volume.js';
 
 /** The reserve in a `--wal-dir`. A Go etcd ignores names with this end. */
@@ -60,6 +61,8 @@ export class MemberSpace implements DiskSpace {
   #admittedBytes = 0;
   #writtenBytes = 0;
   #valuesBytes = 0;
+  /** Only a repair adds to it, and that starts the member again. */
+  #setAsideBytes = 0;
 
   /** Writes nothing before `start`, but what is left of the reserves can be used. */
   constructor(options: MemberSpaceOptions) {
@@ -88,6 +91,7 @@ export class MemberSpace implements DiskSpace {
   start(users: SpaceUsers): void {
     this.#users = users;
     this.#startedMs = this.#inspectedMs = performance.now();
+    this.#setAsideBytes = setAsideBytesIn(this.data.path);
     this.#tick();
   }
 
@@ -135,12 +139,16 @@ export class MemberSpace implements DiskSpace {
     if (nowMs - this.#inspectedMs >= inspectMs) {
       this.#inspectedMs = nowMs;
       for (const volume of this.#volumes) volume.inspect();
+      if (this.#setAsideBytes > 0) this.#setAsideBytes = setAsideBytesIn(this.data.path);
     }
     this.#measure(0);
     if (nowMs - this.#forgottenMs >= promiseMs) {
       this.#forgottenMs = nowMs;
       this.#promisedBytes = Math.min(this.#promisedBytes, this.#admittedBytes);
       this.#admittedBytes = 0;
+      // An operator who makes room wants to see the effect.
+      if (this.#setAsideBytes > 0 && this.data.availableBytes < roomyBytes)
+        this.#setAsideBytes = setAsideBytesIn(this.data.path);
     }
     let isBusy = this.shortage !== undefined;
     for (const volume of this.#volumes) {
@@ -179,6 +187,7 @@ export class MemberSpace implements DiskSpace {
     counters.volumeBytes = isKnown ? fullest.sizeBytes : 0;
     counters.availableBytes = isKnown ? fullest.availableBytes : 0;
     counters.reservedBytes = fullest.reservedBytes;
+    counters.setAsideBytes = fullest === this.data ? this.#setAsideBytes : 0;
   }
 }
 

@@ -38,7 +38,9 @@ export async function whyUnanswered(session: Session, timeoutMs: number): Promis
 async function repairText(session: Session, endpoint: string, timeoutMs: number): Promise<readonly string[]> {
   const repair = await repairAt(session, endpoint, timeoutMs);
   if (repair === undefined) return [];
-  const state = visibleText(`${repair.phase}: ${repair.detail}`);
+  const state = visibleText(
+    `${repair.phase}: ${repair.shortage === undefined ? repair.detail : 'its disk lacks space for that'}`,
+  );
   return [
     `the member at ${endpoint} is repairing its data (${state}). Name another with --endpoints to see the cluster`,
   ];

@@ -2,7 +2,7 @@
 
 import { printBytes } from '../../../base/go-text.js';
 import { shellWord } from '../../../base/shell-word.js';
-import { type Advice, advice, durationParts, filled, shownValues } from '../../../diagnosis/advice.js';
+import { type Advice, advice, durationParts, filled, shownValues, stepsOf } from '../../../diagnosis/advice.js';
 import type { BackupAges } from '../../../diagnosis/backups.js';
 import {
   type Advised,
@@ -36,10 +36,10 @@ export function backupLine({ backupSeconds, verifiedSeconds }: BackupAges): stri
 }
 
 function adviceLines({ kind, values }: Advised): Lines {
-  const { title, text, steps }: Advice = advice[kind];
+  const { title, text }: Advice = advice[kind];
   const shown = shownValues(values, { size: printBytes, duration });
   const line = (...parts: (string | undefined)[]) => filled(parts.filter(Boolean).join(' '), shown).trimEnd();
-  return [line(title, text), ...steps.map((step) => line(step.text, step.command))];
+  return [line(title, text), ...stepsOf<string>(advice[kind], values).map((step) => line(step.text, step.command))];
 }
 
 const partlyRestored = 'This happens when only some members are restored from a backup.';

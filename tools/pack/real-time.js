@@ -16,5 +16,6 @@ export const { clearImmediate, clearInterval, clearTimeout, setImmediate, setInt
 export const performance = {
   now: shared.now.bind(shared),
   timeOrigin: shared.timeOrigin,
+  nodeTiming: shared.nodeTiming,
   eventLoopUtilization: shared.eventLoopUtilization?.bind(shared),
 };

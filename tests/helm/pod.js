@@ -63,7 +63,8 @@ export class Pod {
   /** Updates the files of Secrets, as a kubelet does from time to time. */
   async updateVolumes() {
     for (const volume of this.object.spec.volumes)
-      if (!volume.persistentVolumeClaim) await this.#settings.write(volume, join(this.#dirs.own, volume.name));
+      if (volume.emptyDir) mkdirSync(join(this.#dirs.own, volume.name), { recursive: true });
+      else if (!volume.persistentVolumeClaim) await this.#settings.write(volume, join(this.#dirs.own, volume.name));
   }
 
   /** @param {readonly string[]} command */
@@ -76,11 +77,11 @@ export class Pod {
     await this.updateVolumes();
     const mounts = [{ from: join(this.#dirs.node, 'etc'), to: '/etc', isWritable: false }];
     for (const { name, mountPath } of this.#container.volumeMounts) {
-      const claim = this.object.spec.volumes.find(
+      const { persistentVolumeClaim: claim, emptyDir } = this.object.spec.volumes.find(
         (/** @type {Json} */ each) => each.name === name,
-      ).persistentVolumeClaim;
+      );
       const from = claim ? await this.#volumeOf(claim.claimName) : join(this.#dirs.own, name);
-      mounts.push({ from, to: mountPath, isWritable: claim !== undefined });
+      mounts.push({ from, to: mountPath, isWritable: (claim ?? emptyDir) !== undefined });
     }
     return mounts;
   }

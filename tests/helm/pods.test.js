@@ -2,6 +2,7 @@
 // Proves: a real API server accepts the chart and the manifests. The pods that the real controllers create form a
 // cluster, and lose no write in a rolling restart, while scaling, or with a wiped volume. No kubelet runs them.
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -120,7 +121,7 @@ test('the manifests can be applied over those of the last release', async (t) =>
   t.diagnostic(`${await checkWrites()} writes`);
 });
 
-test('a release with TLS and users', async (t) => {
+test('a release with TLS, users and backups', async (t) => {
   const { helm, kubectl, putSecret } = await plane.createNamespace('shop');
   const node = new Node(t, plane, { namespace: 'shop', service: 'db-quorate' });
   const certificates = new Certificates(tempDir(t));
@@ -145,7 +146,17 @@ test('a release with TLS and users', async (t) => {
     roles: [{ name: 'app', permissions: [{ access: 'readwrite', prefix: '/app/' }] }],
     users: [{ name: 'app', roles: ['app'], passwordSecret: { name: 'app-login' } }],
   };
-  writeFileSync(values, JSON.stringify({ tls: { enabled: true, peerCommonName: spec.commonName }, auth }));
+  await putSecret('backup-key', { key: `${randomBytes(32).toString('hex')}\n` });
+  await plane.call('POST', '/api/v1/namespaces/shop/persistentvolumeclaims', {
+    metadata: { name: 'backups' },
+    spec: { accessModes: ['ReadWriteMany'], resources: { requests: { storage: '1Gi' } } },
+  });
+  const backups = {
+    backup: { to: '/backups/db', encryptionKeySecret: { name: 'backup-key' } },
+    extraVolumes: [{ name: 'backups', persistentVolumeClaim: { claimName: 'backups' } }],
+    extraVolumeMounts: [{ name: 'backups', mountPath: '/backups' }],
+  };
+  writeFileSync(values, JSON.stringify({ tls: { enabled: true, peerCommonName: spec.commonName }, auth, ...backups }));
   const upgrade = async (/** @type {string[]} */ ...flags) => {
     const notes = await helm('upgrade', '--install', 'db', chart, `--values=${values}`, ...flags);
     await node.settled();
@@ -237,6 +248,24 @@ test('a release with TLS and users', async (t) => {
     }
     await upgrade('--set=replicaCount=3');
     await checkSize(3);
+  });
+
+  await t.test('has a verified backup of all that, which a pod restores', async () => {
+    const utl = async (/** @type {string[]} */ ...args) => {
+      const tool = node.member('db-quorate-0').exec(['quorateutl', 'backup', ...args]);
+      equal(await tool.exited, 0, tool.tail);
+      return tool.stdout;
+    };
+    const { revision } = await admin.maintenance.status();
+    const chains = await waitFor('the backup', async () => {
+      const { chains } = JSON.parse(await utl('list', '/backups/db', '--write-out=json'));
+      return chains.at(-1)?.ranges.at(-1)?.to.revision >= revision && chains.at(-1).verified && chains;
+    });
+    equal(chains.length, 1, JSON.stringify(chains));
+    const key = '--encryption-key-file=/backup-key/key';
+    match(await utl('verify', '/backups/db', key), /restored revision/);
+    const flags = [`--revision=${revision}`, key, '--data-dir=/backups/restored'];
+    match(await utl('restore', '/backups/db', ...flags), new RegExp(`^Restored revision ${revision} `));
   });
 
   await t.test('passes the check that its notes name', async () => {

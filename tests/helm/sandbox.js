@@ -62,7 +62,8 @@ export class Sandbox {
     this.address = `10.0.0.${this.number}`;
     this.#root = `${dir}/root`;
     mkdirSync(this.#root);
-    const words = [...ofImage, ...mounts].flatMap(({ from, to, isWritable }) => [from, to, isWritable ? 'rw' : 'ro']);
+    // A volume must not hide the programs, which may be in /tmp.
+    const words = [...mounts, ...ofImage].flatMap(({ from, to, isWritable }) => [from, to, isWritable ? 'rw' : 'ro']);
     const unshare = ['--net', '--mount', '--uts', 'sh', '-ec', boot, 'sh', hostname, this.#root];
     this.#holder = new TestProcess(['unshare', ...unshare, ...words]);
   }

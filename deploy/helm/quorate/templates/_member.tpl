@@ -80,6 +80,13 @@ QUORATE_BACKUP_ENCRYPTION_KEY_FILE: /backup-key/key
 {{- end }}
 {{- end }}
 
+{{/* The commands that read a backup unpack it in /tmp, and the root is read-only. */}}
+{{- define "quorate.needsTmp" -}}
+{{- $isMounted := false -}}
+{{- range .Values.extraVolumeMounts }}{{ if eq (trimSuffix "/" .mountPath) "/tmp" }}{{ $isMounted = true }}{{ end }}{{ end -}}
+{{- if and .Values.backup.to (not $isMounted) }}true{{ end -}}
+{{- end }}
+
 {{- define "quorate.memberMounts" -}}
 - { name: data, mountPath: /var/lib/quorate }
 {{- include "quorate.clientMounts" . }}
@@ -88,6 +95,9 @@ QUORATE_BACKUP_ENCRYPTION_KEY_FILE: /backup-key/key
 {{- end }}
 {{- if and .Values.backup.to .Values.backup.encryptionKeySecret.name }}
 - { name: backup-key, mountPath: /backup-key, readOnly: true }
+{{- end }}
+{{- if include "quorate.needsTmp" . }}
+- { name: backup-tmp, mountPath: /tmp }
 {{- end }}
 {{- with .Values.extraVolumeMounts }}
 {{ toYaml . }}
@@ -105,6 +115,9 @@ QUORATE_BACKUP_ENCRYPTION_KEY_FILE: /backup-key/key
   secret:
     secretName: {{ .Values.backup.encryptionKeySecret.name | quote }}
     items: [{ key: {{ .Values.backup.encryptionKeySecret.key | quote }}, path: key }]
+{{- end }}
+{{- if include "quorate.needsTmp" . }}
+- { name: backup-tmp, emptyDir: {} }
 {{- end }}
 {{- with .Values.extraVolumes }}
 {{ toYaml . }}

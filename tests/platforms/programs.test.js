@@ -1,6 +1,6 @@
 // Proves: on the system that runs this file, members lock their files, survive a kill, replace their values by a snapshot
 // and stop in order, and the tools work on what they leave. It needs only Node, so that it runs on Windows and macOS too.
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -117,6 +117,24 @@ test('a follower that was down takes a snapshot from its leader', async (t) => {
   await cluster.start(follower).ready();
   equal((await follower.connect().get('key')).text(), '99');
   await waitFor('the line about the snapshot', () => follower.process.stderr.includes('"applied snapshot"'));
+});
+
+test('a member backs up while it is scrubbed, and its backup is verified and restored', async (t) => {
+  const [place, restored] = ['bäckups', 'restored'].map((name) => join(tempDir(t), name));
+  const schedule = ['--backup-interval=100ms', '--backup-verify-interval=1s', '--scrub-interval=200ms'];
+  const member = await startMember(t, { flags: [`--backup-to=${place}`, ...schedule] });
+  await member.connect().put('key', 'saved');
+  const lines = [/verified the backup.*"revision":2/, /finished scrub/];
+  await waitFor('a verification and a scrub', () => {
+    doesNotMatch(member.process.stderr, /backup failed|failed to scrub/);
+    return lines.every((line) => line.test(member.process.stderr));
+  });
+  await member.stop('SIGKILL');
+  await utl('backup', 'restore', place, '--data-dir', restored);
+  deepEqual(readdirSync(join(restored, '..')), ['restored']);
+  member.flags = [`--data-dir=${restored}`];
+  await member.start().ready();
+  equal((await member.connect().get('key')).text(), 'saved');
 });
 
 test('quorate dev stops its members in order', async (t) => {

@@ -9,7 +9,7 @@ import { outputOf, run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
 import { waitFor } from '../harness/wait.js';
 import { archiveFolder, freshDebian } from './artifacts.js';
-import { checkMember } from './checks.js';
+import { backupFlags, checkBackups, checkMember } from './checks.js';
 import { Container } from './container.js';
 import { sandboxed } from './sandbox.js';
 
@@ -79,6 +79,13 @@ test('a member serves, is the process that was started, and keeps its data', asy
     equal(await again.exec('quoratectl', 'get', 'flag'), 'flag\n--version\n');
     await again.stop();
   }
+});
+
+test('a member backs up, verifies and scrubs, and the tools restore its backup', async (t) => {
+  const args = ['etcd', '--data-dir=/tmp/saved/data', ...backupFlags('/tmp/saved')];
+  await checkBackups(await new Container(t, system, args).ready(), '/tmp/saved');
+  const restored = await new Container(t, system, ['etcd', '--data-dir=/tmp/saved/restored']).ready();
+  equal(await restored.exec('etcdctl', 'get', 'saved'), 'saved\nyes\n');
 });
 
 test('`quorate dev` starts its members', async (t) => {

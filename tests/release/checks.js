@@ -1,7 +1,8 @@
 // @ts-check
 /** What every kind of installation must be able to do. */
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
 import { openBrowser, openPage } from '../harness/browser.js';
+import { waitFor } from '../harness/wait.js';
 
 /** @import { Container } from './container.js' */
 
@@ -24,6 +25,30 @@ export async function checkMember(container, { etcdctl, url }) {
   } finally {
     await browser.close();
   }
+}
+
+/** @param {string} folder */
+export const backupFlags = (folder) => [`--backup-to=${folder}/backups`, '--scrub-interval=1s'];
+
+/**
+ * Backups and the scrub load threads and a process by their paths. Leaves a data directory in `folder/restored`, and
+ * stops the member.
+ *
+ * @param {Container} container A member with `backupFlags(folder)`.
+ * @param {string} folder
+ */
+export async function checkBackups(container, folder) {
+  await container.exec('etcdctl', 'put', 'saved', 'yes');
+  for (const text of ['verified the backup', 'finished scrub']) await container.logs(text);
+  doesNotMatch(container.process.stderr, /backup failed|failed to scrub/);
+  const place = `${folder}/backups`;
+  await waitFor('the put', async () => /to revision 2 /.test(await container.exec('etcdutl', 'backup', 'list', place)));
+  match(await container.exec('etcdutl', 'backup', 'verify', place), /with 1 keys/);
+  await container.exec('etcdutl', 'backup', 'restore', place, '--revision=2', `--data-dir=${folder}/restored`);
+  await container.exec('etcdctl', 'del', 'saved');
+  await container.exec('etcdctl', 'backup', 'restore', place, '--revision=2', '--prefix=saved');
+  equal(await container.exec('etcdctl', 'get', 'saved'), 'saved\nyes\n');
+  equal(await container.stop(), 0);
 }
 
 /**

@@ -10,7 +10,7 @@ import { Certificates } from '../harness/certificates.js';
 import { defer, tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 import { imageRoot } from './artifacts.js';
-import { checkMember, metricOf } from './checks.js';
+import { backupFlags, checkBackups, checkMember, metricOf } from './checks.js';
 import { newVolume, runImage } from './container.js';
 
 const mib = 2 ** 20;
@@ -38,6 +38,11 @@ for (const [who, options] of Object.entries({ root: {}, 'another user': { user: 
     ok(existsSync(join(data.from, 'member', 'wal')));
   });
 }
+
+test('a member backs up, verifies and scrubs', async (t) => {
+  const options = { address, user: '65532:65532', mounts: [volume(t, '/var/etcd')] };
+  await checkBackups(await runImage(t, options, backupFlags('/var/etcd')).ready(), '/var/etcd');
+});
 
 test('ETCD_ADVERTISE_CLIENT_URLS conflicts with nothing', async (t) => {
   const member = await runImage(t, { address, env: { ETCD_ADVERTISE_CLIENT_URLS: url } }).ready();

@@ -82,6 +82,9 @@ for (const [name, command] of Object.entries(runtimes)) {
     equal(await program('quoratectl.js', `--endpoints=${plain.clientUrl}`, 'put', 'a', 'b'), 'OK\n');
     match(await output(path, ['--test', 'member.test.mjs']), /^. pass 2$/m);
   });
+  test(`backups and the scrub work with ${name}`, async () => {
+    match(await output(path, ['--test', 'workers.test.mjs']), /^. pass 2$/m);
+  });
 }
 
 test('the types of quorate-client are exact, for bundlers and for Node', () => {

@@ -1,4 +1,4 @@
-/** The options of backups, and their validation. A member without backups loads only this file and `store/place.ts`. */
+/** The options of backups, and their validation. A member without backups loads only this file and the checks of a place. */
 import { printDuration, quote } from '../base/go-text.js';
 import { endpointFault, parsePlace } from './store/place.js';
 

@@ -122,6 +122,9 @@ function isLeftover(options: RestoreOptions): boolean {
   return found.memberId === wanted.memberId && found.clusterId === wanted.clusterId;
 }
 
+/** The id of the cluster that a restore with these options creates. This reads the whole file. */
+export const restoredClusterId = (options: RestoreOptions): ClusterId => identityFor(options).clusterId;
+
 function identityFor(options: RestoreOptions): WalMetadata {
   const founders = options.founders.map(({ id }) => id);
   return { memberId: options.own.id, clusterId: clusterIdOf(founders, originOf(options)) };

@@ -1,6 +1,9 @@
 /** Loads the code for backups, which a member without them never does. */
+
+import { BackupError } from '../backup/errors.js';
 import type { CreateBackups } from '../backup/member/service.js';
 import type { BackupOptions } from '../backup/options.js';
+import { ownFolderFault } from '../backup/store/own-folders.js';
 import { memoryLimitBytes } from './memory-limit.js';
 
 export interface HostBackup extends BackupOptions {
@@ -8,9 +11,11 @@ export interface HostBackup extends BackupOptions {
   readonly walDir: string;
 }
 
-/** Rejects if the encryption key cannot be read. */
+/** Rejects if the encryption key cannot be read, or if the place is among the member's own files. */
 export async function loadBackups(backup: HostBackup | undefined, dataDir: string): Promise<CreateBackups | undefined> {
   if (backup === undefined) return undefined;
+  const inside = ownFolderFault(backup.to, { ...backup, dataDir });
+  if (inside !== undefined) throw new BackupError(`the place of the backup is invalid: ${inside}`);
   const { prepareBackups } = await import('../backup/member/service.js');
   return prepareBackups({ ...backup, dataDir, memoryLimitBytes: memoryLimitBytes() });
 }

@@ -16,8 +16,6 @@ export interface RestorePoint {
   readonly target: Target;
   /** Each of them leads to the target. The first is the quickest, and the others help if it is damaged. */
   readonly runs: readonly Run[];
-  /** The newest revision that the cluster is known to have reached. */
-  readonly newestRevision: number;
   /** Chains that follow this one, but cannot be restored because they have no snapshot. */
   readonly unusable: readonly string[];
 }
@@ -65,10 +63,9 @@ function mayContain(history: readonly Chain[], target: Target): boolean {
 }
 
 function pointIn(history: readonly Chain[], target: Target): Omit<RestorePoint, 'unusable'> {
-  const newestRevision = Math.max(...history.map(newestRevisionOf));
   for (const chain of history.toReversed()) {
     const runs = runsTo(chain, target, chain === history.at(-1));
-    if (runs.length > 0) return { chain, target, runs, newestRevision };
+    if (runs.length > 0) return { chain, target, runs };
   }
   throw notContained(history, target);
 }

@@ -1,7 +1,9 @@
 /** The state of a cluster in scratch files: a snapshot, to which the member's own state machine applies log entries. */
+
 import { recordMembership } from '../../apply/cluster-requests.js';
 import { noTokens } from '../../auth/tokens.js';
 import type { Bytes } from '../../base/bytes.js';
+import { noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { Counters } from '../../base/counters.js';
 import { type ClusterId, type LeaseId, noMember } from '../../base/ids.js';
@@ -103,7 +105,9 @@ export class RestoredState {
     const { store } = this.parts;
     const end = endOfPrefix(prefix);
     const pair = new KeyValue();
-    for (let from: Bytes | undefined = prefix; from !== undefined; ) {
+    // A restore that raises the revision stores an empty key, which no client can read or write.
+    const first = prefix.length > 0 ? prefix : Uint8Array.of(0);
+    for (let from: Bytes | undefined = first; from !== undefined; ) {
       const found: (readonly [main: number, sub: number])[] = [];
       from = store.index
         .scan(from, end, 0, (_key, { main, sub }) => found.push([main, sub]) > 0, scannedKeysMax)
@@ -114,5 +118,22 @@ export class RestoredState {
         yield { key: pair.key, value: pair.value, lease: pair.lease };
       }
     }
+  }
+
+  /** Without the empty key of an earlier restore. */
+  get keyCount(): number {
+    const { index } = this.parts.store;
+    let hasEmptyKey = false;
+    index.scan(
+      noBytes,
+      endOfPrefix(noBytes),
+      0,
+      (key) => {
+        hasEmptyKey = key.length === 0;
+        return false;
+      },
+      1,
+    );
+    return index.liveKeys - Number(hasEmptyKey);
   }
 }

@@ -10,6 +10,8 @@ const expected = 'it must be a folder or s3://BUCKET/PREFIX';
 
 export function parsePlace(text: string): Parsed<Place> {
   if (text.trim() === '') return refused(expected);
+  // A shell leaves it alone after "=", and so do files and service managers.
+  if (/^~[\w.-]*([/\\]|$)/.test(text)) return refused('"~" is not expanded here: write the full path of the folder');
   // A single letter is a drive of Windows.
   const [, scheme, rest = ''] = /^\s*([a-z][a-z\d+.-]+):\/(.*)$/is.exec(text) ?? [];
   if (scheme === undefined) return parsed({ kind: 'folder', path: text });

@@ -1,5 +1,6 @@
 /** Turns the flags of backups into their options. */
 import { type BackupOptionName, backupFaults } from '../../backup/options.js';
+import { ownFolderFault } from '../../backup/store/own-folders.js';
 import type { HostBackup } from '../../host/backups.js';
 import type { Config } from './options.js';
 import { backup } from './options-backup.js';
@@ -39,4 +40,6 @@ export function* backupFlagFaults(config: Config): Generator<string, undefined> 
   const options = backupOf(config);
   if (options === undefined) return;
   for (const [name, why] of backupFaults(options)) yield `invalid --${optionOf[name].flag}: ${why}`;
+  const inside = ownFolderFault(options.to, { ...options, dataDir: config.dataDir || `${config.name}.etcd` });
+  if (inside !== undefined) yield `invalid --backup-to: ${inside}`;
 }

@@ -124,6 +124,21 @@ export const duration: Kind<number> = {
   print: printDuration,
 };
 
+/** The same for options that etcd does not have. Their errors can name the units. */
+export const ownDuration: Kind<number> = {
+  ...duration,
+  textInFile: true,
+  parse: (text) => {
+    const ms = parseDurationMs(text);
+    if (ms !== undefined) return parsed(ms);
+    const days = /^(\d+)d$/.exec(text)?.[1];
+    const example = days === undefined ? 'as in 90s or 1h30m' : `so write ${24 * Number(days)}h`;
+    return refused(`a duration needs one of the units ms, s, m and h, ${example}`);
+  },
+  fromFile: (value, fallback) =>
+    typeof value === 'string' ? ownDuration.parse(value, fallback) : duration.fromFile(value, fallback),
+};
+
 /** An empty string keeps the previous value. */
 export const urls: Kind<readonly string[]> = textual(
   'string',

@@ -55,6 +55,8 @@ export async function launch(start: Settled, startMember: StartMember, startProx
     if (cause instanceof Unservable) endUnserved(log, cause);
     const error = faultText(cause);
     if (cause instanceof DamagedFile) log.log('fatal', 'a file of the data directory is damaged', { error });
+    // By its name, because the code for backups may come from a bundle of its own.
+    else if (cause instanceof Error && cause.name === 'BackupError') log.warn('failed to start', { error });
     else if (cause instanceof DiscoveryFailed) warnAboutToken(config, log, error);
     else if (error.includes('include') && error.includes('--initial-cluster')) warnAboutCluster(config, log, error);
     else if (cause instanceof ListenerFault) log.log('fatal', 'listener failed', { error });

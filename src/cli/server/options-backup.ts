@@ -1,27 +1,27 @@
 /** The options of continuous backups. See docs/backups.md. etcd has none of them. */
 import { addressingStyles, defaultSchedule } from '../../backup/options.js';
-import { duration, text, wordOf } from './kinds.js';
+import { ownDuration, text, wordOf } from './kinds.js';
 import { option } from './option.js';
 
 export const backup = {
   backupTo: option('backup-to', '', text, 'Back up the cluster continuously to this folder or to s3://BUCKET/PREFIX.'),
-  backupIntervalMs: option('backup-interval', defaultSchedule.intervalMs, duration, 'How often changes are saved.'),
+  backupIntervalMs: option('backup-interval', defaultSchedule.intervalMs, ownDuration, 'How often changes are saved.'),
   backupSnapshotIntervalMs: option(
     'backup-snapshot-interval',
     defaultSchedule.snapshotIntervalMs,
-    duration,
+    ownDuration,
     'How often a full snapshot is saved.',
   ),
   backupRetentionMs: option(
     'backup-retention',
     defaultSchedule.retentionMs,
-    duration,
+    ownDuration,
     'How far back a restore can go. 0 keeps everything.',
   ),
   backupVerifyIntervalMs: option(
     'backup-verify-interval',
     defaultSchedule.verifyIntervalMs,
-    duration,
+    ownDuration,
     'How often the backup is restored as a test and compared with the cluster. 0 turns that off.',
   ),
   backupEncryptionKeyFile: option(

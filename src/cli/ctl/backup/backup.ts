@@ -68,6 +68,10 @@ async function restorePrefix(session: Session): Promise<void> {
     session.print(restore.summary);
   }
   if (restore.summary === '') session.print('Neither the backup nor the cluster has a key with this prefix.\n');
+  if (wanted.target.kind === 'latest' && !restore.hasFoundOlder)
+    session.print(
+      'That is the newest state in the backup. To undo a change, name a point before it with --time or --revision.\n',
+    );
   if (session.isOn('dry-run')) session.print('This was a dry run: nothing has changed.\n');
 }
 

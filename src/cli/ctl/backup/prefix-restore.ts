@@ -10,16 +10,32 @@ import { briefText } from '../data/plain-text.js';
 import type { Session } from '../session.js';
 import { type GuardedWrite, GuardedWrites } from './guarded-writes.js';
 
-/** For each thing that can happen to a key: its word in a preview, and its line in the summary. */
+/** For each thing that can happen to a key: its word in a preview, and its line in the summary for one key and for more. */
 const actions = {
-  create: ['create', 'missing keys are created'],
-  overwrite: ['overwrite', 'changed keys get their old value'],
-  delete: ['delete', 'newer keys are deleted'],
-  keepChanged: ['keep', 'keys have another value now, and are kept: --overwrite restores them'],
-  keepNewer: ['keep', 'keys are not in the backup, and are kept: --delete removes them'],
-  leaseEnded: ['skip', 'keys are left out because their lease has ended: --with-leased restores them without one'],
-  changedMeanwhile: ['skip', 'keys were written during the restore, and are left alone'],
-  same: ['', 'keys are the same'],
+  create: ['create', 'missing key is created', 'missing keys are created'],
+  overwrite: ['overwrite', 'changed key gets its old value', 'changed keys get their old value'],
+  delete: ['delete', 'newer key is deleted', 'newer keys are deleted'],
+  keepChanged: [
+    'keep',
+    'key has another value now, and is kept: --overwrite restores it',
+    'keys have another value now, and are kept: --overwrite restores them',
+  ],
+  keepNewer: [
+    'keep',
+    'key is not in the backup, and is kept: --delete removes it',
+    'keys are not in the backup, and are kept: --delete removes them',
+  ],
+  leaseEnded: [
+    'skip',
+    'key is left out because its lease has ended: --with-leased restores it without one',
+    'keys are left out because their lease has ended: --with-leased restores them without one',
+  ],
+  changedMeanwhile: [
+    'skip',
+    'key was written during the restore, and is left alone',
+    'keys were written during the restore, and are left alone',
+  ],
+  same: ['', 'key is the same', 'keys are the same'],
 } as const;
 type Action = keyof typeof actions;
 
@@ -50,11 +66,16 @@ export class PrefixRestore {
 
   /** What has happened so far. */
   get summary(): string {
-    const lines = Object.entries(actions).flatMap(([action, [, text]]) => {
+    const lines = Object.entries(actions).flatMap(([action, [, one, many]]) => {
       const count = this.#counts.get(action as Action);
-      return count === undefined ? [] : [`${String(count).padStart(7)} ${text}\n`];
+      return count === undefined ? [] : [`${String(count).padStart(7)} ${count === 1 ? one : many}\n`];
     });
     return lines.join('');
+  }
+
+  /** Whether the backup has any key that the cluster lacks, or another value for one. */
+  get hasFoundOlder(): boolean {
+    return [...this.#counts.keys()].some((action) => !['same', 'keepNewer', 'delete'].includes(action));
   }
 
   async #decide(old: StoredPair | undefined, live: KeyValue | undefined): Promise<Action | GuardedWrite> {

@@ -1,5 +1,7 @@
 /** `quoratectl export` and `quoratectl import`: keys and values as lines of JSON, to edit, to compare, to carry elsewhere. */
+
 import { createReadStream } from 'node:fs';
+import { countText } from '../../../base/count-text.js';
 import type { Init } from '../../../base/message-table.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { pagesOf } from '../../../client/kv/pages.js';
@@ -57,7 +59,7 @@ Pairs that had a lease are left out, because their lease does not exist any more
       counts.kept > 0 ? `${counts.kept} existed already` : '',
       counts.leased > 0 ? `${counts.leased} had a lease` : '',
     ].filter((text) => text !== '');
-    session.print(`put ${counts.put} keys${left.length === 0 ? '' : `; left out: ${left.join(', ')}`}\n`);
+    session.print(`put ${countText(counts.put, 'key')}${left.length === 0 ? '' : `; left out: ${left.join(', ')}`}\n`);
   }),
 };
 

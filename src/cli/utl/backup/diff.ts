@@ -1,5 +1,5 @@
 /** `quorateutl backup diff`: what differs between two points in a backup. */
-import { readChains } from '../../../backup/chain.js';
+import { requireChains } from '../../../backup/nearby-places.js';
 import { choosePoint, markText } from '../../../backup/restore/restore-point.js';
 import type { RestoredState, StoredPair } from '../../../backup/restore/restored-state.js';
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
@@ -29,7 +29,7 @@ A restore to that point would undo these changes.`,
   async ({ repository, flags, given, output, choice }) => {
     if (choice.target.kind === 'latest') throw new BadArguments('backup diff requires --revision or --time');
     const later = required(choiceOf(flags, given, 'to-'));
-    const chains = await readChains(repository);
+    const chains = await requireChains(repository);
     const [from, to] = [choosePoint(chains, choice), choosePoint(chains, later)];
     await withPoint(repository, from, { output }, (before) =>
       withPoint(repository, to, { output }, async (after) => {

@@ -1,7 +1,9 @@
 /** `quorateutl backup list`: what can be restored. It needs no key. */
 import { type Chain, gapText, readChains, runsOf } from '../../../backup/chain.js';
 import { clusterOf, type Mark, timeText } from '../../../backup/format/names.js';
+import { placeAdvice } from '../../../backup/nearby-places.js';
 import { markText } from '../../../backup/restore/restore-point.js';
+import { countText } from '../../../base/count-text.js';
 import { printBytes } from '../../../base/go-text.js';
 import { visibleJson, visibleLines, visibleText } from '../../../base/visible-text.js';
 import { table } from '../../table.js';
@@ -18,13 +20,17 @@ export const listCommand = backupSubcommand(
       return failed(output, exitCode.badFeature, 'backup list supports the output formats simple, table and json');
     const foreign: string[] = [];
     const chains: Listed[] = [];
-    for (const chain of await readChains(repository, (path) => foreign.push(path)))
+    const all = await readChains(repository, (path) => foreign.push(path));
+    for (const chain of all)
       if (chain.name.includes(choice.chain ?? ''))
         chains.push({ ...chain, verifiedMs: await repository.verifiedMs(chain.name) });
     if (format === 'json') output.out(`${visibleJson(JSON.stringify({ chains: chains.map(chainJson), foreign }))}\n`);
-    else if (chains.length === 0) output.out(`There is no backup in ${visibleText(repository.store.name)}.\n`);
+    else if (all.length === 0) output.out(`There is no backup in ${visibleText(repository.store.name)}.\n`);
+    else if (chains.length === 0) output.out('No chain has the text of --chain in its name.\n');
     else output.out(format === 'table' ? chainTable(chains) : visibleLines(chains.map(chainText).join('\n')));
-    if (format !== 'json') output.err(foreignWarning(foreign));
+    const advice = all.length === 0 ? await placeAdvice(repository.store) : '';
+    if (advice !== '') output.err(`${visibleText(advice)}\n`);
+    else if (format !== 'json') output.err(foreignWarning(foreign));
     return 0;
   },
 );
@@ -53,7 +59,7 @@ function chainText(chain: Listed): string {
     ...(info?.keyId ? [['encrypted', `with the key of id ${visibleText(info.keyId)}`]] : []),
     ['verified', verifiedMs === 0 ? 'never' : timeText(verifiedMs)],
     ...snapshots.map((snapshot) => ['snapshot', `${markText(snapshot)}, ${printBytes(snapshot.sizeBytes)}`]),
-    ['changes', `${changes.length} files, ${printBytes(sizeOf(changes))}`],
+    ['changes', `${countText(changes.length, 'file')}, ${printBytes(sizeOf(changes))}`],
   ];
   return `chain ${name}\n${rows.map(([label = '', text]) => `  ${label.padEnd(12)} ${text}\n`).join('')}`;
 }

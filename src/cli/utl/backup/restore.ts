@@ -1,23 +1,23 @@
 /** `quorateutl backup restore` and `fetch`: a data directory or a snapshot file from a point in a backup. */
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { type Chain, readChains } from '../../../backup/chain.js';
+import type { Chain } from '../../../backup/chain.js';
 import { BackupError } from '../../../backup/errors.js';
-import { choosePoint, markText, newestRevisionOf, type RestorePoint } from '../../../backup/restore/restore-point.js';
+import { requireChains } from '../../../backup/nearby-places.js';
+import { choosePoint, markText, newestRevisionOf } from '../../../backup/restore/restore-point.js';
+import { bumpBeyond, bumpStep, defaultBump } from '../../../backup/restore/revision-bump.js';
 import { printBytes, quote } from '../../../base/go-text.js';
+import { idToHex } from '../../../base/ids.js';
 import { isVacant } from '../../../disk/new-directory.js';
-import { restoreDirectory } from '../../../disk/restore-directory.js';
+import { restoreDirectory, restoredClusterId } from '../../../disk/restore-directory.js';
 import { saveSnapshotFile } from '../../../disk/snapshot-file.js';
 import { pointFlags } from '../../backup-flags.js';
 import { withPoint, withScratch } from '../../backup-reading.js';
 import { restoreFlags, restoreTarget } from '../restore-flags.js';
 import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js';
 
-/** What Kubernetes recommends. */
-const bumpDefault = 1_000_000_000;
-
 const helps: Readonly<Record<string, string>> = {
-  'bump-revision': `How much to raise the revision; 0 keeps it and its history (default ${bumpDefault})`,
+  'bump-revision': `How much to raise the revision; 0 keeps it and its history (default ${bumpStep}, or more to get beyond every chain in the place)`,
   'mark-compacted': 'Accepted as in snapshot restore; a raised revision is always marked compacted',
   'skip-hash-check': 'Accepted as in snapshot restore; the files of a backup are always checked',
 };
@@ -36,10 +36,10 @@ The revision is raised and marked compacted, so that watchers notice the restore
     const givenBump = bumpOf(invocation);
     const target = await restoreTarget(flags);
     if (!target.ok) throw new BackupError(target.why);
-    const { dataDir } = target.value;
+    const { dataDir, founders } = target.value;
     // The restore checks this too, but only after the download.
     if (!flags.get('wal-dir') && !isVacant(dataDir)) throw new BackupError(`data-dir ${quote(dataDir)} is not empty`);
-    const chains = await readChains(repository);
+    const chains = await requireChains(repository);
     const point = choosePoint(chains, choice);
     // The system's temporary folder is often in memory.
     return withScratch(nearestFolder(dataDir), async (scratchIn) => {
@@ -48,12 +48,13 @@ The revision is raised and marked compacted, so that watchers notice the restore
         await saveSnapshotFile(state.dump(), file, () => {});
         return { index: state.index, revision: state.revision, timeMs: state.timeMs };
       });
-      const bumpRevision = givenBump ?? safeBump(point, reached.revision);
+      const idWith = (bumpRevision: number) => idToHex(restoredClusterId({ ...target.value, file, bumpRevision }));
+      const bumpRevision = givenBump ?? defaultBump(chains, reached.revision, { members: founders.length, idWith });
       const refusal = await restoreDirectory({ ...target.value, file, bumpRevision });
       if (refusal !== undefined) throw new BackupError(refusal);
       output.out(`Restored ${markText(reached)} of chain ${point.chain.name} to ${dataDir}\n`);
       if (bumpRevision > 0) output.out(`The revision is raised by ${bumpRevision}, and all before it are compacted.\n`);
-      const used = bumpRevision > 0 ? usedRevisionWarning(chains, reached.revision + bumpRevision) : '';
+      const used = usedRevisionWarning(chains, reached.revision, bumpRevision);
       if (used !== '') output.err(used);
       return 0;
     });
@@ -70,7 +71,7 @@ export const fetchCommand = backupSubcommand(
     if (existsSync(file)) throw new BackupError(`${file} exists already`);
     const scratchIn = dirname(resolve(file));
     if (!existsSync(scratchIn)) throw new BackupError(`the folder ${scratchIn} does not exist`);
-    const point = choosePoint(await readChains(repository), choice);
+    const point = choosePoint(await requireChains(repository), choice);
     return withPoint(repository, point, { output, scratchIn }, async (state) => {
       const { sizeBytes } = await saveSnapshotFile(state.dump(), file, () => {});
       output.out(`Snapshot saved at ${file}\n${markText(state)}, ${printBytes(sizeBytes)}\n`);
@@ -91,17 +92,10 @@ function bumpOf({ flags, given }: Invocation): number | undefined {
   return bump;
 }
 
-/** It grows in large steps, so that all members get the same result while the backup still grows. */
-function safeBump({ newestRevision }: RestorePoint, revision: number): number {
-  const step = bumpDefault / 2;
-  return bumpDefault + step * Math.floor(Math.max(0, newestRevision - revision) / step);
-}
-
-/** A cluster from an earlier restore has used the revisions just above the default. */
-function usedRevisionWarning(chains: readonly Chain[], revision: number): string {
-  const chain = chains.findLast((each) => newestRevisionOf(each) >= revision);
-  if (chain === undefined) return '';
-  return `Warning: chain ${chain.name} has reached revision ${newestRevisionOf(chain)}. If its clients will use this cluster, restore again with a larger --bump-revision.\n`;
+function usedRevisionWarning(chains: readonly Chain[], revision: number, bump: number): string {
+  const chain = chains.findLast((each) => newestRevisionOf(each) >= revision + bump);
+  if (bump === 0 || chain === undefined) return '';
+  return `Warning: chain ${chain.name} has reached revision ${newestRevisionOf(chain)}. If its clients will use this cluster, restore all members with --bump-revision ${bumpBeyond(chains, revision)}.\n`;
 }
 
 function nearestFolder(path: string): string {

@@ -1,11 +1,13 @@
 /** `quorateutl backup verify`: reads every file, and restores the newest point of each chain. */
-import { type Chain, gapText, readChains, runFrom, runsOf } from '../../../backup/chain.js';
+import { type Chain, gapText, runFrom, runsOf } from '../../../backup/chain.js';
 import { BackupError } from '../../../backup/errors.js';
 import { fingerprintOf } from '../../../backup/fingerprint.js';
 import { infoPath } from '../../../backup/format/names.js';
-import type { Repository } from '../../../backup/repository.js';
+import { requireChains } from '../../../backup/nearby-places.js';
+import { Repository } from '../../../backup/repository.js';
 import { requireReadable } from '../../../backup/restore/replay.js';
 import { markText } from '../../../backup/restore/restore-point.js';
+import { countText } from '../../../base/count-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { withPoint } from '../../backup-reading.js';
 import type { Output } from '../../command-tree.js';
@@ -19,12 +21,23 @@ export const verifyCommand = backupSubcommand(
   { use: 'verify <place>', short: 'Checks every file of a backup, and restores its newest point as a test', flags: [] },
   async ({ repository, output, choice }) => {
     const foreign: string[] = [];
-    const all = await readChains(repository, (path) => foreign.push(path));
+    const all = await requireChains(repository, (path) => foreign.push(path));
     const chains = all.filter(({ name }) => name.includes(choice.chain ?? ''));
     output.err(foreignWarning(foreign));
-    if (chains.length === 0) throw new BackupError(`there is no backup in ${repository.store.name}`);
+    if (chains.length === 0) throw new BackupError('no chain has the text of --chain in its name');
     const problems = new Set<string>();
-    for (const chain of chains) await verifyChain(repository, chain, problems, output);
+    const keyId = repository.key?.id ?? '';
+    const lastOfKey = chains.findLastIndex(({ info }) => info?.keyId === keyId);
+    for (const [at, chain] of chains.entries()) {
+      const { name, info } = chain;
+      if (info === undefined || info.keyId === keyId || lastOfKey < 0)
+        await verifyChain(repository, chain, problems, output);
+      else if (info.keyId === '' && at < lastOfKey) {
+        // Only older chains may be plain. A newer one would mean that the backup is no longer encrypted.
+        output.err(`Warning: chain ${name} is from before the encryption, so it is checked without the key\n`);
+        await verifyChain(new Repository(repository.store, undefined), chain, problems, output);
+      } else problems.add(otherKeyText(name, info.keyId));
+    }
     if (problems.size === 0) return 0;
     return failed(
       output,
@@ -33,6 +46,12 @@ export const verifyCommand = backupSubcommand(
     );
   },
 );
+
+function otherKeyText(chain: string, keyId: string): string {
+  const [state, key] =
+    keyId === '' ? ['is not encrypted', 'no key'] : [`is encrypted with the key of id ${keyId}`, 'that key'];
+  return `chain ${chain} ${state}, so it was not checked: verify it by itself, with --chain ${chain} and ${key}`;
+}
 
 async function verifyChain(repository: Repository, chain: Chain, problems: Set<string>, output: Output): Promise<void> {
   const { name, info, snapshots, changes } = chain;
@@ -59,14 +78,15 @@ async function verifyChain(repository: Repository, chain: Chain, problems: Set<s
     chain,
     target: { kind: 'latest' },
     runs: [runFrom(newest, chain)],
-    newestRevision: 0,
     unusable: [],
   } as const;
   await passes(() =>
     withPoint(repository, point, { output }, async (state) => {
-      const { keys, hash } = await fingerprintOf(state.parts);
-      const read = `read ${snapshots.length + changes.length} files`;
-      output.out(`${name}: ${read}, restored ${markText(state)} with ${keys} keys and hash ${hash}\n`);
+      const { hash } = await fingerprintOf(state.parts);
+      const read = `read ${countText(snapshots.length + changes.length, 'file')}`;
+      output.out(
+        `${name}: ${read}, restored ${markText(state)} with ${countText(state.keyCount, 'key')} and hash ${hash}\n`,
+      );
     }),
   );
 }

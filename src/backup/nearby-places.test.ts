@@ -1,0 +1,31 @@
+// Proves: a place above or inside a backup is answered with the right one.
+import { equal, rejects } from 'node:assert/strict';
+import { test } from 'node:test';
+import { chainName } from './format/names.js';
+import { MemoryStore } from './memory-store.js';
+import { placeAdvice, requireChains } from './nearby-places.js';
+import { Repository } from './repository.js';
+
+const chain = chainName(0, 'c1', '0000');
+
+function storeAt(name: string, ...paths: string[]): MemoryStore {
+  const store = Object.assign(new MemoryStore(), { name });
+  for (const path of paths) store.files.set(path, Buffer.alloc(0));
+  return store;
+}
+
+test('places below are named', async () => {
+  const store = storeAt('s3://bucket', `etcd/${chain}/chain.json`, `more/prod/${chain}/chain.json`, 'photos/a.jpg');
+  await rejects(requireChains(new Repository(store, undefined)), {
+    message: 'there is no backup in s3://bucket. Name a place below it: s3://bucket/etcd, s3://bucket/more/prod',
+  });
+  equal(await placeAdvice(storeAt('/mnt', 'photos/a.jpg')), '');
+});
+
+test('the folders of a chain lead to its place', async () => {
+  for (const inside of ['', '/snapshots'])
+    equal(
+      await placeAdvice(storeAt(`/mnt/bk/${chain}${inside}`)),
+      `That is a part of one chain. Name the place above it: /mnt/bk --chain ${chain}`,
+    );
+});

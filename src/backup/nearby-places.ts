@@ -1,0 +1,53 @@
+/** Finds the place that was probably meant, if the given one has no backup: one above it, or some below. */
+import { shellWord } from '../base/shell-word.js';
+import { type Chain, readChains } from './chain.js';
+import { BackupError } from './errors.js';
+import { clusterOf } from './format/names.js';
+import type { ForeignListener, Repository } from './repository.js';
+import type { ObjectStore } from './store/object-store.js';
+
+/** The place may be the root of a disk or of a large bucket. */
+const foldersMax = 50;
+const namesMax = 1000;
+const placesMax = 5;
+
+/** Reads the chains of a place that must have some. */
+export async function requireChains(repository: Repository, foreign?: ForeignListener): Promise<Chain[]> {
+  const chains = await readChains(repository, foreign);
+  if (chains.length > 0) return chains;
+  const { store } = repository;
+  const advice = await placeAdvice(store);
+  throw new BackupError(`there is no backup in ${store.name}${advice && `. ${advice}`}`);
+}
+
+/** A sentence, or empty if no backup is near. */
+export async function placeAdvice(store: ObjectStore): Promise<string> {
+  const [, parent, name = ''] = /^(.+)[/\\]([^/\\]+)$/.exec(store.name.replace(/[/\\](snapshots|changes)$/, '')) ?? [];
+  if (parent !== undefined && clusterOf(name) !== undefined)
+    return `That is a part of one chain. Name the place above it: ${shellWord(parent)} --chain ${name}`;
+  const places = await placesBelow(store);
+  return places.length === 0 ? '' : `Name a place below it: ${places.map(shellWord).join(', ')}`;
+}
+
+async function placesBelow(store: ObjectStore): Promise<string[]> {
+  const folders = [''];
+  const places: string[] = [];
+  for (const folder of folders) {
+    // A folder that cannot be read, such as lost+found, is no reason to fail.
+    const names = await foldersIn(store, folder).catch(() => []);
+    if (names.every((name) => clusterOf(name) === undefined))
+      folders.push(...names.slice(0, foldersMax - folders.length).map((name) => `${folder}${name}/`));
+    else if (folder !== '') places.push(`${store.name.replace(/\/$/, '')}/${folder.slice(0, -1)}`);
+  }
+  return places.slice(0, placesMax);
+}
+
+async function foldersIn(store: ObjectStore, folder: string): Promise<string[]> {
+  const names: string[] = [];
+  let seen = 0;
+  for await (const { name, isFolder } of store.list(folder)) {
+    if (isFolder) names.push(name);
+    if (++seen === namesMax) break;
+  }
+  return names;
+}

@@ -1,0 +1,19 @@
+// Proves: a folder among the member's own files is refused, and so is a "~" that no shell has expanded.
+import { equal, match } from 'node:assert/strict';
+import { test } from 'node:test';
+import { ownFolderFault } from './own-folders.js';
+import { parsePlace } from './place.js';
+
+test('a place must be outside the data and the log', () => {
+  const fault = (to: string) => ownFolderFault(to, { dataDir: 'data/', walDir: 'log' });
+  for (const to of ['data', './data/bk', 'other/../data/member/bk', 'data/..bk'])
+    match(fault(to) ?? '', /inside the data directory/, to);
+  match(fault('log/bk') ?? '', /inside the WAL directory/);
+  for (const to of ['data-backups', 'data/../bk', '.', 's3://data/bk']) equal(fault(to), undefined, to);
+  equal(ownFolderFault('bk', { dataDir: 'data', walDir: '' }), undefined);
+});
+
+test('a tilde is not taken for the name of a folder', () => {
+  for (const to of ['~', '~/bk', '~ada/bk', '~\\bk']) equal(parsePlace(to).ok, false, to);
+  for (const to of ['./~/bk', '/mnt/~', 'bk~']) equal(parsePlace(to).ok, true, to);
+});

@@ -1,0 +1,33 @@
+/** A backup must not be among the member's own files: it would be lost with them, and is in the way of a restore. */
+import { realpathSync } from 'node:fs';
+import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { parsePlace } from './place.js';
+
+export interface OwnFolders {
+  readonly dataDir: string;
+  /** Empty if the log is in the data directory. */
+  readonly walDir: string;
+}
+
+/** The place itself is not looked at, because a mount that hangs must not delay the start. */
+export function ownFolderFault(to: string, { dataDir, walDir }: OwnFolders): string | undefined {
+  const place = parsePlace(to);
+  if (!place.ok || place.value.kind !== 'folder') return undefined;
+  const { path } = place.value;
+  const contains = (dir: string) => dir !== '' && [resolve(dir), realPath(dir)].some((each) => isInside(path, each));
+  const own = contains(dataDir) ? `the data directory ${dataDir}` : contains(walDir) && `the WAL directory ${walDir}`;
+  return own ? `${path} is inside ${own}, and would be lost with it: choose a folder on another disk` : undefined;
+}
+
+function isInside(path: string, folder: string): boolean {
+  const way = relative(folder, resolve(path));
+  return !isAbsolute(way) && way.split(sep)[0] !== '..';
+}
+
+function realPath(path: string): string {
+  try {
+    return realpathSync(path);
+  } catch {
+    return resolve(path);
+  }
+}

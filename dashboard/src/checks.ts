@@ -192,7 +192,7 @@ function backupChecks(state: ClusterState, fails: Fails): readonly Check[] {
       name: t('Last good backup'),
       value: ago(ages.backupSeconds),
       limit: '',
-      isBad: fails('backupLate'),
+      isBad: fails('backupLate', 'backupNeverWorked', 'backupFailing'),
       about: t('All changes up to then are in the backup. This fails after {time}.', {
         time: duration(thresholds.backupSeconds),
       }),

@@ -64,13 +64,16 @@ export function Members() {
   const members = cluster.value?.members ?? [];
   const voters = votersAmong(members);
   const quorum = quorumOf(voters.length);
-  const spare = Math.max(0, voters.filter((member) => !isSilent(member)).length - quorum);
+  const up = voters.filter((member) => !isSilent(member)).length;
+  const counts = { quorum, n: voters.length, up, spare: up - quorum };
   return (
     <div class="page">
       <header>
         <h1>{t('Members')}</h1>
         <span class="quiet">
-          {t('{quorum} of {n} make a quorum, so {spare} may fail now.', { quorum, n: voters.length, spare })}
+          {up < quorum
+            ? t('{quorum} of {n} make a quorum, but only {up} can be reached from here.', counts)
+            : t('{quorum} of {n} make a quorum, so {spare} may fail now.', counts)}
         </span>
       </header>
       <div class="scroll">

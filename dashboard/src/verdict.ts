@@ -32,7 +32,7 @@ const byCost: readonly Finding['kind'][] = [
     'nearlyFull',
     'filling',
   ] as const),
-  'backupLate',
+  ...(['backupLate', 'backupNeverWorked', 'backupFailing'] as const),
 ];
 const rankOf = ({ kind }: Finding): number => (byCost.includes(kind) ? byCost.indexOf(kind) : byCost.length);
 
@@ -89,6 +89,7 @@ function troubleOf(finding: Detailed, facts: Facts): Verdict | undefined {
     case 'otherCluster':
     case 'notServing':
     case 'handshakeFails':
+    case 'slowLogin':
     case 'notCompared':
     case 'slowAnswer':
     case 'stuckDisk':

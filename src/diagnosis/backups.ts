@@ -1,6 +1,6 @@
 /** Rules about the backups of `--backup-to`. One member does the work at a time, so the newest figure of any counts. */
 import { type Finding, risky } from './finding.js';
-import type { ClusterState } from './state.js';
+import { type ClusterState, namesOf } from './state.js';
 import { thresholds } from './thresholds.js';
 
 export interface BackupAges {
@@ -33,5 +33,9 @@ export function backupFindings(cluster: ClusterState): Finding[] {
   if (ages === undefined) return [];
   const { enabledSeconds, backupSeconds = enabledSeconds, verifiedSeconds = enabledSeconds } = ages;
   if (backupSeconds > thresholds.backupSeconds) return [risky('backupLate', { agoSeconds: backupSeconds })];
-  return verifiedSeconds > ages.verifiedSecondsMax ? [risky('backupUnverified', { agoSeconds: verifiedSeconds })] : [];
+  if (verifiedSeconds > ages.verifiedSecondsMax) return [risky('backupUnverified', { agoSeconds: verifiedSeconds })];
+  const failing = cluster.members.filter(({ vitals }) => vitals?.backupFailing === 1);
+  if (failing.length === 0) return [];
+  const kind = ages.backupSeconds === undefined ? 'backupNeverWorked' : 'backupFailing';
+  return [risky(kind, { name: namesOf(failing), agoSeconds: backupSeconds })];
 }

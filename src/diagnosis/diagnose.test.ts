@@ -75,6 +75,18 @@ test('the newest backup of any member counts, and verification is due by its own
   equal(ofVitals({ ...at(day, day, hour), backupEnabled: 0 }), '');
 });
 
+test('a backup that fails is reported at once, until it works again', () => {
+  const young = { backupEnabled: 1, startedAt: now - 5, backedUpAt: 0 };
+  equal(ofVitals({ ...young, backupFailing: 0 }), '');
+  equal(ofVitals(young, { ...young, backupFailing: 1 }), 'backupNeverWorked');
+  equal(ofVitals({ ...young, backedUpAt: now - 3 }, { ...young, backupFailing: 1 }), 'backupFailing');
+});
+
+test('members whose login is slow count for the quorum', () => {
+  const slow = { answers: false, isLoginSlow: true };
+  equal(kinds([slow, slow]), 'slowLogin,slowLogin');
+});
+
 test('a compaction is missing if many old revisions are kept and nobody drops them', () => {
   const never = { compactRevision: -1, keys: 100, startedAt: now - 60, compactedAt: 0 };
   const found = (revision: number, change: Vitals = {}) => kinds([{ revision, vitals: { ...never, ...change } }]);

@@ -20,6 +20,7 @@ export interface Details {
   neverStarted: OfMember;
   notServing: OfMember;
   handshakeFails: OfMember;
+  slowLogin: OfMember;
   silent: OfMember & { readonly hasQuorum: boolean };
   noLeader: { readonly members: Members };
   /** A majority has the data of `right`. */

@@ -11,7 +11,8 @@ export const failsHandshake = ({ fault = '' }: Pick<MemberState, 'fault'>): bool
 /** `own` are the members that do not belong to another cluster. */
 export function quorumAmong(members: Members, own: Members): Quorum {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
-  const up = own.filter((member) => !member.isLearner && (member.answers || failsHandshake(member))).length;
+  const runs = (member: MemberState) => member.answers || member.isLoginSlow || failsHandshake(member);
+  const up = own.filter((member) => !member.isLearner && runs(member)).length;
   return { up, voters, needed: quorumOf(voters) };
 }
 
@@ -26,6 +27,7 @@ export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
   // A repair is reported as such.
   if (member.answers || member.repair !== undefined) return [];
   if (!member.isStarted) return [{ kind: 'neverStarted', level: 'risky', member }];
+  if (member.isLoginSlow) return [{ kind: 'slowLogin', level: 'risky', member }];
   if (failsHandshake(member)) return [{ kind: 'handshakeFails', level: 'broken', member }];
   if (member.clusterId !== undefined) return [{ kind: 'notServing', level: 'broken', member }];
   return [{ kind: 'silent', level: 'broken', member, hasQuorum }];

@@ -17,6 +17,8 @@ export interface MemberState {
   readonly answers: boolean;
   /** Why it does not answer. Empty if it is silent. */
   readonly fault?: string;
+  /** It runs, but has not checked the password of the asking program in time. */
+  readonly isLoginSlow?: boolean;
   /** Also known of a member that answers only other members. */
   readonly clusterId?: string | undefined;
   readonly version?: string | undefined;

@@ -27,6 +27,7 @@ export const vitalMetrics = {
   repairing: 'quorate_repair_in_progress',
   damagedFiles: 'quorate_scrub_damaged_files_total',
   backupEnabled: 'quorate_backup_enabled',
+  backupFailing: 'quorate_backup_failing',
   backedUpAt: 'quorate_backup_last_success_timestamp_seconds',
   verifiedAt: 'quorate_backup_last_verified_timestamp_seconds',
   verifyIntervalSeconds: 'quorate_backup_verify_interval_seconds',

@@ -36,6 +36,7 @@ test('a login without a quorum shows the cluster, and a full one follows when th
   await picture(page, 'no-quorum');
   await page.goto(`${left.url}/ui/#/members`);
   await page.getByRole('row', { name: /^Memory [\d.]+ MiB/ }).waitFor();
+  await page.getByText('2 of 3 make a quorum, but only 1 can be reached from here.').waitFor();
   equal(await page.getByRole('button', { name: /…/ }).count(), 0);
   await page.goto(`${left.url}/ui/#/keys/payroll`);
   await page.getByText('Such a login shows only how the cluster is.').waitFor();

@@ -41,6 +41,7 @@ const freeDisk = {
   one: ['Free disk', 'freeBytes', 'of {diskBytes}'],
 } as const;
 const memory = { short: 'low memory', todo: 'Give {name} more memory' } as const;
+const failingBackup = { short: 'backup fails', todo: 'Find out why backups fail' } as const;
 const repair = { short: '{name}: repair', todo: 'Let {name} finish its repair' } as const;
 
 /** Those that are urgent enough to be the verdict. */
@@ -71,6 +72,8 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
     todo: 'Let {name} open more files',
     one: ['Open files', 'n', 'of {limit}'],
   },
+  backupNeverWorked: { ...failingBackup, one: ['Without a backup', 'agoSeconds'] },
+  backupFailing: { ...failingBackup, one: ['Last good backup', 'agoSeconds'] },
   backupLate: { short: 'no backup', todo: 'Find out why backups fail', one: ['Without a backup', 'agoSeconds'] },
   backupUnverified: {
     short: 'backup unverified',

@@ -1,7 +1,7 @@
 /** Connects to the members that the global flags name. */
 import { faultText } from '../../base/fault.js';
 import { Channel } from '../../client/channel/channel.js';
-import type { ChannelOptions } from '../../client/channel/options.js';
+import { type ChannelOptions, channelDefaults } from '../../client/channel/options.js';
 import { askPassword } from './ask-password.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import type { Session } from './session.js';
@@ -17,6 +17,8 @@ export async function openChannel(session: Session, identity?: Identity): Promis
     ...(identity ?? (await session.identity())),
     // An unreachable cluster is reported when the command has no time left, because it may only be restarting.
     dialTimeoutMs: Math.max(session.durationMs('dial-timeout'), session.durationMs('command-timeout')),
+    // The login has this limit.
+    requestTimeoutMs: Math.max(channelDefaults.requestTimeoutMs, session.durationMs('command-timeout')),
     keepaliveTimeMs: session.durationMs('keepalive-time'),
     keepaliveTimeoutMs: session.durationMs('keepalive-timeout'),
   };

@@ -10,12 +10,12 @@ import { EtcdError } from '../../client/errors.js';
 import { authService } from '../../gen/api.js';
 import type { Identity } from './connect.js';
 import { isUnanswered } from './failure.js';
+import { type LoginPlace as Place, SlowLogin, whileAnswering } from './slow-login.js';
 
 const localLogin = { ...authService.authenticate, path: localLoginPath };
 
 /** Without a token, the usual login decides, because a member that is behind may not know the password yet. */
 type Login = { readonly token?: string; readonly refusal?: EtcdError };
-type Place = CallOptions & { readonly endpoint: string };
 
 export const isAnsweredLocally = ({ path }: { readonly path: string }, request: object): boolean =>
   localLoginMethods.has(path) && !('linearizable' in request && request.linearizable === true);
@@ -32,11 +32,15 @@ export class MemberCalls {
     this.#account = name && password ? { name, password } : undefined;
   }
 
+  get hasPassword(): boolean {
+    return this.#account !== undefined;
+  }
+
   /** Without an endpoint, the first answer of any counts. */
   async call<Request, Response>(
     method: Method<Request, Response>,
     request: Init<Request>,
-    options: CallOptions,
+    options: CallOptions & Pick<Place, 'loginMs'>,
   ): Promise<Response> {
     if (this.#account === undefined) return this.#channel.call(method, request, options);
     const endpoints = options.endpoint === undefined ? this.#channel.endpoints : [options.endpoint];
@@ -49,22 +53,26 @@ export class MemberCalls {
   }
 
   async #callAt<Response>(place: Place, call: (place: Place) => Promise<Response>, isRetry = false): Promise<Response> {
-    const { token, refusal } = await this.logIn(place);
+    const { token, refusal } = await whileAnswering(this.#channel, place, { requireLeader: false }, (each) =>
+      this.#logIn(each),
+    );
     try {
+      if (token === undefined) return await whileAnswering(this.#channel, place, { requireLeader: true }, call);
       return await call({ ...place, token });
     } catch (cause) {
-      if (refusal !== undefined && isUnanswered(cause)) throw refusal;
+      if (refusal !== undefined && (isUnanswered(cause) || cause instanceof SlowLogin)) throw refusal;
       // The member has restarted, or auth was enabled.
       const isEnded = token !== undefined && cause instanceof EtcdError && cause.is('invalidAuthToken', 'userEmpty');
       if (!isEnded) throw cause;
       this.#logins.delete(place.endpoint);
       // Behind a load balancer, each connection may reach another member.
-      return isRetry ? call(place) : this.#callAt(place, call, true);
+      if (isRetry) return whileAnswering(this.#channel, place, { requireLeader: true }, call);
+      return this.#callAt(place, call, true);
     }
   }
 
-  /** The first call does this by itself. Rejects if the member does not answer. */
-  logIn(place: Place): Promise<Login> {
+  /** Rejects if the member does not answer. */
+  #logIn(place: Place): Promise<Login> {
     const login = this.#logins.get(place.endpoint) ?? this.#ask(place);
     this.#logins.set(place.endpoint, login);
     return login;

@@ -73,7 +73,7 @@ function memberState(member: MemberFacts, members: readonly MemberFacts[], earli
     member;
   const known = { name, isLearner, isStarted, endpoint, peerUrls, fault, vitals, repair: member.repair };
   const about = { ...known, id: idToHex(id), clusterId: clusterId?.toString() };
-  if (status === undefined) return { ...about, answers: false };
+  if (status === undefined) return { ...about, answers: false, isLoginSlow: member.isLoginSlow === true };
   const before = memberIn(earlier.at(-1), id)?.readings;
   return {
     ...about,

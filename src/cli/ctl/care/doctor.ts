@@ -14,7 +14,7 @@ import { Measuring } from './measuring.js';
 import { factsOf, findMembers } from './member-facts.js';
 import { backupLine } from './wording.js';
 
-const patienceMs = 2_000;
+const patienceMsMin = 2_000;
 const betweenLooksMs = 1_000;
 
 export const doctorCommand: Command = {
@@ -43,6 +43,8 @@ It exits with 1 if something does not work.`,
 };
 
 async function examine(session: Session): Promise<Examined> {
+  session.configure();
+  const patienceMs = Math.max(patienceMsMin, session.durationMs('dial-timeout'));
   const measuring = new Measuring(session, patienceMs);
   const facts = await factsOf(session, await findMembers(session, patienceMs), patienceMs);
   const first = { members: await measuring.all(facts), atMs: performance.now() };

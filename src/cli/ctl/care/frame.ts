@@ -96,7 +96,7 @@ export function frameOf(moments: readonly Moment[], width = 80): readonly Line[]
 
 function summary(moments: readonly Moment[]): string {
   const { members } = moments.at(-1) as Moment;
-  const up = members.filter(({ status }) => status !== undefined).length;
+  const up = members.filter(({ status, isLoginSlow }) => status !== undefined || isLoginSlow).length;
   const rates = moments.slice(1).map((moment, i) => changesPerSecond(moment, moments[i] as Moment));
   const head = `${up} of ${members.length} members up   term ${termOf(moments.at(-1) as Moment)}   revision ${newest(members)}`;
   return `${head}   ${bars(rates.slice(-barsMax))} ${Math.round(rates.at(-1) ?? 0)} changes/s`;
@@ -125,6 +125,7 @@ function memberLine(member: MemberFacts, now: Moment, before: Moment | undefined
   const { id, name, status, tookMs, fault } = member;
   if (status === undefined) {
     if (member.repair !== undefined) return { text: row([name, 'repairs']), color: 'yellow' };
+    if (member.isLoginSlow) return { text: `${row([name]).padEnd(nameWidth)} ${fault}`, color: 'yellow' };
     const silentMs = now.atMs - (now.silentSinceMs.get(id) ?? now.atMs);
     return {
       text: `${visibleText(name).slice(0, nameWidth).padEnd(nameWidth)} no answer for ${Math.round(silentMs / 1000)} s${fault === '' ? '' : `: ${fault}`}`,

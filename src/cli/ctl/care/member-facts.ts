@@ -6,7 +6,9 @@ import { idToHex } from '../../../base/ids.js';
 import { silentLogger } from '../../../base/logger.js';
 import type { Method } from '../../../base/message-table.js';
 import type { CallOptions } from '../../../client/caller.js';
+import { EtcdError } from '../../../client/errors.js';
 import type { RepairProgress } from '../../../diagnosis/repair.js';
+import { thresholds } from '../../../diagnosis/thresholds.js';
 import type { Vitals } from '../../../diagnosis/vitals.js';
 import {
   type AlarmMember,
@@ -24,6 +26,7 @@ import { listBehindProxy } from '../../../proxy/grpc/member-list.js';
 import { endpointsOf, securityOf } from '../connect.js';
 import { errorText, exitCode, Failure, isUnanswered } from '../failure.js';
 import type { Session } from '../session.js';
+import { SlowLogin } from '../slow-login.js';
 import type { Readings } from './readings.js';
 import { whyUnanswered } from './unanswered.js';
 
@@ -41,12 +44,27 @@ export interface MemberFacts {
   readonly tookMs: number;
   /** Why it has not answered. Empty if it is silent. */
   readonly fault: string;
+  /** It answers, but has not checked the password in time, so its status is not known. */
+  readonly isLoginSlow?: boolean;
   /** The cluster that it belongs to, if it answers clients, or at least other members. */
   readonly clusterId: bigint | undefined;
   /** `Measuring` adds these. */
   readonly repair?: RepairProgress | undefined;
   readonly vitals?: Vitals;
   readonly readings?: Readings;
+}
+
+const loginMsDefault = 30_000;
+
+const loginMsOf = (session: Session): number =>
+  Math.max(
+    session.durationMs('dial-timeout'),
+    session.isGiven('command-timeout') ? session.durationMs('command-timeout') : loginMsDefault,
+  );
+
+function requireUser(cause: unknown): void {
+  if (cause instanceof EtcdError && cause.is('userEmpty'))
+    throw new Failure(`${cause.text}: the cluster has auth enabled, so log in with --user=root`, exitCode.error);
 }
 
 /** Any member tells who belongs to the cluster, also without a leader. They are ordered by name. */
@@ -56,8 +74,9 @@ async function listAt(
   method: Method<MemberListRequest, MemberListResponse> = clusterService.memberList,
 ): Promise<readonly Member[]> {
   const request = { linearizable: false };
+  const patient = { ...options, loginMs: loginMsOf(session) };
   const calls = await (method === clusterService.memberList ? session.memberCalls() : session.channel());
-  const { members } = await calls.call(method, request, options);
+  const { members } = await calls.call(method, request, patient);
   return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -66,6 +85,7 @@ export async function findMembers(session: Session, patienceMs: number): Promise
   session.configure();
   const first = await listAt(session, { timeoutMs: session.durationMs('command-timeout') }).catch(
     async (cause: unknown) => {
+      requireUser(cause);
       throw isUnanswered(cause) ? new Failure(await whyUnanswered(session, patienceMs), exitCode.error) : cause;
     },
   );
@@ -133,14 +153,19 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
   const calls = await session.memberCalls();
   let beganMs = performance.now();
   const tookMs = () => performance.now() - beganMs;
-  try {
-    // Checking a password is slow on purpose, which says nothing about the member.
-    await calls.logIn({ endpoint, timeoutMs });
+  const ask = () => {
     beganMs = performance.now();
-    const status = await calls.call(maintenanceService.status, {}, { endpoint, timeoutMs });
+    return calls.call(maintenanceService.status, {}, { endpoint, timeoutMs, loginMs: loginMsOf(session) });
+  };
+  try {
+    const first = await ask();
+    // That may have included a login, which is slow on purpose and says nothing about the member.
+    const status = calls.hasPassword && tookMs() > thresholds.answerMs ? await ask() : first;
     return { ...known, status, tookMs: tookMs(), fault: '', clusterId: status.header?.clusterId };
   } catch (cause) {
-    return { ...silent, tookMs: tookMs(), fault: faultOf(cause, endpoint) };
+    requireUser(cause);
+    const isLoginSlow = cause instanceof SlowLogin;
+    return { ...silent, tookMs: tookMs(), isLoginSlow, fault: isLoginSlow ? 'slow login' : faultOf(cause, endpoint) };
   }
 }
 

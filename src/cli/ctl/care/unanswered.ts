@@ -8,10 +8,18 @@ import { metricsOf, repairAt } from '../metrics.js';
 import type { Session } from '../session.js';
 import { ownCertificatesOf, presentedExpirations } from './expirations.js';
 import { worded } from './wording.js';
+import { wrongEndpoint } from './wrong-endpoint.js';
 
 export async function whyUnanswered(session: Session, timeoutMs: number): Promise<string> {
   const endpoints = await endpointsOf(session);
-  const [repair] = (await Promise.all(endpoints.map((endpoint) => repairText(session, endpoint, timeoutMs)))).flat();
+  const urls = (await session.channel()).endpoints;
+  const [mistakes, repairs] = await Promise.all([
+    Promise.all(urls.map((url) => wrongEndpoint(session, url, timeoutMs))),
+    Promise.all(endpoints.map((endpoint) => repairText(session, endpoint, timeoutMs))),
+  ]);
+  const mistake = mistakes.find((text) => text !== undefined);
+  if (mistake !== undefined) return mistake;
+  const [repair] = repairs.flat();
   if (repair !== undefined) return repair;
   // A Go member without a leader cannot check a password. Its metrics, which need none, tell that it runs.
   const asked = await Promise.all(
@@ -28,8 +36,15 @@ export async function whyUnanswered(session: Session, timeoutMs: number): Promis
   const expired = await expiredCertificates(session, endpoints, timeoutMs);
   if (expired.length > 0) return ['no TLS handshake succeeds.', ...expired].join('\n');
   const refusing = asked.find(failsHandshake);
-  if (refusing !== undefined)
-    return `a server runs at ${refusing.endpoint}, but the TLS handshake fails: ${refusing.fault}. Check its certificate, and your --cacert, --cert and --key`;
+  if (refusing !== undefined) {
+    const port = /:2380\/?$/.test(refusing.endpoint)
+      ? '. Port 2380 is usually for other members, and 2379 for clients'
+      : '';
+    return `a server runs at ${refusing.endpoint}, but the TLS handshake fails: ${refusing.fault}. Check its certificate, and your --cacert, --cert and --key${port}`;
+  }
+  const serving = asked.find(({ fault }) => fault === '');
+  if (serving !== undefined)
+    return `a server at ${serving.endpoint} answers HTTP, but not the calls of a client. If that port is only for metrics or HTTP, name one of --listen-client-urls. If the member is busy, raise --command-timeout`;
   const nobody = `nobody answers at ${session.text('endpoints')}: start a member there, or name another with --endpoints`;
   const isHeld = asked.some(({ fault }) => /timeout|deadline|aborted/.test(fault));
   return isHeld ? `${nobody}. A member that was restarted answers only once it has found a leader` : nobody;

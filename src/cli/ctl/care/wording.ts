@@ -82,6 +82,12 @@ function linesOf(found: Detailed): Lines {
         `${found.member.name} runs, but the TLS handshake at ${found.member.endpoint} fails: ${found.member.fault}.`,
         'Check its certificate, and your --cacert, --cert and --key.',
       ];
+    case 'slowLogin':
+      return [
+        `${found.member.name} runs, but has not checked your password in time, so its state is not known.`,
+        'Give it more time: quoratectl doctor --command-timeout=5m',
+        'Logins are slow on a busy machine, and with a high --bcrypt-cost.',
+      ];
     case 'silent':
       return silence(found);
     case 'noLeader':
@@ -149,7 +155,7 @@ function linesOf(found: Detailed): Lines {
       ];
     case 'stuckDisk':
       return [
-        `${found.member.stuckWrites} writes wait at ${found.member.name}, and its disk completes none.`,
+        `${found.member.stuckWrites === 1 ? '1 write waits' : `${found.member.stuckWrites} writes wait`} at ${found.member.name}, and its disk completes none.`,
         fasterDisk,
       ];
   }

@@ -332,7 +332,7 @@ export const suites = [
   },
   {
     name: 'backup-restore',
-    args: [...nodeTest('tests/backup/restore.test.js'), 'tests/backup/format.test.js'],
+    args: [...nodeTest('tests/backup/restore.test.js'), 'tests/backup/format.test.js', 'tests/backup/mistakes.test.js'],
     needs: ['go', 'micromamba'],
     proves: 'leases, users, v2 keys and prefixes are restored, also from an encrypted backup and one of format 1',
   },
@@ -577,6 +577,7 @@ export const suites = [
     args: [
       '--test-concurrency=1',
       ...nodeTest('tests/diagnosis/doctor.test.js'),
+      'tests/diagnosis/reaching.test.js',
       'tests/diagnosis/no-quorum.test.js',
       'tests/diagnosis/secured-dashboard.test.js',
     ],

@@ -436,6 +436,8 @@ export const chinese = {
     '成员需要独立的 SSD。网络磁盘会有变慢的时候。',
   '{quorum} of {n} make a quorum, so {spare} may fail now.':
     '{n} 个成员中 {quorum} 个构成法定人数，因此现在还可有 {spare} 个故障。',
+  '{quorum} of {n} make a quorum, but only {up} can be reached from here.':
+    '{n} 个成员中 {quorum} 个构成法定人数，但从这里只能连接到 {up} 个。',
   'As of': '截至',
   'As of revision': '截至修订版',
   'the first revision': '第一个修订版',
@@ -557,8 +559,8 @@ export const chinese = {
   'A certificate of {name} expires in {leftSeconds}.': '{name} 的一份证书将在 {leftSeconds}后过期。',
   'It is the one in {flag}. From then on, new connections that depend on it are refused.':
     '即 {flag} 中的证书。过期后，依赖它的新连接会被拒绝。',
-  'Issue a new one, and replace the file. Quorate reads it again without a restart.':
-    '签发新证书，并替换该文件。Quorate 会重新读取，无需重启。',
+  'Issue a new one, and replace the file. The member reads it again without a restart.':
+    '签发新证书，并替换该文件。成员会重新读取，无需重启。',
   'Get a new one, and name it with {flag}.': '请获取新证书，并用 {flag} 指定。',
   'Your certificate in {flag} expired {agoSeconds} ago.': '您在 {flag} 中的证书已于 {agoSeconds}前过期。',
   'Your certificate in {flag} expires in {leftSeconds}.': '您在 {flag} 中的证书将在 {leftSeconds}后过期。',
@@ -612,6 +614,12 @@ export const chinese = {
     '已用 {n} 个，上限 {limit}。接近上限时，它会拒绝连接。',
   'Raise its limit of open files, or find the client that opens so many connections.':
     '提高其打开文件数上限，或找出建立大量连接的客户端。',
+  'The backup fails on {name}.': '{name} 上的备份失败。',
+  'No member knows of a good one.': '没有成员知道任何成功的备份。',
+  'Changes were last saved {agoSeconds} ago.': '上次保存变更是在 {agoSeconds}前。',
+  'Check that the folder or bucket of --backup-to exists, and that the members may write to it.':
+    '请检查 --backup-to 的目录或存储桶是否存在，以及成员是否有写入权限。',
+  'backup fails': '备份失败',
   'No backup has succeeded for {agoSeconds}.': '已有 {agoSeconds}没有成功的备份。',
   'If all members were lost now, the changes of that time would be lost too.':
     '如果此刻所有成员都丢失，这段时间的变更也会丢失。',

@@ -10,6 +10,9 @@ export class BackupCounters {
   failures = 0;
   /** What fails on this member now. */
   error = '';
+  get failing(): number {
+    return this.error === '' ? 0 : 1;
+  }
   /** For other members: the current chain, its last entry, and when this member's claim to the work expires. */
   chain = '';
   savedIndex = 0;

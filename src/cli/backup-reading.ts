@@ -2,10 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { readChains } from '../backup/chain.js';
 import { BackupError } from '../backup/errors.js';
 import { readKeyFile } from '../backup/format/key-file.js';
 import { timeText } from '../backup/format/names.js';
+import { requireChains } from '../backup/nearby-places.js';
 import { openRepository, type Repository } from '../backup/repository.js';
 import { withRestored } from '../backup/restore/replay.js';
 import { type Choice, choosePoint, type RestorePoint } from '../backup/restore/restore-point.js';
@@ -100,6 +100,6 @@ export function withBackup<T>(
   use: (state: RestoredState) => Promise<T>,
 ): Promise<T> {
   return withRepository(source, async (repository) =>
-    withPoint(repository, choosePoint(await readChains(repository), choice), { output }, use),
+    withPoint(repository, choosePoint(await requireChains(repository), choice), { output }, use),
   );
 }

@@ -18,7 +18,7 @@ export const stepsOf = <Text extends string>({ steps }: Advice<Text>, values: Va
   steps.filter(({ needs }) => needs === undefined || values[needs] !== 0);
 
 const replacingCertificate = [
-  { text: 'Issue a new one, and replace the file. Quorate reads it again without a restart.' },
+  { text: 'Issue a new one, and replace the file. The member reads it again without a restart.' },
 ] as const;
 const replacingOwn = [{ text: 'Get a new one, and name it with {flag}.' }] as const;
 const otherFiles = {
@@ -111,6 +111,19 @@ export const advice = {
     title: '{name} is running out of file descriptors.',
     text: 'It uses {n} of {limit}. Near the limit, it refuses connections.',
     steps: [{ text: 'Raise its limit of open files, or find the client that opens so many connections.' }],
+  },
+  backupNeverWorked: {
+    title: 'The backup fails on {name}.',
+    text: 'No member knows of a good one.',
+    steps: [
+      { text: 'Look for "backup failed" in the logs of the members.' },
+      { text: 'Check that the folder or bucket of --backup-to exists, and that the members may write to it.' },
+    ],
+  },
+  backupFailing: {
+    title: 'The backup fails on {name}.',
+    text: 'Changes were last saved {agoSeconds} ago.',
+    steps: [{ text: 'Look for "backup failed" in the logs of the members.' }],
   },
   backupLate: {
     title: 'No backup has succeeded for {agoSeconds}.',

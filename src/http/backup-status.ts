@@ -40,5 +40,11 @@ export const backupRows: Rows<BackupCounters> = [
     'verifyIntervalSeconds',
     'How often the backup is verified. 0 for never.',
   ],
+  [
+    'quorate_backup_failing',
+    'gauge',
+    'failing',
+    '1 from a failure of this member until that work succeeds, otherwise 0.',
+  ],
   ['quorate_backup_failures_total', 'counter', 'failures', 'Failed attempts of this member at any work on the backup.'],
 ];

@@ -1,6 +1,6 @@
 /** Operational options: metrics, logs, traces, background tasks, and unsafe flags. */
 import { requestDefaults } from '../../member/options.js';
-import { boolean, duration, entryMarks, int, text, uint, uniqueTexts, urls } from './kinds.js';
+import { boolean, duration, entryMarks, int, ownDuration, text, uint, uniqueTexts, urls } from './kinds.js';
 import { none, option } from './option.js';
 
 export const monitoring = {
@@ -139,13 +139,13 @@ export const recovery = {
   scrubIntervalMs: option(
     'scrub-interval',
     3_600_000,
-    duration,
+    ownDuration,
     'Rest between two background checks of all files. 0 turns them off.',
   ),
   hashCheckIntervalMs: option(
     'hash-check-interval',
     60_000,
-    duration,
+    ownDuration,
     'Interval at which this member compares its data with the others, to repair itself. 0 turns that off.',
   ),
   plainIndex: option(

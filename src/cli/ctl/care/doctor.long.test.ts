@@ -1,11 +1,12 @@
 // Proves: the doctor compares the data of all members, and tells those apart that differ from those that are late.
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { utf8 } from '../../../base/bytes.js';
 import { connect } from '../../../client/index.js';
 import { calmClock } from '../../../client/testing/calm-clock.js';
@@ -119,9 +120,20 @@ test('top knows like the doctor that a silent member belongs to another cluster'
     'initial-cluster': names.map((each) => `${each}=${peerUrl(each)}`).join(','),
     'initial-cluster-token': 'other',
   };
-  const program = fileURLToPath(new URL('../../../../bin/quorate.js', import.meta.url));
+  const program = (name: string) => fileURLToPath(new URL(`../../../../bin/${name}.js`, import.meta.url));
+  const run = (name: string, ...args: string[]) => promisify(execFile)(process.execPath, [program(name), ...args]);
   const argv = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  const stranger = spawn(process.execPath, [program, ...argv], { stdio: 'ignore' });
+  // An empty member would be refused, because the others know its URL. One that was restored alone does not ask them.
+  const backup = join(home, 'backup.db');
+  await run('quoratectl', `--endpoints=${clientUrl('x')}`, 'snapshot', 'save', backup);
+  await run(
+    'quorateutl',
+    'snapshot',
+    'restore',
+    backup,
+    ...argv.filter((flag) => /^--(name|data-dir|initial-)/.test(flag)),
+  );
+  const stranger = spawn(process.execPath, [program('quorate'), ...argv], { stdio: 'ignore' });
   after(() => stranger.kill('SIGKILL'));
   for (const command of ['doctor', 'top'])
     while (!/z runs, but as a member of another cluster/.test((await doctor(clientUrl('x'), command)).out));

@@ -73,8 +73,13 @@ for (const [how, flags] of Object.entries({
       deepEqual(problems, []);
       t.diagnostic(`to ${program}: ${JSON.stringify(counts)}`);
     }
+    // Only the first is certain, because a leader keeps its log for 30 s after it has sent a snapshot.
+    const snapshots = cluster.members.flatMap(
+      ({ logFile }) => readFileSync(logFile, 'utf8').match(/"applied snapshot"/g) ?? [],
+    );
+    t.diagnostic(`${snapshots.length} snapshots were applied`);
+    if (how === 'snapshots') ok(snapshots.length > 0);
     for (const member of cluster.members) {
-      if (how === 'snapshots') match(readFileSync(member.logFile, 'utf8'), /"applied snapshot"/);
       equal((await member.metric('quorate_repairs_total')) ?? 0, 0);
       await member.stop();
       match(await outputOf(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir)), /no damage found/);

@@ -107,6 +107,8 @@ export class InternalRaftRequest {
         this.unknownField = tag >>> 3;
         if (!isMethodBefore(reader.bytesField())) continue;
         this.field = v2Field;
+        this.bytes = bytes;
+        this.start = start;
         this.end = end;
         break;
       } else if ((tag & 7) === 2 && tag > methodTag && isRequest(tag >>> 3)) {

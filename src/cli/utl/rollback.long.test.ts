@@ -91,7 +91,7 @@ test('a running member is refused', async () => {
 test('damage, a repair and unknown files are refused without a change', async () => {
   const [damaged, repaired, unknown] = [copy(), copy(), copy()];
   writeFileSync(join(repaired, 'member', 'repair'), '');
-  await refuses(repaired, /is being repaired.*nothing was changed/);
+  await refuses(repaired, /is in the middle of a repair/);
   truncateSync(join(valuesFolderOf(damaged), valueFileName(1)), 100);
   await refuses(damaged, /\.values: .*nothing was changed/);
   writeFileSync(join(unknown, 'member', 'promise'), '');

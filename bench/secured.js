@@ -103,7 +103,7 @@ async function underLogins(server, token, seconds) {
 }
 
 async function overTls(kind, seconds) {
-  const { selfSigned } = await import('../dist/net/certificate.js');
+  const { selfSigned } = await import('../dist/net/tls/certificate.js');
   const dir = mkdtempSync(join(tmpdir(), 'quorate-bench-tls-'));
   const validity = { notBefore: new Date(Date.now() - 60_000), notAfter: new Date(Date.now() + 86_400_000) };
   const authority = selfSigned({ commonName: 'bench', isAuthority: true, ...validity });

@@ -20,7 +20,7 @@ process.on('exit', () => {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.once(signal, () => process.exit(130));
 
 /** The project may not be built yet when this file is loaded. */
-export const freePort = async () => (await import('../dist/net/free-ports.js')).freePort();
+export const freePort = async () => (await import('../dist/net/fixtures/free-ports.js')).freePort();
 
 /**
  * `kind` is `etcd` or `quorate`. With `tls`, the paths of a certificate and its key, clients connect over TLS. `flags` are

@@ -20,7 +20,7 @@ function run(command, args, cwd) {
   if (spawnSync(command, args, { cwd, stdio: 'inherit' }).status !== 0) process.exit(1);
 }
 
-const modules = folder('../interop/clients/node/');
+const modules = folder('../tests/e2e/clients/node/');
 if (!existsSync(join(modules, 'node_modules')))
   run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], modules);
 const { Etcd3 } = createRequire(join(modules, 'main.js'))('etcd3');

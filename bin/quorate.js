@@ -16,7 +16,7 @@ async function run(words) {
     const { runDiscovery } = await load('cli/discovery/discovery');
     await runDiscovery(words);
   } else if (words[0] === 'gateway') {
-    const { runGateway } = await load('cli/gateway/gateway');
+    const { runGateway } = await load('cli/tcp-gateway/gateway');
     await runGateway(words);
   } else if (words[0] === 'grpc-proxy') {
     const { runGrpcProxy } = await load('cli/grpc-proxy/grpc-proxy');

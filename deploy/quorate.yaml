@@ -1,4 +1,4 @@
-# Settings of one member. All flags of docs/flags.md are also keys here. With this file, other flags and ETCD_* variables
+# Settings of one member. All flags of docs/reference/flags.md are also keys here. With this file, other flags and ETCD_* variables
 # have no effect. Durations are like 10m, or nanoseconds as in etcd.
 #
 # For the service, copy it to /etc/quorate.yaml and set ETCD_CONFIG_FILE in /etc/default/quorate.

@@ -13,7 +13,7 @@ function filesIn(folder: string, kind: RegExp): string[] {
   return names.filter((name) => kind.test(name)).map((name) => join(folder, name));
 }
 
-const sources = ['client', 'recipes', 'testkit', 'raft'].flatMap((name) => filesIn(`src/${name}`, /(?<!\.test)\.ts$/));
+const sources = ['client', 'recipes', 'testing', 'raft'].flatMap((name) => filesIn(`src/${name}`, /(?<!\.test)\.ts$/));
 const deprecatedDeclaration =
   /@deprecated(?:(?!\*\/).)*\*\/\s*(?:(?:export|const|type|function|readonly|get|async) )*(\w+)/gs;
 
@@ -53,7 +53,7 @@ test('documents and examples use no deprecated name', () => {
   const paths = [
     'README.md',
     'CONTRIBUTING.md',
-    ...filesIn('docs', /^[\w-]+\.md$/),
+    ...filesIn('docs', /(?<!decisions.+)\.md$/),
     ...filesIn('examples', /\.(md|js)$/),
   ];
   // These describe the server's code, which has names of its own.

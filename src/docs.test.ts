@@ -50,9 +50,7 @@ test('paths and scripts in the text exist', () => {
   const { scripts } = JSON.parse(read('package.json'));
   for (const page of pages) {
     const content = read(page);
-    for (const [, path = ''] of content.matchAll(
-      /`(?:node )?((?:src|tools|tests|interop|bench|proto|bin|docs)\/[\w./-]+)/g,
-    ))
+    for (const [, path = ''] of content.matchAll(/`(?:node )?((?:src|tools|tests|ui|bench|proto|bin|docs)\/[\w./-]+)/g))
       if (!existsSync(join(root, path))) missing.push(`${page}: ${path}`);
     for (const [, name = ''] of content.matchAll(/npm run ([\w:-]*\w)/g))
       if (!(name in scripts)) missing.push(`${page}: npm run ${name}`);
@@ -62,7 +60,7 @@ test('paths and scripts in the text exist', () => {
 
 test('each dependency has a documented reason', () => {
   const { dependencies, devDependencies } = JSON.parse(read('package.json'));
-  const reasons = read('docs/decisions/dependencies.md');
+  const reasons = read('docs/internals/decisions/dependencies.md');
   const without = Object.keys({ ...dependencies, ...devDependencies }).filter(
     (name) => !reasons.includes(`\`${name}\``),
   );

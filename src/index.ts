@@ -13,7 +13,7 @@ export type { Logger } from './base/logger.js';
 export { type EmbeddedMember, startMember } from './host/embed.js';
 export type { EmbedOptions } from './host/embed-options.js';
 export type { MemberOptions } from './member/options.js';
-export type { TlsSettings } from './net/tls-settings.js';
+export type { TlsSettings } from './net/tls/tls-settings.js';
 
 /** @deprecated Use `Logger`. */
 export type Log = Logger;

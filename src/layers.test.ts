@@ -23,10 +23,7 @@ const layers = [
   'member',
   'rpc',
   'http',
-  'gateway',
-  'dashboard',
   'server',
-  'testing',
   'sim',
   'disk',
   'net',
@@ -35,10 +32,10 @@ const layers = [
   'proxy',
   'backup',
   'host',
-  'testkit',
+  'testing',
   'cli',
 ];
-const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'backup', 'host', 'testkit', 'cli']);
+const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'backup', 'host', 'testing', 'cli']);
 
 /** Patterns that the core must not contain, and the text that reports each. */
 const banned: readonly [RegExp, string][] = [
@@ -60,6 +57,13 @@ const ofClients = new Set(['base', 'gen', 'wire', 'net', 'client']);
 
 const layerOf = (path: string) => (path.includes('/') ? (path.split('/')[0] as string) : 'root');
 
+/** Tests, their fixtures and the simulator are not shipped. */
+const isForTests = (path: string) => /\.test\.ts$|(^|\/)fixtures\/|^sim\//.test(path);
+
+/** A fixture may use every layer, like a test. The simulator has a place among the layers. */
+const hasLayer = (path: string) =>
+  layerOf(path) === 'sim' ? !path.endsWith('.test.ts') : layerOf(path) !== 'root' && !isForTests(path);
+
 /** Yields the files that `file` imports, as paths in `src/`. */
 function* importsOf(file: string, code: string): Iterable<string> {
   for (const [, target] of code.matchAll(/(?:from|import)\s*\(?'(\.{1,2}\/[^']+)'/g))
@@ -70,7 +74,7 @@ test('imports go only downwards', () => {
   const upward: string[] = [];
   for (const file of files) {
     const layer = layerOf(file);
-    if (layer === 'root' || file.endsWith('.test.ts')) continue;
+    if (!hasLayer(file)) continue;
     if (!layers.includes(layer)) upward.push(`${file}: no such layer`);
     const code = readFileSync(join(source, file), 'utf8');
     for (const target of importsOf(file, code))
@@ -79,9 +83,20 @@ test('imports go only downwards', () => {
   deepEqual(upward, []);
 });
 
+test('shipped code imports nothing that is for tests', () => {
+  const found = files
+    .filter((file) => !isForTests(file))
+    .flatMap((file) =>
+      [...importsOf(file, readFileSync(join(source, file), 'utf8'))]
+        .filter(isForTests)
+        .map((target) => `${file} imports ${target}`),
+    );
+  deepEqual(found, []);
+});
+
 test('clients import nothing of the server', () => {
   const found: string[] = [];
-  const reached = new Set(files.filter((file) => layerOf(file) === 'client' && !file.endsWith('.test.ts')));
+  const reached = new Set(files.filter((file) => layerOf(file) === 'client' && !isForTests(file)));
   // The set grows while it is iterated.
   for (const file of reached) {
     // Type imports do not exist at run time.
@@ -97,7 +112,7 @@ test('clients import nothing of the server', () => {
 test('recipes use the client as everybody can', () => {
   const found: string[] = [];
   for (const file of files) {
-    if (layerOf(file) !== 'recipes' || file.endsWith('.test.ts')) continue;
+    if (layerOf(file) !== 'recipes' || isForTests(file)) continue;
     for (const target of importsOf(file, readFileSync(join(source, file), 'utf8')))
       if (!['recipes', 'base'].includes(layerOf(target)) && target !== 'client/index.js')
         found.push(`${file} imports ${target}`);

@@ -1,4 +1,4 @@
-// Proves: each number in the tables of docs/limits.md is the one in the code, and each error text there is a real one.
+// Proves: each number in the tables of docs/reference/limits.md is the one in the code, and each error text there is a real one.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -12,7 +12,7 @@ import { errors } from './wire/errors.js';
 import { grpcDefaults } from './wire/grpc/server.js';
 
 const read = (path: string) => readFileSync(new URL(`../${path}`, import.meta.url), 'utf8');
-const page = read('docs/limits.md');
+const page = read('docs/reference/limits.md');
 
 /** Most limits are private to their modules, so this reads them from the source. */
 function constant(module: string, name: string): number {
@@ -29,16 +29,16 @@ const limits: Readonly<Record<string, number>> = {
   'a write,': requestBytes,
   'a gRPC message': grpcDefaults.messageBytesMax,
   'a JSON body': http.bodyBytesMax,
-  'what is read and discarded': constant('src/gateway/one-request', 'discardedBytesMax'),
+  'what is read and discarded': constant('src/http/json/one-request', 'discardedBytesMax'),
   'the URL and headers': constant('src/net/http1/connection', 'headBytesMax'),
   'the headers of an HTTP/2': grpcDefaults.headerListBytesMax,
   'the compares': Number(options.maxTxnOps.fallback),
   'transactions inside': constant('src/apply/quota', 'txnDepthMax'),
   'protobuf messages inside': constant('src/wire/proto/failure', 'messageDepthMax'),
-  'JSON lists and objects inside': constant('src/gateway/json-scanner', 'depthMax'),
+  'JSON lists and objects inside': constant('src/http/json/json-scanner', 'depthMax'),
   'a response': constant('src/apply/outcome', 'answerBytesMax') + 1,
   'the database': constant('src/apply/quota', 'quotaBytesDefault'),
-  'the TTL': 1000 * constant('src/lease/book', 'ttlSecondsMax'),
+  'the TTL': 1000 * constant('src/lease/store', 'ttlSecondsMax'),
   'expired leases': constant('src/lease/deadlines', 'revokesPerSecondMax'),
   'the name of a user': constant('src/wire/bolt/format', 'keyBytesMax'),
   'a password': constant('src/rpc/auth', 'passwordBytesMax'),
@@ -53,13 +53,13 @@ const limits: Readonly<Record<string, number>> = {
   'lists and objects in a body': constant('src/http/v2/body-json', 'containersMax'),
   'past events': constant('src/v2/history', 'eventsMax'),
   'the size of those events': constant('src/v2/history', 'bytesMax'),
-  'the entries of a page': constant('src/dashboard/query', 'entriesMax'),
-  'the keys of a page': constant('src/dashboard/key-tree', 'pageKeyBytesMax'),
-  'a search pattern': constant('src/dashboard/folder-view', 'patternLettersMax'),
-  'the size of a compiled pattern': constant('src/dashboard/pattern/program', 'stepsMax'),
-  'groups inside': constant('src/dashboard/pattern/syntax', 'groupDepthMax'),
-  'the keys of a lease': constant('src/dashboard/locks-view', 'keysMax'),
-  'the levels of a JSON value': constant('dashboard/src/keys/json', 'depthMax'),
+  'the entries of a page': constant('src/http/ui-api/query', 'entriesMax'),
+  'the keys of a page': constant('src/http/ui-api/key-tree', 'pageKeyBytesMax'),
+  'a search pattern': constant('src/http/ui-api/folder-view', 'patternLettersMax'),
+  'the size of a compiled pattern': constant('src/http/ui-api/pattern/program', 'stepsMax'),
+  'groups inside': constant('src/http/ui-api/pattern/syntax', 'groupDepthMax'),
+  'the keys of a lease': constant('src/http/ui-api/locks-view', 'keysMax'),
+  'the levels of a JSON value': constant('ui/keys/json', 'depthMax'),
   'the time for which a compaction': constant('src/mvcc/compaction', 'waitMsMax'),
   'the time for which a finished': grpcDefaults.stalledReplyMs,
   'old versions of v2 keys': constant('src/v2/listings', 'keptBytesHigh'),
@@ -73,14 +73,14 @@ const limits: Readonly<Record<string, number>> = {
   'requests that wait': constant('src/rpc/served-method', 'waitingBytesMax'),
   'incomplete requests': grpcDefaults.heldBytesMax,
   'the same, of all': grpcDefaults.heldTotalBytesMax,
-  'incomplete JSON': constant('src/gateway/one-request', 'heldBytesMax'),
+  'incomplete JSON': constant('src/http/json/one-request', 'heldBytesMax'),
   'calls that a client cancels': constant('src/wire/http2/conduct', 'resetsPerSecond'),
   'HTTP/2 frames': constant('src/wire/http2/conduct', 'idleFramesPerSecond'),
   'the time in which the headers': http.headersTimeoutMs,
   'the time in which its body': http.requestTimeoutMs,
   'the time for which an HTTP/1': http.idleMs,
   'a message from another': constant('src/wire/peer/message-stream', 'messageBytesMax'),
-  'log lines': constant('src/host/log-sink', 'waitingBytesMax'),
+  'log lines': constant('src/host/logging/log-sink', 'waitingBytesMax'),
   'a request of `quoratectl`': constant('src/cli/ctl/session', 'requestBytesMax'),
   'events that the gRPC proxy': constant('src/proxy/grpc/watch/watch-method', 'windowBytesMax'),
   'messages inside': constant('src/wire/proto/well-typed', 'depthMax'),

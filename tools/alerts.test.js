@@ -11,7 +11,7 @@ const rules = parse(read('deploy/prometheus/alerts.yml')).groups.flatMap((group)
 const alerts = rules.map(({ alert }) => alert).sort();
 
 test('each alert is explained', () => {
-  deepEqual([...read('docs/alerts.md').matchAll(/^### (\w+)$/gm)].map(([, name]) => name).sort(), alerts);
+  deepEqual([...read('docs/reference/alerts.md').matchAll(/^### (\w+)$/gm)].map(([, name]) => name).sort(), alerts);
 });
 
 test('each alert fires in a test', () => {

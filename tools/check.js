@@ -3,6 +3,6 @@ import { build, install, node, tool } from './run.js';
 
 install();
 build();
-for (const project of ['dashboard', 'tests', 'tools']) tool('tsc', ['-p', project]);
+for (const project of ['ui', 'tests', 'tools']) tool('tsc', ['-p', project]);
 tool('biome', ['check', '--error-on-warnings', '.']);
 node('tools/test.js');

@@ -1,5 +1,5 @@
 /**
- * Builds the dashboard from `dashboard/` into `dist/ui/`, unless it is newer than its sources, and compresses it. The
+ * Builds the dashboard from `ui/` into `dist/ui/`, unless it is newer than its sources, and compresses it. The
  * server sends the compressed files as they are.
  */
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { root } from './run.js';
 
 /** What every visit loads. The console and the decoder of Kubernetes objects are loaded when they are needed. */
 const bytesMax = 120 * 1024;
-const [sources, built] = [join(root, 'dashboard'), join(root, 'dist', 'ui')];
+const [sources, built] = [join(root, 'ui'), join(root, 'dist', 'ui')];
 const files = (folder) => readdirSync(folder, { recursive: true }).map((name) => join(folder, name));
 const newest = (paths) => Math.max(...paths.map((path) => statSync(path).mtimeMs));
 const done = statSync(join(built, 'index.html.gz'), { throwIfNoEntry: false });

@@ -214,9 +214,9 @@ function proven(prove) {
   const copy = mkdtempSync(join(tmpdir(), 'raft-mutant-'));
   for (const folder of ['base', 'wire', 'raft', 'sim'])
     cpSync(join(root, 'dist', folder), join(copy, 'dist', folder), { recursive: true });
-  cpSync(join(root, 'interop/raft'), join(copy, 'interop/raft'), { recursive: true });
+  cpSync(join(root, 'tests/differential/raft'), join(copy, 'tests/differential/raft'), { recursive: true });
   cpSync(join(root, 'package.json'), join(copy, 'package.json'));
-  for (const link of ['src', 'tests', 'node_modules']) symlinkSync(join(root, link), join(copy, link));
+  for (const link of ['src', 'tests/harness', 'node_modules']) symlinkSync(join(root, link), join(copy, link));
   cpSync(join(root, 'tools'), join(copy, 'tools'), { recursive: true });
   const begin = Date.now();
   try {
@@ -243,8 +243,8 @@ function catcher(copy) {
       .map(([, test]) => test)
       .slice(0, 3)
       .join(', ')})`;
-  if (!hasGo || !existsSync(join(copy, 'interop/raft/twin.js'))) return undefined;
-  const compared = fails('node', ['interop/raft/twin.js', '2000', '500']);
+  if (!hasGo || !existsSync(join(copy, 'tests/differential/raft/twin.js'))) return undefined;
+  const compared = fails('node', ['tests/differential/raft/twin.js', '2000', '500']);
   return compared === undefined
     ? undefined
     : `twin (${/(seed .*) differs/.exec(compared)?.[1] ?? 'it stops or hangs'})`;

@@ -62,7 +62,7 @@ const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
 const nameOf = (path) =>
   relative(root, path)
     .replaceAll('\\', '/')
-    .replace(/^dist\/dashboard-tests\//, 'dist/dashboard/src/')
+    .replace(/^dist\/ui-tests\//, 'dist/ui/')
     .replace(/^(?:dist|src)\/(.*)\.[jt]s$/, '$1.ts');
 
 function textOf(error) {

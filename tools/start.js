@@ -13,7 +13,7 @@ const { ppid } = process;
 process.on('SIGUSR1', () => {});
 install();
 build();
-const { raise } = await import('../dist/host/signals.js');
+const { raise } = await import('../dist/host/process/signals.js');
 
 // Ctrl-C may arrive twice, from the terminal and from npm. The second one would keep the member from stopping in order.
 process.prependOnceListener('SIGINT', () => {

@@ -20,7 +20,7 @@ const words = process.argv.slice(2);
 const filters = words.filter((word) => word !== '--long' && word !== '--all');
 const onlyLong = words.includes('--long');
 
-const known = ['src', 'dashboard/src', 'bench', 'tests/harness', 'tools'].flatMap(testsIn);
+const known = ['src', 'ui', 'bench', 'tests/harness', 'tools'].flatMap(testsIn);
 const sources = known.filter((path) => filters.length === 0 || filters.some((part) => path.includes(part)));
 const long = words.length > 0 ? sources.filter((path) => path.includes('.long.test.')) : [];
 const short = onlyLong ? [] : sources.filter((path) => !path.includes('.long.test.'));
@@ -35,7 +35,7 @@ if (unmatched.length > 0) {
 
 install();
 build();
-await bundleDashboardTests(sources.filter((path) => path.startsWith('dashboard/')));
+await bundleDashboardTests(sources.filter((path) => path.startsWith('ui/')));
 // Many files wait for sockets and disks, so one more than there are cores keeps all cores busy.
 const results = [passes(short, availableParallelism() + 1), passes(long, 1)];
 if (words.length === 0)
@@ -60,7 +60,7 @@ function testsIn(folder) {
  * @param {string} source
  */
 function builtPath(source) {
-  const built = source.replace(/^src\//, 'dist/').replace(/^dashboard\/src\//, 'dist/dashboard-tests/');
+  const built = source.replace(/^src\//, 'dist/').replace(/^ui\//, 'dist/ui-tests/');
   return built.replace(/\.ts$/, '.js');
 }
 
@@ -76,8 +76,8 @@ async function bundleDashboardTests(entryPoints) {
   await esbuild.build({
     absWorkingDir: root,
     entryPoints,
-    outbase: 'dashboard/src',
-    outdir: 'dist/dashboard-tests',
+    outbase: 'ui',
+    outdir: 'dist/ui-tests',
     bundle: true,
     platform: 'node',
     format: 'esm',

@@ -32,7 +32,7 @@ jobs:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm test
-      - run: node --test --test-reporter=spec tests/platforms/programs.test.js
+      - run: node --test --test-reporter=spec tests/e2e/platforms/programs.test.js
       - run: npm run pack
 
   gate:

@@ -12,7 +12,7 @@ const load = (path) => import(join(root, 'dist', path));
 const { ClientCounters } = await load('base/counters.js');
 const { silentLogger } = await load('base/logger.js');
 const { PutResponseSchema, RangeResponseSchema } = await load('gen/etcdserverpb/rpc_pb.js');
-const { Gateway } = await load('gateway/gateway.js');
+const { Gateway } = await load('http/json/gateway.js');
 const { withAccess } = await load('http/access.js');
 const { portRouter } = await load('http/router.js');
 const { Http1Server, http1Limits } = await load('net/http1/server.js');

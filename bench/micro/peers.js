@@ -8,7 +8,7 @@ import { silentLogger } from '../../dist/base/logger.js';
 import { router } from '../../dist/http/router.js';
 import { Http1Server, http1Limits } from '../../dist/net/http1/server.js';
 import { PeerTransport } from '../../dist/net/peers/transport.js';
-import { SecureDialing } from '../../dist/net/secure-dialing.js';
+import { SecureDialing } from '../../dist/net/tls/secure-dialing.js';
 import { Turn } from '../../dist/net/turn.js';
 import { messageType } from '../../dist/wire/raftpb/types.js';
 

@@ -7,7 +7,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { WatchRequestSchema } from '../../dist/gen/etcdserverpb/rpc_pb.js';
 import { WatchMethod } from '../../dist/rpc/watch.js';
-import { SoloMember } from '../../dist/testing/solo-member.js';
+import { SoloMember } from '../../dist/server/fixtures/solo-member.js';
 
 class CountingCall {
   writable = true;

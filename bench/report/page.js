@@ -16,8 +16,8 @@ import { scenarios } from './scenarios.js';
 /** @import { Scenario } from './scenarios.js' */
 
 const recordPath = join(root, 'bench', 'report', 'recorded.json');
-const documents = ['README.md', 'docs/performance.md'].map((path) => join(root, path));
-const chartPath = join(root, 'docs', 'performance.svg');
+const documents = ['README.md', 'docs/reference/performance.md'].map((path) => join(root, path));
+const chartPath = join(root, 'docs', 'images', 'performance.svg');
 const headlines = ['3-put-3k', '3-kubernetes', '3-get', '3-put-one', '1-put-many'];
 const names = { quorate: 'Quorate', etcd: 'etcd', zookeeper: 'ZooKeeper', consul: 'Consul' };
 

@@ -1,4 +1,4 @@
-# Alerts for etcd and Quorate. docs/alerts.md says what to do about each.
+# Alerts for etcd and Quorate. docs/reference/alerts.md says what to do about each.
 #
 # A target is a member if its job's name contains "etcd" or "quorate", or if it has served etcd's metrics within a day.
 # Members with the same job and namespace are one cluster.

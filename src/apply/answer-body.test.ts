@@ -3,8 +3,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes } from '../base/bytes.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import type { Writer } from '../wire/proto/writer.js';
 import { AnswerBody } from './answer-body.js';
 

@@ -3,7 +3,7 @@ import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { AuthUserAddRequestSchema, AuthUserChangePasswordRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
-import { SoloMember } from '../testing/solo-member.js';
+import { SoloMember } from '../server/fixtures/solo-member.js';
 import { type RequestField, requestField } from './request-field.js';
 
 const member = new SoloMember();

@@ -130,7 +130,7 @@ function hashOf(request: { readonly password: string; readonly hashedPassword: s
   if (password !== '' && hashedPassword === '')
     throw new Unservable(
       'the log contains a password in plain text, written by an etcd older than 3.5',
-      'upgrade that member first, then replace this one; see docs/recovery.md',
+      'upgrade that member first, then replace this one; see docs/how-to/recovery.md',
     );
   return base64.test(hashedPassword) ? base64Decode(hashedPassword) : undefined;
 }

@@ -3,7 +3,7 @@
  */
 import { utf8 } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
-import type { MembershipRecord } from '../cluster/book.js';
+import type { MembershipRecord } from '../cluster/store.js';
 import type {
   ClusterMemberAttrSetRequest,
   ClusterVersionSetRequest,

@@ -5,9 +5,9 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import type { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import type { Work } from '../base/work.js';
 import {
   type Compare,
@@ -28,7 +28,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import { PlainIndex } from '../mvcc/plain-index.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import { Store } from '../mvcc/store.js';
-import { type Fact, NaiveStore } from '../testing/naive-store.js';
+import { type Fact, NaiveStore } from '../server/fixtures/naive-store.js';
 import { DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
 import { Writer } from '../wire/proto/writer.js';

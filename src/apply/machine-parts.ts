@@ -1,12 +1,12 @@
-import type { AuthBook } from '../auth/book.js';
 import type { Guard } from '../auth/guard.js';
+import type { AuthBook } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import type { Logger } from '../base/logger.js';
-import type { MembershipBook } from '../cluster/book.js';
-import type { LeaseBook } from '../lease/book.js';
+import type { MembershipBook } from '../cluster/store.js';
+import type { LeaseBook } from '../lease/store.js';
 import type { Store } from '../mvcc/store.js';
 import type { V2Store } from '../v2/store.js';
-import type { AlarmBook } from './alarm-book.js';
+import type { AlarmBook } from './alarm-store.js';
 import type { KvApplier } from './kv-applier.js';
 
 /** The state that requests are applied to. */

@@ -8,7 +8,7 @@ import { noBytes, text, utf8 } from '../base/bytes.js';
 import { Unservable } from '../base/unservable.js';
 import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
-import { SoloMember } from '../testing/solo-member.js';
+import { SoloMember } from '../server/fixtures/solo-member.js';
 import { plainV2Request, writeV2Request } from '../wire/messages/v2-request.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type RequestField, requestField } from './request-field.js';

@@ -1,4 +1,4 @@
-// Proves: transactions and ranges return the same bytes, or the same refusals, as etcd's own apply code (interop/txn).
+// Proves: transactions and ranges return the same bytes, or the same refusals, as etcd's own apply code (tests/differential/txn).
 import { equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -26,7 +26,7 @@ interface Step {
 }
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
-const file = process.env.QUORATE_TXN_VECTORS ?? join(root, 'interop/txn/vectors.json');
+const file = process.env.QUORATE_TXN_VECTORS ?? join(root, 'tests/differential/txn/vectors.json');
 const histories: Step[][] = JSON.parse(readFileSync(file, 'utf8'));
 const leases = { has: (lease: bigint) => lease === 7n, attach: () => {}, detach: () => {} };
 

@@ -42,7 +42,7 @@ function applyForeign(request: V2Request, { members, store }: MachineParts): Out
   if (changesClientData(request))
     throw new Unservable(
       'the log has keys of the v2 API, which an old etcd has written',
-      'go back to etcd with `quorateutl export`, or remove this member if it is new; then see docs/v2.md',
+      'go back to etcd with `quorateutl export`, or remove this member if it is new; then see docs/reference/v2.md',
     );
   recordMembership(store.values, applyOldRequest(request, members));
   return outcomeOf(store.revision);

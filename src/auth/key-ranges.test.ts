@@ -2,8 +2,8 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, compareBytes, noBytes, utf8 } from '../base/bytes.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import { keyRangeOf } from './key-range.js';
 import { KeyRanges } from './key-ranges.js';
 

@@ -5,8 +5,9 @@
  * The member checks the password against its own state, which may be behind. So the token is valid only here, and only
  * for a few methods that change nothing and tell no keys. Each of them still makes its usual demand on the user.
  */
-import type { AuthBook } from './book.js';
+
 import { Caller, type Credentials } from './caller.js';
+import type { AuthBook } from './store.js';
 
 export const localLoginPath = '/quorate.Auth/AuthenticateLocally';
 

@@ -2,8 +2,8 @@
 // token is kept for long.
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import { SimpleTokens } from './simple-tokens.js';
 
 const lifetimeMs = 1000;

@@ -6,9 +6,9 @@ import { create } from '@bufbuild/protobuf';
 import { noBytes, utf8 } from '../base/bytes.js';
 import { PermissionSchema } from '../gen/authpb/auth_pb.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import { AuthBook, root } from './book.js';
 import { Caller, type Credentials, thisMember } from './caller.js';
 import { SimpleTokens } from './simple-tokens.js';
+import { AuthBook, root } from './store.js';
 import { noTokens } from './tokens.js';
 import { UserGuard } from './user-guard.js';
 

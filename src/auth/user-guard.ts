@@ -1,11 +1,11 @@
 /** The guard of a member: decides by the book of users and roles. While auth is disabled, it lets everybody in. */
 import type { Bytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
-import type { AuthBook } from './book.js';
-import { root } from './book.js';
 import { Caller, type Credentials, callerOf, type Identity, thisMember } from './caller.js';
 import type { Guard, Refusal } from './guard.js';
 import type { KeyRange } from './key-range.js';
+import type { AuthBook } from './store.js';
+import { root } from './store.js';
 import type { Tokens } from './tokens.js';
 
 export interface UserGuardParts {

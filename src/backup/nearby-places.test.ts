@@ -1,8 +1,8 @@
 // Proves: a place above or inside a backup is answered with the right one.
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { MemoryStore } from './fixtures/memory-store.js';
 import { chainName } from './format/names.js';
-import { MemoryStore } from './memory-store.js';
 import { placeAdvice, requireChains } from './nearby-places.js';
 import { Repository } from './repository.js';
 

@@ -4,8 +4,8 @@ import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { readChains } from './chain.js';
 import { Damage } from './errors.js';
+import { MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
 import { EncryptionKey } from './format/encryption.js';
-import { MemoryStore, putChain, someSettings } from './memory-store.js';
 import { Repository } from './repository.js';
 import { wholeOf } from './store/object-store.js';
 

@@ -3,7 +3,7 @@ import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, utf8 } from './bytes.js';
 import { crc32c } from './crc32c.js';
-import { forSeeds } from './seeds.js';
+import { forSeeds } from './fixtures/seeds.js';
 
 /** The oracle: polynomial division, one bit at a time. */
 function slowly(bytes: Bytes): number {

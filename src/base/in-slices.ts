@@ -1,5 +1,5 @@
 /** Runs work that a caller waits for. Short work completes at once, longer work runs in one slice per turn. */
-import type { Chores } from './chores.js';
+import type { Chores } from './task-queue.js';
 import { Budget, type Work } from './work.js';
 
 export function inSlices<T>(chores: Chores, begin: (budget: Budget) => Work<T>, done: (result: T) => void): void {

@@ -1,8 +1,8 @@
 // Proves: the median and the 99th percentile are within 4 % of the exact ones, or within a microsecond.
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { forSeeds } from './fixtures/seeds.js';
 import { RecentTimes } from './recent-times.js';
-import { forSeeds } from './seeds.js';
 
 test('percentiles agree with a sorted list', () => {
   forSeeds(100, (random) => {

@@ -1,7 +1,7 @@
 // Proves: a serial map agrees with a `Map`, also for keys out of order, and while it changes during an iteration.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from './seeds.js';
+import { forSeeds } from './fixtures/seeds.js';
 import { SerialMap } from './serial-map.js';
 
 type Entry = { readonly key: number };

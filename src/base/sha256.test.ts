@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { forSeeds } from './seeds.js';
+import { forSeeds } from './fixtures/seeds.js';
 import { Sha256 } from './sha256.js';
 
 test('the digest matches the native one', () => {

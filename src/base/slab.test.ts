@@ -1,7 +1,7 @@
 // Proves: a slab returns arrays of the requested length that are zeroed and do not overlap.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from './seeds.js';
+import { forSeeds } from './fixtures/seeds.js';
 import { Slab } from './slab.js';
 
 test('arrays do not overlap', () => {

@@ -2,7 +2,7 @@
 // collisions.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from './seeds.js';
+import { forSeeds } from './fixtures/seeds.js';
 import { SlotTable } from './slot-table.js';
 
 test('the table agrees with a list', () => {

@@ -11,7 +11,7 @@ import { withRestored } from '../backup/restore/replay.js';
 import { type Choice, choosePoint, type RestorePoint } from '../backup/restore/restore-point.js';
 import type { RestoredState } from '../backup/restore/restored-state.js';
 import { faultText } from '../base/fault.js';
-import { writeFailure } from '../disk/tool-failure.js';
+import { writeFailure } from '../disk/offline/tool-failure.js';
 import type { BackupSource } from './backup-flags.js';
 import type { Output } from './command-tree.js';
 import { ProgressLine } from './utl/progress-line.js';

@@ -8,7 +8,7 @@ import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { compiledCodePath, openBundle } from './bundle.js';
-import { Program } from './launched-program.js';
+import { Program } from './fixtures/launched-program.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-bundle-'));
 after(() => rmSync(dir, { recursive: true, force: true }));

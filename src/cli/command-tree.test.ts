@@ -2,7 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Command, type CommandFlag, runCommand } from './command-tree.js';
-import { outcomeOf } from './outcome.js';
+import { outcomeOf } from './fixtures/outcome.js';
 
 const flag = (name: string, type: CommandFlag['type'], short?: string): CommandFlag => ({
   name,

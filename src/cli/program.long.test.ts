@@ -10,7 +10,7 @@ import { after, before, describe, test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { text, utf8 } from '../base/bytes.js';
 import { PutRequestSchema, RangeRequestSchema, RangeResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
-import { anyPort, Program } from './launched-program.js';
+import { anyPort, Program } from './fixtures/launched-program.js';
 
 const commonStart = [
   'bootstrap successfully',

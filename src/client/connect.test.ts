@@ -1,7 +1,7 @@
 // Proves: the options of `connect` apply to everything that a client does, and mistakes in them are told at once.
 import { deepEqual, equal, match, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
 import { connect } from './index.js';
 
 const { member, etcd } = await startTestedClient();

@@ -1,10 +1,10 @@
 // Proves: an error says where in the program it happened, for which key, and whether the call may have been applied.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { Relay } from '../testing/relay.js';
+import { failure } from './fixtures/failure.js';
 import { connect } from './index.js';
-import { failure } from './testing/failure.js';
-import { Relay } from './testing/relay.js';
 
 const { member, etcd } = await startTestedClient();
 

@@ -1,7 +1,7 @@
 // Proves: readers get all items in their order, and the end after them, whether they come early or late.
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../base/seeds.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { Feed } from './feed.js';
 
 interface Item {

@@ -6,7 +6,7 @@ import { createServer, type IncomingHttpHeaders } from 'node:http2';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as later } from 'node:timers/promises';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
 import { type CallTrace, connect, EtcdError, type Interceptor } from './index.js';
 
 const { member, etcd } = await startTestedClient();

@@ -1,12 +1,12 @@
 // Proves: a mirror equals what is in the cluster, also after it was cut off while changes were compacted.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { Relay } from '../testing/relay.js';
 import { Channel } from './channel/channel.js';
+import { ObservedChannel } from './fixtures/observed-channel.js';
+import { unhandledDuring } from './fixtures/unhandled.js';
 import { connect, Etcd, isClientClosed, type Mirror } from './index.js';
-import { ObservedChannel } from './testing/observed-channel.js';
-import { Relay } from './testing/relay.js';
-import { unhandledDuring } from './testing/unhandled.js';
 
 const { member, etcd } = await startTestedClient();
 

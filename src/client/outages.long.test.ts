@@ -1,11 +1,11 @@
 // Proves: a client says what it is doing while the cluster is away, and its waits survive that or name the cause.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
 import { startMember } from '../index.js';
-import { selfSigned } from '../net/certificate.js';
+import { selfSigned } from '../net/tls/certificate.js';
+import { Relay } from '../testing/relay.js';
 import { type ClientEvents, type ConnectOptions, connect, type Etcd, retry } from './index.js';
-import { Relay } from './testing/relay.js';
 
 const { member, etcd } = await startTestedClient();
 

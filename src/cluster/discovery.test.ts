@@ -2,8 +2,8 @@
 // and the others are told that it is full. Mistakes in the registry are refused.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import {
   nextStep,
   type Registrant,

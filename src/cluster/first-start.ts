@@ -3,7 +3,7 @@
  * If it came back under its old id, it would have forgotten its votes and the writes that it acknowledged.
  *
  * Every member publishes its client URLs through the log as soon as it runs. So a member is new if a current list of
- * members lacks its URLs, or if all other members say that theirs does. `docs/decisions/first-start.md` has the argument.
+ * members lacks its URLs, or if all other members say that theirs does. `docs/internals/decisions/first-start.md` has the argument.
  *
  * Invariant: a member that does not answer is never counted as having said anything.
  */

@@ -8,8 +8,8 @@ import type { MemberId } from '../base/ids.js';
 import { parseJson } from '../base/json.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
-import { MembershipBook, type MembershipRecord } from './book.js';
 import { decodeMember, encodeMember, textsOfJson } from './member.js';
+import { MembershipBook, type MembershipRecord } from './store.js';
 
 export interface OldNode {
   readonly Path: string;

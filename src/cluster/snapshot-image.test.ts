@@ -2,8 +2,8 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../base/bytes.js';
-import { MembershipBook } from './book.js';
 import { snapshotImage } from './snapshot-image.js';
+import { MembershipBook } from './store.js';
 
 /** Recorded from a `.snap` file. NULLS stands for the 996 empty entries of the history. */
 const recorded =

@@ -7,7 +7,7 @@
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { idToHex } from '../base/ids.js';
 import { type JsonOut, jsonText } from '../base/json.js';
-import type { MembershipBook } from './book.js';
+import type { MembershipBook } from './store.js';
 
 const historyCapacity = 1000;
 const storeFormat = 2;

@@ -7,7 +7,7 @@
  *     a downgrade is enabled        -> its target, exactly one minor version lower
  */
 import { apiVersion, joinedVersionMin, minClusterVersion } from '../base/version.js';
-import type { Downgrade } from './book.js';
+import type { Downgrade } from './store.js';
 
 export interface Version {
   readonly major: number;

@@ -1,4 +1,4 @@
-/** How far a member has come with repairing its data, as it tells at `/quorate/repair`. `docs/repair.md` has the phases. */
+/** How far a member has come with repairing its data, as it tells at `/quorate/repair`. `docs/how-to/repair.md` has the phases. */
 import type { AdviceKind } from './advice.js';
 
 export const repairAdvice = {

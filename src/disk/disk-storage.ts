@@ -18,18 +18,18 @@ import { metadataBytes } from '../wire/wal/records.js';
 import { SnapDirectory } from '../wire/wal/snap-directory.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { checksum } from './checksum.js';
-import { leaveEtcd, originalOf } from './conversion.js';
 import { DamagedFile } from './damage.js';
 import { dataFormat, recordFormat } from './data-format.js';
 import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
 import { type DamageHandler, StorageFaults } from './faults.js';
 import { hasGoDatabase } from './go-data-dir.js';
-import type { V2Wishes } from './go-state.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
+import { leaveEtcd, originalOf } from './offline/conversion.js';
+import type { V2Wishes } from './offline/go-state.js';
 import { ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
 import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
@@ -142,7 +142,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
 const withoutLog = (directory: string): Unservable =>
   new Unservable(
     `the data directory has data, but there is no log in ${directory}`,
-    'start with the --wal-dir that the member had; if its log is lost, a member of a cluster repairs itself when it is started without --auto-repair=false; see docs/recovery.md',
+    'start with the --wal-dir that the member had; if its log is lost, a member of a cluster repairs itself when it is started without --auto-repair=false; see docs/how-to/recovery.md',
   );
 
 /** The values must reach the snapshot at which the log starts, unless its database still waits to be taken in. */

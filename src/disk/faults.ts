@@ -17,9 +17,9 @@ import { diskFailedExitCode } from './wal.js';
 
 /** As for damage that is refused at the start. */
 const damagedExitCode = 1;
-const failedAdvice = 'check the disk, then start this member again; see docs/recovery.md';
+const failedAdvice = 'check the disk, then start this member again; see docs/how-to/recovery.md';
 const deletedAdvice =
-  'the data directory was deleted or moved; put it back, or replace this member: see docs/replacing.md';
+  'the data directory was deleted or moved; put it back, or replace this member: see docs/how-to/replacing.md';
 
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if there is none. */

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { LeaseId } from '../base/ids.js';
-import { LeaseBook } from '../lease/book.js';
+import { LeaseBook } from '../lease/store.js';
 import { committed, openStoredValues } from './values/stored-values.js';
 
 const leases = 200_000;
@@ -20,7 +20,7 @@ const module = (path: string) => new URL(path, import.meta.url).href;
  */
 const program = `
   import { closeSync, openSync, writeSync } from 'node:fs';
-  import { LeaseBook } from '${module('../lease/book.js')}';
+  import { LeaseBook } from '${module('../lease/store.js')}';
   import { beginDump } from '${module('../member/snapshot/dump.js')}';
   import { emptyConfState } from '${module('../raft/memory-storage.js')}';
   import { importDatabase } from '${module('../disk/restore-values.js')}';

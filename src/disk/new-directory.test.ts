@@ -13,7 +13,7 @@ import { appliedKey, buckets } from '../mvcc/buckets.js';
 import { takeDataDir } from './data-dir.js';
 import { diskStorage } from './disk-storage.js';
 import { isVacant, makeDirectory } from './new-directory.js';
-import { onFatal } from './tool-failure.js';
+import { onFatal } from './offline/tool-failure.js';
 import { committed } from './values/stored-values.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-new-directory-'));

@@ -10,9 +10,9 @@ import { existsSync, readdirSync, rmdirSync, rmSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Unservable } from '../base/unservable.js';
 import { makeFolders } from './make-folders.js';
+import { untilFailure, writeFailure } from './offline/tool-failure.js';
 import { handOver } from './owner.js';
 import { renameNow, syncFolderNow } from './platform.js';
-import { untilFailure, writeFailure } from './tool-failure.js';
 
 const name = 'unfinished';
 

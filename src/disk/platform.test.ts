@@ -10,8 +10,8 @@ import { type TestContext, test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { BoltPlan, BoltWriter } from '../wire/bolt/bolt-writer.js';
 import { NodeDisk } from './disk.js';
+import { metaRecord, rewriteDatabase } from './offline/rewritten-database.js';
 import { renameNow, syncFolder, syncFolderNow, tryLock, whyNoLocks } from './platform.js';
-import { metaRecord, rewriteDatabase } from './rewritten-database.js';
 import { replaceValues } from './values/replacement.js';
 import { committed, openStoredValues } from './values/stored-values.js';
 

@@ -11,10 +11,10 @@ import { appliedKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { DatabaseFile } from './database-file.js';
-import { snapshotAt } from './stopped-log.js';
+import { snapshotAt } from './offline/stopped-log.js';
+import type { Progress } from './offline/verify/findings.js';
 import { replaceValues } from './values/replacement.js';
 import { committed, type StoredValues, type StoredValuesOptions } from './values/stored-values.js';
-import type { Progress } from './verify/findings.js';
 
 /** Bytes to import per turn, which takes a few milliseconds. */
 const sliceBytes = 2 << 20;
@@ -63,7 +63,7 @@ export async function restoreValues({ values, folder, options, path, index }: Re
   if (hasOldClientData(history)) {
     throw new Unservable(
       'the cluster has keys or users of the v2 API, which a member that joins it would lose',
-      'remove this member again, and move the cluster as docs/v2.md describes',
+      'remove this member again, and move the cluster as docs/reference/v2.md describes',
     );
   }
   await options.room?.secure();

@@ -13,7 +13,7 @@ import { parseSegmentName, recordType } from '../wire/wal/format.js';
 import { decodePosition } from '../wire/wal/records.js';
 import { SegmentReader } from '../wire/wal/segment-reader.js';
 import { checksum } from './checksum.js';
-import { UnchangedDisk } from './unchanged-disk.js';
+import { UnchangedDisk } from './offline/unchanged-disk.js';
 
 /** `directory` must have the first segment of the log. */
 export function isOfRestored(directory: string): boolean {

@@ -2,9 +2,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bytes } from '../base/bytes.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
+import type { Progress } from './offline/verify/findings.js';
 import { sha256 } from './sha256.js';
 import { UnfinishedFile } from './unfinished-file.js';
-import type { Progress } from './verify/findings.js';
 
 export interface SavedSnapshot {
   readonly revision: number;

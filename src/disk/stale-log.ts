@@ -4,11 +4,11 @@
  */
 import { Unservable } from '../base/unservable.js';
 import { isFromBackup } from '../member/recovered-log.js';
-import { appliedInDatabase } from './conversion.js';
 import { isGoDataDir } from './go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { recoveredOf } from './member-log.js';
-import { openStoppedLog } from './stopped-log.js';
+import { appliedInDatabase } from './offline/conversion.js';
+import { openStoppedLog } from './offline/stopped-log.js';
 import { folderInUse } from './values/replacement.js';
 import { checkCatalog } from './values/stopped-catalog.js';
 import { logExists } from './wal.js';

@@ -4,7 +4,7 @@ import { BackupError } from '../backup/errors.js';
 import type { CreateBackups } from '../backup/member/service.js';
 import type { BackupOptions } from '../backup/options.js';
 import { ownFolderFault } from '../backup/store/own-folders.js';
-import { memoryLimitBytes } from './memory-limit.js';
+import { memoryLimitBytes } from './process/memory-limit.js';
 
 export interface HostBackup extends BackupOptions {
   /** Empty if the log is in the data directory. */

@@ -4,11 +4,11 @@ import { quote } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { type MemberOptions, memberDefaults } from '../member/options.js';
 import { isSecure } from '../net/listen-place.js';
-import type { TlsSettings } from '../net/tls-settings.js';
-import type { SrvDiscovery } from './discovery/by-srv.js';
-import type { TokenDiscovery } from './discovery/by-token.js';
-import type { Discovery } from './discovery/discovery.js';
-import type { UrlDiscovery } from './discovery/url-registry.js';
+import type { TlsSettings } from '../net/tls/tls-settings.js';
+import type { SrvDiscovery } from './bootstrap/discovery/by-srv.js';
+import type { TokenDiscovery } from './bootstrap/discovery/by-token.js';
+import type { Discovery } from './bootstrap/discovery/discovery.js';
+import type { UrlDiscovery } from './bootstrap/discovery/url-registry.js';
 import { backupFault } from './embed-backup.js';
 import { warnOfMistakes } from './embed-warnings.js';
 

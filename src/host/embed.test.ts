@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Logger, silentLogger } from '../base/logger.js';
-import { authority, certified, get, issued, server, trusting } from '../net/tls-places.js';
+import { authority, certified, get, issued, server, trusting } from '../net/fixtures/tls-files.js';
 import { startMember } from './embed.js';
 
 const health = async (clientUrl: string) => (await fetch(`${clientUrl}/health`)).text();

@@ -12,7 +12,7 @@ import {
   type MessageShape,
   toBinary,
 } from '@bufbuild/protobuf';
-import { calmClock } from '../client/testing/calm-clock.js';
+import { calmClock } from '../client/fixtures/calm-clock.js';
 import { UnaryClient } from '../client/unary.js';
 import {
   MemberAddRequestSchema,
@@ -34,10 +34,10 @@ import {
   StatusRequestSchema,
   StatusResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { freePorts } from '../net/free-ports.js';
+import { freePorts } from '../net/fixtures/free-ports.js';
 import { type EmbeddedMember, startMember } from './embed.js';
 import type { EmbedOptions } from './embed-options.js';
-import { untilJoinable } from './until-joinable.js';
+import { untilJoinable } from './fixtures/until-joinable.js';
 
 // All members are in this process, so it must not matter if it stands still for a while.
 calmClock();

@@ -4,7 +4,7 @@ import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 import { plainBytes } from '../base/bytes.js';
-import type { Page, PageFile } from '../dashboard/page.js';
+import type { Page, PageFile } from '../http/ui-api/page.js';
 
 const builtFolder = fileURLToPath(new URL('../ui/', import.meta.url));
 

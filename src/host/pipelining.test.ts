@@ -2,7 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { connect } from 'node:net';
 import { test } from 'node:test';
-import { startTestedClient } from './tested-member.js';
+import { startTestedClient } from './fixtures/member.js';
 
 const { member } = await startTestedClient({ heartbeatMs: 20 });
 

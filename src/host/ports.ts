@@ -6,17 +6,17 @@
  */
 import type { Logger } from '../base/logger.js';
 import type { Serve } from '../http/exchange.js';
-import { checkHttp2Ciphers } from '../net/cipher-suites.js';
 import type { Connections } from '../net/connections.js';
 import { type Http1Limits, type Http1Serve, Http1Server } from '../net/http1/server.js';
 import { isSecure, type ListenPlace } from '../net/listen-place.js';
 import { Listener } from '../net/listener.js';
-import { hasCertificate, type TlsSettings } from '../net/tls-settings.js';
-import { tlsWarnings } from '../net/tls-warnings.js';
+import { checkHttp2Ciphers } from '../net/tls/cipher-suites.js';
+import { hasCertificate, type TlsSettings } from '../net/tls/tls-settings.js';
+import { tlsWarnings } from '../net/tls/tls-warnings.js';
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
 import { openToClients } from './listener-fault.js';
-import type { MemberUrls } from './milestones.js';
+import type { MemberUrls } from './logging/milestones.js';
 
 /** How long connections from peers may be silent. There is no limit for a whole request, as snapshots may take long. */
 const peerSilenceMs = 60_000;

@@ -3,7 +3,7 @@ import { equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../base/bytes.js';
-import { calmClock } from '../client/testing/calm-clock.js';
+import { calmClock } from '../client/fixtures/calm-clock.js';
 import { UnaryClient } from '../client/unary.js';
 import {
   MemberAddRequestSchema,
@@ -11,10 +11,10 @@ import {
   RangeRequestSchema,
   RangeResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { freePort } from '../net/free-ports.js';
-import { authority, certified, get, issued, trusting } from '../net/tls-places.js';
+import { freePort } from '../net/fixtures/free-ports.js';
+import { authority, certified, get, issued, trusting } from '../net/fixtures/tls-files.js';
 import { type EmbeddedMember, startMember } from './embed.js';
-import { untilJoinable } from './until-joinable.js';
+import { untilJoinable } from './fixtures/until-joinable.js';
 
 // All members are in this process, so it must not matter if it stands still for a while.
 calmClock();

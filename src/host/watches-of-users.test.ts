@@ -5,7 +5,7 @@ import { text, utf8 } from '../base/bytes.js';
 import { Permission_Type as Type } from '../gen/authpb/auth_pb.js';
 import { Auth, KV, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { startMember } from './embed.js';
-import { UserClient } from './holes/user-client.js';
+import { UserClient } from './fixtures/user-client.js';
 
 const [prefix, pastPrefix] = [utf8('app/'), utf8('app0')];
 const names = ['app/1', 'app/2', 'app/3'];

@@ -1,7 +1,7 @@
 /** Backups as others see them: the metrics, and the status by which members decide which of them does the work. */
 import type { BackupCounters } from '../base/backup-counters.js';
 import { type Handler, jsonResponse } from './message.js';
-import type { Rows } from './metric-rows.js';
+import type { Rows } from './metrics/metric-rows.js';
 import { onlyGet } from './router.js';
 
 export const backupStatusPath = '/quorate/backup';

@@ -7,10 +7,10 @@ import { silentLogger } from '../base/logger.js';
 import { type AccessRules, withAccess } from './access.js';
 import { type ClientPort, clientPort, metricsPort } from './client-port.js';
 import { type Serve, whole } from './exchange.js';
+import { ask as askValue } from './fixtures/value-exchange.js';
 import { HealthCounters } from './health.js';
 import type { HealthProbe } from './health-probe.js';
 import { type HttpRequest, type HttpResponse, okEmpty } from './message.js';
-import { ask as askValue } from './value-exchange.js';
 
 /** A member whose state the test sets. */
 class Probe implements HealthProbe {

@@ -4,15 +4,15 @@ import { type JsonOut, jsonText } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
 import { apiVersion } from '../base/version.js';
 import { type AccessRules, withAccess } from './access.js';
-import { type DebugParts, debugRoutes } from './debug-pages.js';
+import { type DebugParts, debugRoutes } from './debug/debug-pages.js';
+import { logLevelHandler, logLevelPath } from './debug/log-level.js';
 import type { Serve } from './exchange.js';
 import { type HealthCounters, healthFamilies, healthRoutes } from './health.js';
 import type { HealthProbe } from './health-probe.js';
-import { logLevelHandler, logLevelPath } from './log-level.js';
 import { type Handler, jsonResponse } from './message.js';
-import type { Family } from './metrics-text.js';
+import type { Family } from './metrics/metrics-text.js';
+import { type Gzip, scrapeHandler } from './metrics/scrape.js';
 import { bodilessRoutes, onlyGet, portRouter, type Routes, wholeRoutes } from './router.js';
-import { type Gzip, scrapeHandler } from './scrape.js';
 
 /** What the endpoints need from the member and the process. It is read again for each request. */
 export interface ClientPort {

@@ -3,13 +3,13 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
-import { Chores } from '../base/chores.js';
 import { silentLogger } from '../base/logger.js';
+import { Chores } from '../base/task-queue.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
-import { CorruptionChecker } from '../member/duties/corruption.js';
-import { kvHashing } from '../member/duties/kv-hashing.js';
+import { CorruptionChecker } from '../member/background/corruption.js';
+import { kvHashing } from '../member/background/kv-hashing.js';
 import type { Peers } from '../member/peers.js';
-import { FewMembers, type TestMember } from '../testing/few-members.js';
+import { FewMembers, type TestMember } from '../server/fixtures/few-members.js';
 import { hashKvHandler } from './hash-kv-peers.js';
 
 /** Computes hashes at once. */

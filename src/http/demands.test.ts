@@ -7,19 +7,19 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Port, routeDemands } from '../auth/demands.js';
 import { noBytes, text } from '../base/bytes.js';
-import { Chores } from '../base/chores.js';
-import { Recorder } from '../dashboard/recorder.js';
-import { SlowRequests } from '../dashboard/slow-requests.js';
+import { Chores } from '../base/task-queue.js';
 import { storeMaintenance } from '../rpc/store-maintenance.js';
 import { endpointsOf } from '../server/endpoints.js';
+import { FewMembers } from '../server/fixtures/few-members.js';
+import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 import { memberServices } from '../server/services.js';
 import { noProcess } from '../sim/host.js';
-import { FewMembers } from '../testing/few-members.js';
-import { plainPasswords } from '../testing/plain-passwords.js';
 import { bodiless } from './exchange.js';
+import { ask } from './fixtures/value-exchange.js';
 import { notFound, okEmpty } from './message.js';
 import { bodilessRoutes, portRouter } from './router.js';
-import { ask } from './value-exchange.js';
+import { Recorder } from './ui-api/recorder.js';
+import { SlowRequests } from './ui-api/slow-requests.js';
 
 const ports: readonly Port[] = ['client', 'metrics', 'peer'];
 

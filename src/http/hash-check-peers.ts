@@ -1,5 +1,5 @@
 /** The route on the peer port by which a member tells another one that its data differs from that of a majority. */
-import { checkYourselfPath, type HashCheck } from '../member/duties/hash-check.js';
+import { checkYourselfPath, type HashCheck } from '../member/background/hash-check.js';
 import { errorResponse, type Handler, okEmpty } from './message.js';
 
 export function checkYourselfRoute(check: Pick<HashCheck, 'requested'>): readonly [string, Handler] {

@@ -4,8 +4,8 @@
  */
 import { type ClusterId, idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import type { KvHashing } from '../member/duties/kv-hashing.js';
-import { hashKvRefusals } from '../member/duties/peer-hashes.js';
+import type { KvHashing } from '../member/background/kv-hashing.js';
+import { hashKvRefusals } from '../member/background/peer-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../wire/messages/hash-kv-json.js';
 import { errorResponse, type Handler } from './message.js';
 import { onlyGet } from './router.js';

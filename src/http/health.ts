@@ -15,7 +15,7 @@ import {
   type Respond,
   textType,
 } from './message.js';
-import type { Family, Sample } from './metrics-text.js';
+import type { Family, Sample } from './metrics/metrics-text.js';
 
 /** Calls `done` once, with the error if there is one. */
 type Check = (probe: HealthProbe, done: (error: string | undefined) => void) => void;

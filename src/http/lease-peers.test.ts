@@ -4,17 +4,17 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes, text, utf8 } from '../base/bytes.js';
-import { Chores } from '../base/chores.js';
 import type { LeaseId } from '../base/ids.js';
+import { Chores } from '../base/task-queue.js';
 import {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponseSchema,
   LeaseTimeToLiveRequestSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
-import { LeaseBook } from '../lease/book.js';
 import { Deadlines } from '../lease/deadlines.js';
 import { Lessor, noOtherLeader } from '../lease/lessor.js';
+import { LeaseBook } from '../lease/store.js';
 import type { ReadWaiter } from '../member/front.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { leasePeerRoutes } from './lease-peers.js';

@@ -6,12 +6,12 @@ import { type Bytes, noBytes, text } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
 import type { Member } from '../cluster/member.js';
-import { RecordingGuard } from '../testing/recording-guard.js';
+import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import type { ErrorName } from '../wire/errors.js';
+import { ask as askValue } from './fixtures/value-exchange.js';
 import type { HttpResponse } from './message.js';
 import { peerRoutes } from './peer-port.js';
 import { router, wholeRoutes } from './router.js';
-import { ask as askValue } from './value-exchange.js';
 
 const one: Member = { id: 0xa1n as MemberId, peerUrls: ['http://p'], isLearner: true, name: '', clientUrls: [] };
 const list = '[{"id":161,"peerURLs":["http://p"],"isLearner":true}]\n';

@@ -9,7 +9,7 @@ import { repairCauses, repairPhases } from '../member/repair/status.js';
 import { type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
 import { bodiless, type Serve } from './exchange.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse, jsonResponse, textType } from './message.js';
-import type { Family, Sample } from './metrics-text.js';
+import type { Family, Sample } from './metrics/metrics-text.js';
 
 const unavailable = errorResponse(503, 'this member is being repaired; use another one', { 'Retry-After': '1' });
 

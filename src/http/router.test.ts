@@ -3,9 +3,9 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
+import { ask } from './fixtures/value-exchange.js';
 import { type Handler, readTarget } from './message.js';
 import { router, wholeRoutes } from './router.js';
-import { ask } from './value-exchange.js';
 
 function answerTo(path: string, routes: readonly string[], method = 'GET'): string {
   const named = (name: string): Handler => {

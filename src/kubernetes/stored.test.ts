@@ -1,9 +1,9 @@
 // Proves: each encoding is read, a Secret's data is in nothing that is shown, and no bytes make the decoder throw.
-// `tests/kubernetes/objects.test.js` compares whole objects with what a real kube-apiserver says of them.
+// `tests/e2e/kubernetes/objects.test.js` compares whole objects with what a real kube-apiserver says of them.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes, utf8 } from '../base/bytes.js';
-import { forSeeds } from '../base/seeds.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { decodeCbor } from './cbor.js';
 import { changedFields, readStored, type StoredObject, shownFields } from './stored.js';
 import { jsonOf } from './tree.js';

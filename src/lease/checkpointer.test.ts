@@ -4,9 +4,9 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LeaseId } from '../base/ids.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import { LeaseBook } from './book.js';
 import { Checkpointer } from './checkpointer.js';
 import { Deadlines } from './deadlines.js';
+import { LeaseBook } from './store.js';
 
 test('long leases are recorded once per interval, while leading', () => {
   let nowMs = 0;

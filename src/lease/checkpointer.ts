@@ -6,8 +6,8 @@
  * a tenth of a millisecond for a hundred thousand.
  */
 import type { LeaseId } from '../base/ids.js';
-import type { LeaseBook, LeaseFollower, LeaseSlot } from './book.js';
 import type { Deadlines } from './deadlines.js';
+import type { LeaseBook, LeaseFollower, LeaseSlot } from './store.js';
 
 const scanEveryMs = 500;
 /** Limit on the leases in one log entry. Source: etcd `maxLeaseCheckpointBatchSize`. */

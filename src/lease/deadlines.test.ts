@@ -3,13 +3,13 @@
 // revocations are in flight.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { LeaseId } from '../base/ids.js';
-import { forSeeds } from '../base/seeds.js';
 import { Budget, finish } from '../base/work.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import { LeaseBook } from './book.js';
 import { Deadlines } from './deadlines.js';
 import { Expiry } from './expiry.js';
+import { LeaseBook } from './store.js';
 
 test('agrees with a plain list', () => {
   forSeeds(150, (random) => {

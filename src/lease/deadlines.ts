@@ -12,7 +12,7 @@ import { check } from '../base/check.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { sortedPlaces } from '../base/merge-sort.js';
 import { type Budget, cost, type Work } from '../base/work.js';
-import type { LeaseBook, LeaseFollower, LeaseSlot } from './book.js';
+import type { LeaseBook, LeaseFollower, LeaseSlot } from './store.js';
 
 /** An expired lease that still exists after this long is returned again, because its revocation may have been lost. */
 const retryMs = 3000;

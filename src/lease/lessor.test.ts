@@ -1,12 +1,12 @@
 // Proves: a stopped leader refuses to renew a lease. It must not ask the leader that it knows, because that is itself.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Chores } from '../base/chores.js';
 import type { LeaseId } from '../base/ids.js';
+import { Chores } from '../base/task-queue.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import { LeaseBook } from './book.js';
 import { Deadlines } from './deadlines.js';
 import { Lessor } from './lessor.js';
+import { LeaseBook } from './store.js';
 
 test('a stopped leader renews nothing', () => {
   const book = new LeaseBook(new MemoryValues(), 2);

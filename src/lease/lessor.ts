@@ -6,13 +6,13 @@
  * the next leader is asked.
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
-import type { Chores } from '../base/chores.js';
 import type { LeaseId } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
+import type { Chores } from '../base/task-queue.js';
 import type { Budget } from '../base/work.js';
 import type { ErrorName } from '../wire/errors.js';
-import type { LeaseBook, LeaseFollower, LeaseSlot } from './book.js';
 import type { Deadlines } from './deadlines.js';
+import type { LeaseBook, LeaseFollower, LeaseSlot } from './store.js';
 
 export interface RenewWaiter {
   /** `ttlSeconds` is 0 if the lease does not exist. */

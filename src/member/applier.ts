@@ -16,8 +16,8 @@ import { check, isBug } from '../base/check.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import type { Budget } from '../base/work.js';
-import type { MembershipBook } from '../cluster/book.js';
 import { snapshotImage } from '../cluster/snapshot-image.js';
+import type { MembershipBook } from '../cluster/store.js';
 import { compareVersions, parseVersion } from '../cluster/version.js';
 import { appliedKey, buckets, confStateKey, termKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
@@ -202,7 +202,7 @@ export class Applier implements CommittedState {
       entry: entryMark(entry),
       request: entryText(field, bytes, start, end),
       error: cause.message,
-      'what-to-do': `start with --plain-index; if that does not help, start all members with ${this.#skipped.flagWith(entry)}; see docs/recovery.md`,
+      'what-to-do': `start with --plain-index; if that does not help, start all members with ${this.#skipped.flagWith(entry)}; see docs/how-to/recovery.md`,
     });
   }
 

@@ -7,33 +7,33 @@
  *
  * Raft starts with the membership as of the applied index, and delivers only the entries after it.
  */
-import type { AlarmBook } from '../apply/alarm-book.js';
+import type { AlarmBook } from '../apply/alarm-store.js';
 import type { KvApplier } from '../apply/kv-applier.js';
-import type { AuthBook } from '../auth/book.js';
 import type { Guard } from '../auth/guard.js';
 import { SimpleTokens } from '../auth/simple-tokens.js';
+import type { AuthBook } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { Counters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
-import type { MembershipBook } from '../cluster/book.js';
 import type { Member as ClusterMember } from '../cluster/member.js';
-import type { LeaseBook } from '../lease/book.js';
+import type { MembershipBook } from '../cluster/store.js';
 import { Deadlines } from '../lease/deadlines.js';
+import type { LeaseBook } from '../lease/store.js';
 import { autoCompactor } from '../mvcc/auto-compaction.js';
 import type { Store } from '../mvcc/store.js';
 import { WatchHub } from '../mvcc/watch/hub.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
 import type { V2Store } from '../v2/store.js';
 import { Applier } from './applier.js';
+import { Duties } from './background/background-tasks.js';
+import { Downgrades } from './background/downgrades.js';
+import { LeaderTransfer } from './background/leader-transfer.js';
+import { LeaseDuties } from './background/lease-tasks.js';
+import { Reconfiguration } from './background/reconfiguration.js';
+import { StorageVersion } from './background/storage-version.js';
+import { V2Duties } from './background/v2-tasks.js';
 import { ClusterEvents } from './cluster-events.js';
 import { Departure } from './departure.js';
-import { Downgrades } from './duties/downgrades.js';
-import { Duties } from './duties/duties.js';
-import { LeaderTransfer } from './duties/leader-transfer.js';
-import { LeaseDuties } from './duties/lease-duties.js';
-import { Reconfiguration } from './duties/reconfiguration.js';
-import { StorageVersion } from './duties/storage-version.js';
-import { V2Duties } from './duties/v2-duties.js';
 import { withoutCarriedV2 } from './old-v2-store.js';
 import type { MemberOptions } from './options.js';
 import type { Peers } from './peers.js';

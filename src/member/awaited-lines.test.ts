@@ -6,7 +6,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../apply/request-field.js';
 import type { Fields, Logger } from '../base/logger.js';
 import { CompactionRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
-import { FewMembers, type TestMember } from '../testing/few-members.js';
+import { FewMembers, type TestMember } from '../server/fixtures/few-members.js';
 
 const sizes = 'current-db-size-bytes current-db-size current-db-size-in-use-bytes current-db-size-in-use';
 const snapshot =

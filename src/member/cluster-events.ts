@@ -6,12 +6,12 @@ import { check } from '../base/check.js';
 import { idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import { apiVersion } from '../base/version.js';
-import type { MembershipBook } from '../cluster/book.js';
 import type { Member } from '../cluster/member.js';
+import type { MembershipBook } from '../cluster/store.js';
 import { compareVersions, minorOf, parseVersion, shortVersion, type Version } from '../cluster/version.js';
 import { type ConfChange, confChangeType } from '../wire/raftpb/types.js';
+import type { StorageVersion } from './background/storage-version.js';
 import type { Departure } from './departure.js';
-import type { StorageVersion } from './duties/storage-version.js';
 import type { MemberOptions } from './options.js';
 import type { Roster } from './roster.js';
 

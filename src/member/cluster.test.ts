@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import { newMessage } from '../raft/message.js';
-import { FewMembers } from '../testing/few-members.js';
+import { FewMembers } from '../server/fixtures/few-members.js';
 import { confChangeType, entryType, type Message, messageType } from '../wire/raftpb/types.js';
 
 const { prop, readIndex, heartbeatResp, heartbeat } = messageType;

@@ -3,8 +3,8 @@
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../base/ids.js';
-import { MembershipBook } from '../cluster/book.js';
 import { encodeContext } from '../cluster/member.js';
+import { MembershipBook } from '../cluster/store.js';
 import { decodeConfChange, encodeConfChange } from '../raft/conf-change-codec.js';
 import { emptyConfState } from '../raft/memory-storage.js';
 import { type ConfChangeType, confChangeType, type Entry } from '../wire/raftpb/types.js';

@@ -8,8 +8,8 @@
  */
 import { idToHex, type MemberId } from '../base/ids.js';
 import { Unservable } from '../base/unservable.js';
-import type { MembershipBook } from '../cluster/book.js';
 import { encodeContext } from '../cluster/member.js';
+import type { MembershipBook } from '../cluster/store.js';
 import { encodeConfChange } from '../raft/conf-change-codec.js';
 import { type ConfChange, confChangeType, type Entry, type HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';

@@ -7,7 +7,7 @@
  */
 import { kindOf } from '../apply/request-table.js';
 import type { MemberId } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/book.js';
+import type { MembershipBook } from '../cluster/store.js';
 import { isV2 } from '../raft/conf-change.js';
 import { decodeConfChange } from '../raft/conf-change-codec.js';
 import { isKnownType, isLocalMessage, isLocalTarget } from '../raft/message.js';

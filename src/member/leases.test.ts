@@ -7,7 +7,7 @@ import { requestField } from '../apply/request-field.js';
 import type { LeaseId } from '../base/ids.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { newMessage } from '../raft/message.js';
-import { FewMembers, type TestMember } from '../testing/few-members.js';
+import { FewMembers, type TestMember } from '../server/fixtures/few-members.js';
 import { messageType } from '../wire/raftpb/types.js';
 
 const lease = 7n as LeaseId;

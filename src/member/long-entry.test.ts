@@ -5,7 +5,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
-import { FewMembers } from '../testing/few-members.js';
+import { FewMembers } from '../server/fixtures/few-members.js';
 import { Writer } from '../wire/proto/writer.js';
 
 const keyCount = 300;

@@ -10,10 +10,10 @@ import { writeV2 } from '../apply/v2-requests.js';
 import { noBytes, uint64Bytes, utf8 } from '../base/bytes.js';
 import { Unservable } from '../base/unservable.js';
 import { Budget, finish } from '../base/work.js';
-import { MembershipBook } from '../cluster/book.js';
 import { changesClientData, type OldNode, readOldStore } from '../cluster/old-store.js';
-import { ttlSecondsMax } from '../lease/book.js';
+import { MembershipBook } from '../cluster/store.js';
 import { encodeLease, leaseKey } from '../lease/record.js';
+import { ttlSecondsMax } from '../lease/store.js';
 import { appliedKey, buckets, carriedV2Key, readRecordedNumber, termKey } from '../mvcc/buckets.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import type { ValueStore } from '../mvcc/value-store.js';
@@ -142,4 +142,7 @@ function pathOf(old: string): string {
 }
 
 const unconvertible = (why: string): Unservable =>
-  new Unservable(`the v2 store of etcd ${why}; nothing was changed`, 'copy its keys while etcd runs: see docs/v2.md');
+  new Unservable(
+    `the v2 store of etcd ${why}; nothing was changed`,
+    'copy its keys while etcd runs: see docs/reference/v2.md',
+  );

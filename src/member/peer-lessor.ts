@@ -8,8 +8,8 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
-import type { Chore, Chores } from '../base/chores.js';
 import { type LeaseId, noMember } from '../base/ids.js';
+import type { Chore, Chores } from '../base/task-queue.js';
 import {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponseSchema,

@@ -7,7 +7,7 @@
 import type { ServerCounters } from '../base/counters.js';
 import { idToHex, type MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import type { MembershipBook } from '../cluster/book.js';
+import type { MembershipBook } from '../cluster/store.js';
 import { type Message, messageType } from '../wire/raftpb/types.js';
 import { AppendTimes } from './append-times.js';
 import { CommitNotices } from './commit-notices.js';

@@ -7,7 +7,7 @@ import { Caller, callerOf, thisMember } from '../auth/caller.js';
 import type { Bytes } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import type { RawNode } from '../raft/raw-node.js';
-import { RecordingCall } from '../testing/recording-call.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { ProposalBatch } from './proposal-batch.js';
 import { RequestIds } from './request-ids.js';

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Fields, Logger } from '../base/logger.js';
-import { FewMembers } from '../testing/few-members.js';
+import { FewMembers } from '../server/fixtures/few-members.js';
 
 test('a question that gets no answer is repeated, and the log says so', () => {
   const told: unknown[] = [];

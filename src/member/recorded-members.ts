@@ -1,6 +1,6 @@
 /** Loads the membership book from the records in the value store. */
 import { text } from '../base/bytes.js';
-import type { MembershipBook } from '../cluster/book.js';
+import type { MembershipBook } from '../cluster/store.js';
 import { buckets } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 

@@ -2,19 +2,19 @@
  * The state that all members of a cluster share: keys, leases, users, alarms and members, loaded from the value store, and the
  * state machine that applies entries to them. It changes only as entries are applied.
  */
-import { AlarmBook } from '../apply/alarm-book.js';
+import { AlarmBook } from '../apply/alarm-store.js';
 import { KvApplier } from '../apply/kv-applier.js';
 import { answerBytesMax } from '../apply/outcome.js';
 import { StateMachine } from '../apply/state-machine.js';
-import { AuthBook } from '../auth/book.js';
 import type { Guard } from '../auth/guard.js';
+import { AuthBook } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { UserGuard } from '../auth/user-guard.js';
 import type { Counters, LeaseCounters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
-import { MembershipBook } from '../cluster/book.js';
+import { MembershipBook } from '../cluster/store.js';
 import { membershipTexts } from '../cluster/texts.js';
-import { LeaseBook, ttlSecondsMin } from '../lease/book.js';
+import { LeaseBook, ttlSecondsMin } from '../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { PagedKeyIndex, type PagedKeyIndexOptions } from '../mvcc/index/paged-key-index.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';

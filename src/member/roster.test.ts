@@ -2,8 +2,8 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../base/ids.js';
-import { MembershipBook } from '../cluster/book.js';
 import { encodeContext } from '../cluster/member.js';
+import { MembershipBook } from '../cluster/store.js';
 import { type ConfChangeType, confChangeType } from '../wire/raftpb/types.js';
 import { noPeers } from './peers.js';
 import { Roster } from './roster.js';

@@ -5,8 +5,8 @@
  * A joining member has an empty book. Until its log says more, it contacts the members that it was given at the start.
  */
 import type { MemberId } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/book.js';
 import type { Member } from '../cluster/member.js';
+import type { MembershipBook } from '../cluster/store.js';
 import type { Peers } from './peers.js';
 
 export class Roster {

@@ -65,6 +65,6 @@ export class SkippedEntries {
 }
 
 const compare =
-  'compare "etcdctl endpoint hashkv" of all members: where one has applied the request, none may leave it out; see docs/recovery.md';
+  'compare "etcdctl endpoint hashkv" of all members: where one has applied the request, none may leave it out; see docs/how-to/recovery.md';
 
 const indexOf = (mark: string): number => Number(mark.slice(0, mark.indexOf(':')));

@@ -1,6 +1,6 @@
 /** The reason why a proposal timed out, as far as this member can tell. Source: etcd `parseProposeCtxErr`. */
 import { type MemberId, noMember } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/book.js';
+import type { MembershipBook } from '../cluster/store.js';
 import type { Peers } from './peers.js';
 
 export interface TimeoutFacts {

@@ -16,9 +16,9 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { idToHex, type MemberId } from '../base/ids.js';
-import { MembershipBook } from '../cluster/book.js';
 import { encodeMember, type Member } from '../cluster/member.js';
 import { applyOldRequest, changesClientData, readOldStore } from '../cluster/old-store.js';
+import { MembershipBook } from '../cluster/store.js';
 import {
   ClusterMemberAttrSetRequestSchema,
   ClusterVersionSetRequestSchema,

@@ -1,4 +1,4 @@
-// Proves: HashKV returns the same hashes as etcd's own store (interop/hashkv) for all revisions of histories with
+// Proves: HashKV returns the same hashes as etcd's own store (tests/differential/hashkv) for all revisions of histories with
 // compactions. This holds during and after a compaction, after a restart, with either index, and however the work is
 // sliced.
 import { deepEqual, equal } from 'node:assert/strict';
@@ -24,7 +24,7 @@ interface Step {
 }
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
-const histories: Step[][] = JSON.parse(readFileSync(join(root, 'interop/hashkv/vectors.json'), 'utf8'));
+const histories: Step[][] = JSON.parse(readFileSync(join(root, 'tests/differential/hashkv/vectors.json'), 'utf8'));
 const leases = { has: () => true, attach: () => {}, detach: () => {} };
 const bytesOf = (text: string) => Uint8Array.from(Buffer.from(text));
 const newIndex = { plain: () => new PlainIndex(), paged: () => new PagedKeyIndex() };

@@ -14,7 +14,7 @@ import { WatchHub } from './watch/hub.js';
 import { variantBit } from './watch/watcher.js';
 
 /**
- * Limit for one slice: values read plus index records looked at, about 2 ms. `interop/history` measures full size with
+ * Limit for one slice: values read plus index records looked at, about 2 ms. `tests/e2e/history` measures full size with
  * a clock.
  */
 const workMax = 25_000;

@@ -2,7 +2,7 @@
 // garbage-collected heap.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../base/seeds.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { RevisionSet } from './revision-set.js';
 
 test('holds any revisions, added in any order', () => {

@@ -3,10 +3,10 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bytes } from '../base/bytes.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
-import { type Fact, type NaiveAnswer, type NaiveRange, NaiveStore } from '../testing/naive-store.js';
+import { type Fact, type NaiveAnswer, type NaiveRange, NaiveStore } from '../server/fixtures/naive-store.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';

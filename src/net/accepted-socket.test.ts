@@ -8,7 +8,7 @@ import { utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import { Dialer } from '../client/connection.js';
 import { whole } from '../http/exchange.js';
-import { head, Record, setUp, unary } from '../testing/echo-service.js';
+import { head, Record, setUp, unary } from '../server/fixtures/echo-service.js';
 import { takeOver, writeChunks } from './accepted-socket.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 import { Listener } from './listener.js';

@@ -2,7 +2,7 @@
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { HttpRoute, type RequestHead, RouteAgent, type RouteOptions } from './http-route.js';
 import { peerPlace } from './peers/peer-url.js';
-import { dialErrorText } from './tls-errors.js';
+import { dialErrorText } from './tls/tls-errors.js';
 
 export interface Answer {
   readonly status: number;

@@ -7,12 +7,12 @@ import { test } from 'node:test';
 import { createServer as createSecureServer } from 'node:tls';
 import { bind } from './bind.js';
 import { type DialOptions, dial } from './dial.js';
+import { listen } from './fixtures/test-server.js';
+import { authority, ofServer } from './fixtures/tls-files.js';
 import { listenPlace, placeText } from './listen-place.js';
 import { parseProxy } from './proxy-rules.js';
 import { factsOf } from './socket-facts.js';
-import { listen } from './test-server.js';
-import { dialErrorText } from './tls-errors.js';
-import { authority, ofServer } from './tls-places.js';
+import { dialErrorText } from './tls/tls-errors.js';
 
 const trusting = { ca: authority.cert };
 const ignoreErrors = (socket: Socket) => socket.on('error', () => {});

@@ -11,8 +11,8 @@ import { inDialOrder } from './dns/dial-order.js';
 import { LookupError } from './dns/queries.js';
 import { asciiName, resolver } from './dns/resolver.js';
 import type { ProxyServer } from './proxy-rules.js';
-import { connectSecurely, type SecureOptions } from './secure-socket.js';
-import { dialErrorText } from './tls-errors.js';
+import { connectSecurely, type SecureOptions } from './tls/secure-socket.js';
+import { dialErrorText } from './tls/tls-errors.js';
 import { openTunnel } from './tunnel.js';
 
 export interface DialOptions extends HostPort {

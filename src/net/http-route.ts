@@ -9,7 +9,7 @@ import type { Duplex } from 'node:stream';
 import { dial } from './dial.js';
 import type { ListenPlace } from './listen-place.js';
 import { loginHeader, type ProxyServer, proxyFor } from './proxy-rules.js';
-import type { SecureDialing } from './secure-dialing.js';
+import type { SecureDialing } from './tls/secure-dialing.js';
 
 export interface HttpServer extends ListenPlace {
   /** Value of the `Host` header. */

@@ -10,11 +10,11 @@ import { after, test } from 'node:test';
 import { concatBytes, text, utf8 } from '../base/bytes.js';
 import { Dialer } from '../client/connection.js';
 import { bodiless } from '../http/exchange.js';
+import { rawFrame, readFrames } from '../wire/fixtures/raw-frames.js';
 import { CallHead, type ClientEvents } from '../wire/grpc/client-call.js';
 import { createGrpcServer } from '../wire/grpc/server.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { frameType, preface } from '../wire/http2/protocol.js';
-import { rawFrame, readFrames } from '../wire/http2/raw-frames.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 import { Listener, type ListenerOptions, type Serving } from './listener.js';
 

@@ -25,15 +25,15 @@ import { takeOver } from './accepted-socket.js';
 import { bind } from './bind.js';
 import type { Connections } from './connections.js';
 import { FirstBytes, type FirstProtocol } from './first-bytes.js';
-import { Handshakes } from './handshakes.js';
 import type { Http1Server } from './http1/server.js';
 import { IdleTicker } from './idle-ticker.js';
 import { isSecure, type ListenPlace, listenPlace, placeKey, placeText, resolvePlace } from './listen-place.js';
 import { factsOf } from './socket-facts.js';
 import { MachineSocket } from './sockets.js';
-import { socketBeneath } from './tls-alert.js';
-import { hasCertificate, type TlsSettings } from './tls-settings.js';
-import type { TlsWarnings } from './tls-warnings.js';
+import { Handshakes } from './tls/handshakes.js';
+import { socketBeneath } from './tls/tls-alert.js';
+import { hasCertificate, type TlsSettings } from './tls/tls-settings.js';
+import type { TlsWarnings } from './tls/tls-warnings.js';
 import { Turn } from './turn.js';
 
 export interface ListenerOptions {

@@ -5,9 +5,9 @@ import { createServer as createSecureServer } from 'node:https';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { silentLogger } from '../base/logger.js';
-import { SecureDialing } from './secure-dialing.js';
-import { listen } from './test-server.js';
-import { authority, ofServer, stranger } from './tls-places.js';
+import { listen } from './fixtures/test-server.js';
+import { authority, ofServer, stranger } from './fixtures/tls-files.js';
+import { SecureDialing } from './tls/secure-dialing.js';
 import { fetchWeb, type WebRequest } from './web-request.js';
 
 const dialing = new SecureDialing({ ca: authority.cert }, silentLogger);

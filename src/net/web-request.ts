@@ -6,8 +6,8 @@ import { type Answer, answerTo } from './ask.js';
 import { HttpRoute } from './http-route.js';
 import { peerPlace } from './peers/peer-url.js';
 import { parseProxy } from './proxy-rules.js';
-import type { SecureDialing } from './secure-dialing.js';
-import { dialErrorText } from './tls-errors.js';
+import type { SecureDialing } from './tls/secure-dialing.js';
+import { dialErrorText } from './tls/tls-errors.js';
 
 export interface WebRequest {
   readonly url: URL;

@@ -1,9 +1,9 @@
 // Proves: membership changes agree with plain set arithmetic on the intended role of each member.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { MemberId } from '../base/ids.js';
 import type { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import { type ConfChangeSingle, confChangeType } from '../wire/raftpb/types.js';
 import { enterJoint, leaveJoint, restore, simple } from './conf-change.js';
 import { brokenRule, byId, type Configuration, isJoint, noConfiguration, toConfState } from './configuration.js';

@@ -2,7 +2,7 @@
 // compactions.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../base/seeds.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { noLimit } from './entry-size.js';
 import { MemoryStorage } from './memory-storage.js';
 

@@ -1,7 +1,7 @@
 // Proves: the window of messages in flight agrees with a plain list.
 import { equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../base/seeds.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { Inflights } from './inflights.js';
 
 test('the window agrees with a list', () => {

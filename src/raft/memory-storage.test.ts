@@ -3,7 +3,7 @@
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
-import { forSeeds } from '../base/seeds.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Entry } from '../wire/raftpb/types.js';
 import { noLimit } from './entry-size.js';
 import { emptyConfState, MemoryStorage } from './memory-storage.js';

@@ -3,8 +3,8 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import { entrySize } from '../wire/raftpb/codec.js';
 import type { Entry } from '../wire/raftpb/types.js';
 import { noLimit } from './entry-size.js';

@@ -1,7 +1,7 @@
 // Proves: nobody passes a barrier that is up, and everybody does when it falls.
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
 import { barrier } from './index.js';
 
 const { etcd } = await startTestedClient({ heartbeatMs: 20 });

@@ -1,11 +1,11 @@
 // Proves: a group begins together and ends together, round after round, also if one of them dies.
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { OvertakenChannel } from '../client/fixtures/overtaken-channel.js';
 import { Etcd } from '../client/index.js';
-import { OvertakenChannel } from '../client/testing/overtaken-channel.js';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { untilThere } from './fixtures/until-there.js';
 import { BarrierFullError, doubleBarrier } from './index.js';
-import { untilThere } from './testing/until-there.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 

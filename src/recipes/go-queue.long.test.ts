@@ -1,9 +1,9 @@
 // Proves: items come out once and in the order of Go's queues.
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { untilThere } from './fixtures/until-there.js';
 import { type GoPriorityQueue, type GoQueue, goPriorityQueue, goQueue } from './index.js';
-import { untilThere } from './testing/until-there.js';
 
 const { etcd } = await startTestedClient({ heartbeatMs: 20 });
 

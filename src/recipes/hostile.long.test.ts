@@ -4,8 +4,8 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
 import { after, test } from 'node:test';
 import { connect, type Etcd, LockEndedError } from '../client/index.js';
-import { Relay } from '../client/testing/relay.js';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { Relay } from '../testing/relay.js';
 import { type Item, queue, readWriteLock, semaphore } from './index.js';
 
 const items = Number(process.env.QUORATE_ITEMS ?? 200);

@@ -1,9 +1,9 @@
 // Proves: no recipe takes what belongs to another name, whatever the names look like.
 import { deepEqual, equal, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { untilThere } from './fixtures/until-there.js';
 import * as recipes from './index.js';
-import { untilThere } from './testing/until-there.js';
 
 const { etcd: client } = await startTestedClient({ heartbeatMs: 20 });
 

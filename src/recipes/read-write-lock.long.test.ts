@@ -1,9 +1,9 @@
 // Proves: readers share the lock, writers are alone, and nobody overtakes those who came earlier.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { untilThere } from './fixtures/until-there.js';
 import { readWriteLock } from './index.js';
-import { untilThere } from './testing/until-there.js';
 
 const { etcd } = await startTestedClient({ heartbeatMs: 20 });
 

@@ -2,9 +2,9 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { connect } from '../client/index.js';
-import { startTestedMember } from '../host/tested-member.js';
+import { startTestedMember } from '../host/fixtures/member.js';
+import { releasedKeys } from './fixtures/released-keys.js';
 import * as recipes from './index.js';
-import { releasedKeys } from './testing/released-keys.js';
 
 // Positions and the order of items are revisions, so the keys need a member of their own.
 const member = await startTestedMember();

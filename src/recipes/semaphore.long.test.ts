@@ -1,9 +1,9 @@
 // Proves: a semaphore has never more holders than its size, lets them in as they came, and wastes no place.
 import { equal, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { untilThere } from './fixtures/until-there.js';
 import { semaphore } from './index.js';
-import { untilThere } from './testing/until-there.js';
 
 const { etcd } = await startTestedClient({ heartbeatMs: 20 });
 

@@ -4,11 +4,11 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Etcd, EtcdError, type Limits } from '../client/index.js';
-import { Relay } from '../client/testing/relay.js';
-import { startTestedClient } from '../host/tested-member.js';
+import { startTestedClient } from '../host/fixtures/member.js';
+import { Relay } from '../testing/relay.js';
+import { untilThere } from './fixtures/until-there.js';
+import { type Wait, waits } from './fixtures/waits.js';
 import * as recipes from './index.js';
-import { untilThere } from './testing/until-there.js';
-import { type Wait, waits } from './testing/waits.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 

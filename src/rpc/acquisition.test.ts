@@ -4,8 +4,8 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { noBytes, text, utf8 } from '../base/bytes.js';
-import { Chores } from '../base/chores.js';
 import type { LeaseId } from '../base/ids.js';
+import { Chores } from '../base/task-queue.js';
 import {
   CampaignRequestSchema,
   CampaignResponseSchema,
@@ -15,8 +15,8 @@ import {
   ResignRequestSchema,
 } from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, LockResponseSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
-import { RecordingCall } from '../testing/recording-call.js';
-import { SoloMember } from '../testing/solo-member.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
+import { SoloMember } from '../server/fixtures/solo-member.js';
 import { electionMethods } from './election.js';
 import { lockMethods } from './lock.js';
 

@@ -18,10 +18,10 @@ import type { Caller } from '../auth/caller.js';
 import { LastingPermission } from '../auth/lasting-permission.js';
 import { type Bytes, concatBytes, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
-import type { Chores } from '../base/chores.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
 import { endOfKey, rangeEndOfPrefix } from '../base/range-ends.js';
+import type { Chores } from '../base/task-queue.js';
 import type { Budget, Work } from '../base/work.js';
 import {
   Compare_CompareResult as CompareResult,

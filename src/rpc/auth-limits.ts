@@ -2,8 +2,9 @@
  * Users and roles must fit into a snapshot. These checks run before a change is proposed, and not when it is applied,
  * because all members must apply an entry alike, whatever their version.
  */
-import type { AuthBook } from '../auth/book.js';
+
 import type { Refusal } from '../auth/guard.js';
+import type { AuthBook } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import type { AuthRoleGrantPermissionRequest, AuthUserGrantRoleRequest } from '../gen/etcdserverpb/rpc_pb.js';
 import { keyBytesMax } from '../wire/bolt/format.js';

@@ -10,8 +10,8 @@ import { Permission_Type as Type } from '../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease, Maintenance, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import { Election } from '../gen/v3electionpb/v3election_pb.js';
-import { FewServers, type TypedCall } from '../testing/few-servers.js';
-import { plainPasswords } from '../testing/plain-passwords.js';
+import { FewServers, type TypedCall } from '../server/fixtures/few-servers.js';
+import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 
 const {
   roleAdd,

@@ -7,10 +7,10 @@
 import { type DescMessage, type MessageShape, toBinary } from '@bufbuild/protobuf';
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type RequestField, requestField } from '../apply/request-field.js';
-import type { AuthBook } from '../auth/book.js';
 import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
 import type { Passwords } from '../auth/passwords.js';
+import type { AuthBook } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import type { Method } from '../wire/grpc/service.js';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { silentLogger } from '../base/logger.js';
 import { HealthCheckRequestSchema } from '../gen/grpc/health/v1/health_pb.js';
-import { RecordingCall } from '../testing/recording-call.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { Method } from '../wire/grpc/service.js';
 import { Health } from './health.js';
 

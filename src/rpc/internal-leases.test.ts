@@ -9,10 +9,10 @@ import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
 import { Election } from '../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../gen/v3lockpb/v3lock_pb.js';
 import { leasePeerRoutes } from '../http/lease-peers.js';
-import { ttlSecondsMax } from '../lease/book.js';
+import { ttlSecondsMax } from '../lease/store.js';
 import { buckets } from '../mvcc/buckets.js';
-import { FewServers } from '../testing/few-servers.js';
-import { askV2, serveV2 } from '../testing/v2-member.js';
+import { FewServers } from '../server/fixtures/few-servers.js';
+import { askV2, serveV2 } from '../server/fixtures/v2-member.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { keeperLease, storeLease } from '../v2/keeping.js';
 

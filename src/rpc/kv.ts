@@ -17,7 +17,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import { Budget, finish } from '../base/work.js';
-import type { LeaseBook } from '../lease/book.js';
+import type { LeaseBook } from '../lease/store.js';
 import type { InternalLeases } from '../v2/internal-leases.js';
 import { markBits } from '../v2/keeping.js';
 import type { ErrorName } from '../wire/errors.js';

@@ -6,7 +6,7 @@
 import { isDeferred, type Piece } from '../apply/answer-body.js';
 import { answerBytesMax } from '../apply/outcome.js';
 import type { LastingPermission } from '../auth/lasting-permission.js';
-import type { Chore, Chores } from '../base/chores.js';
+import type { Chore, Chores } from '../base/task-queue.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import { refuse, refuseTooLarge } from './answers.js';

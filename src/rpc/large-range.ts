@@ -8,7 +8,7 @@
 import { answerBytesMax } from '../apply/outcome.js';
 import type { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
-import type { Chore, Chores } from '../base/chores.js';
+import type { Chore, Chores } from '../base/task-queue.js';
 import type { RangeCursor } from '../mvcc/range-cursor.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';

@@ -2,10 +2,10 @@
 import { leaseRefusal } from '../apply/permissions.js';
 import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
-import type { Chores } from '../base/chores.js';
 import type { LeaseId } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
-import type { LeaseBook } from '../lease/book.js';
+import type { Chores } from '../base/task-queue.js';
+import type { LeaseBook } from '../lease/store.js';
 import type { Answers } from './answers.js';
 
 export interface LeasePermissionParts {

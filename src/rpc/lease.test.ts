@@ -10,8 +10,8 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import { noBytes, text, utf8 } from '../base/bytes.js';
-import { Chores } from '../base/chores.js';
 import type { LeaseId } from '../base/ids.js';
+import { Chores } from '../base/task-queue.js';
 import {
   LeaseCheckpointRequestSchema,
   LeaseGrantRequestSchema,
@@ -27,9 +27,9 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { Lessor, type RenewWaiter, type TimeToLiveWaiter } from '../lease/lessor.js';
 import { type ReadWaiter, requestField } from '../member/front.js';
-import { RecordingCall } from '../testing/recording-call.js';
-import { RecordingGuard } from '../testing/recording-guard.js';
-import { SoloMember } from '../testing/solo-member.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
+import { RecordingGuard } from '../server/fixtures/recording-guard.js';
+import { SoloMember } from '../server/fixtures/solo-member.js';
 import type { Method } from '../wire/grpc/service.js';
 import { leaseMethods } from './lease.js';
 

@@ -2,9 +2,9 @@
 import { toBinary } from '@bufbuild/protobuf';
 import { leaseRefusal } from '../apply/permissions.js';
 import { leaseGrantCost } from '../apply/quota.js';
-import type { Chores } from '../base/chores.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
+import type { Chores } from '../base/task-queue.js';
 import { type Budget, cost, type Work } from '../base/work.js';
 import {
   LeaseGrantRequestSchema,
@@ -16,9 +16,9 @@ import {
   LeaseTimeToLiveRequestSchema,
   LeaseTimeToLiveResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { LeaseBook } from '../lease/book.js';
 import type { Deadlines } from '../lease/deadlines.js';
 import type { Lessor } from '../lease/lessor.js';
+import type { LeaseBook } from '../lease/store.js';
 import { requestField } from '../member/front.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';

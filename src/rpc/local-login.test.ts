@@ -6,8 +6,8 @@ import { methodDemands } from '../auth/demands.js';
 import { localLoginMethods, localLoginPath } from '../auth/local-logins.js';
 import { utf8 } from '../base/bytes.js';
 import { Auth, KV, Lease, Maintenance } from '../gen/etcdserverpb/rpc_pb.js';
-import { FewServers } from '../testing/few-servers.js';
-import { RecordingCall } from '../testing/recording-call.js';
+import { FewServers } from '../server/fixtures/few-servers.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { Method } from '../wire/grpc/service.js';
 
 const invalid = 'etcdserver: invalid auth token';

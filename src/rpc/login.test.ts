@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import type { Passwords } from '../auth/passwords.js';
 import { utf8 } from '../base/bytes.js';
 import { Auth, KV, Lease, Watch } from '../gen/etcdserverpb/rpc_pb.js';
-import { FewServers } from '../testing/few-servers.js';
-import { plainPasswords } from '../testing/plain-passwords.js';
+import { FewServers } from '../server/fixtures/few-servers.js';
+import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 
 const { authenticate, authDisable, authEnable, roleAdd, userAdd, userChangePassword, userDelete, userGrantRole } =
   Auth.method;

@@ -10,9 +10,9 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Outcome } from '../apply/outcome.js';
 import { requestField } from '../apply/request-field.js';
-import type { AuthBook } from '../auth/book.js';
 import { type LocalLogins, localLoginPath } from '../auth/local-logins.js';
 import type { Passwords } from '../auth/passwords.js';
+import type { AuthBook } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { text } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';

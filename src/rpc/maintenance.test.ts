@@ -2,11 +2,11 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
-import { AlarmBook } from '../apply/alarm-book.js';
+import { AlarmBook } from '../apply/alarm-store.js';
 import { noBytes } from '../base/bytes.js';
 import { AlarmType, StatusResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
-import { RecordingCall } from '../testing/recording-call.js';
-import { SoloMember } from '../testing/solo-member.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
+import { SoloMember } from '../server/fixtures/solo-member.js';
 import type { Method } from '../wire/grpc/service.js';
 import { maintenanceMethods } from './maintenance.js';
 

@@ -1,10 +1,10 @@
 /** The methods of `etcdserverpb.Maintenance` that concern one member: alarms, status, defragmentation and hashes. */
 import { toBinary } from '@bufbuild/protobuf';
-import type { AlarmBook } from '../apply/alarm-book.js';
+import type { AlarmBook } from '../apply/alarm-store.js';
 import type { Alarm } from '../apply/outcome.js';
 import { noMember } from '../base/ids.js';
 import { apiVersion } from '../base/version.js';
-import type { Downgrade } from '../cluster/book.js';
+import type { Downgrade } from '../cluster/store.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,
@@ -19,7 +19,7 @@ import {
   StatusRequestSchema,
   StatusResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { KvHashing } from '../member/duties/kv-hashing.js';
+import type { KvHashing } from '../member/background/kv-hashing.js';
 import { type MemberFront, requestField } from '../member/front.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode, type Method } from '../wire/grpc/service.js';

@@ -6,7 +6,7 @@
  */
 import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import type { Chore, Chores } from '../base/chores.js';
+import type { Chore, Chores } from '../base/task-queue.js';
 import { sliceCost, type Work } from '../base/work.js';
 import type { ReadWaiter } from '../member/front.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';

@@ -5,9 +5,9 @@
 import { requestField } from '../apply/request-field.js';
 import { beginRequest } from '../apply/request-span.js';
 import type { Bytes } from '../base/bytes.js';
-import type { Chores } from '../base/chores.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
+import type { Chores } from '../base/task-queue.js';
 import type { MemberFront } from '../member/front.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';

@@ -5,7 +5,7 @@
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
-import type { Chore, Chores } from '../base/chores.js';
+import type { Chore, Chores } from '../base/task-queue.js';
 import { sliceCost, type Work } from '../base/work.js';
 import type { Pinned } from '../mvcc/pins.js';
 import type { Store } from '../mvcc/store.js';

@@ -11,7 +11,7 @@ import {
   TxnRequestSchema,
   TxnResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { RecordingCall } from '../testing/recording-call.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { type SlowCall, SlowCalls } from '../wire/grpc/slow-calls.js';
 import { logRequestStats, type Standing } from './request-stats.js';
 

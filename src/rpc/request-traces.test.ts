@@ -12,7 +12,7 @@ import {
   RangeRequestSchema,
   RangeResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { RecordingCall } from '../testing/recording-call.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import type { Standing } from './request-stats.js';
 import { RequestTraces } from './request-traces.js';

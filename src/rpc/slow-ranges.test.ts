@@ -6,7 +6,7 @@ import { noBytes, utf8 } from '../base/bytes.js';
 import { type Logger, silentLogger } from '../base/logger.js';
 import { RangeRequestSchema, RangeResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { KeyValueSchema } from '../gen/mvccpb/kv_pb.js';
-import { RecordingCall } from '../testing/recording-call.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { logSlowRange } from './slow-ranges.js';
 
 const method = { kind: 'unary', message() {} } as const;

@@ -5,15 +5,15 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { concatBytes, noBytes } from '../base/bytes.js';
-import { Chores } from '../base/chores.js';
 import { silentLogger } from '../base/logger.js';
 import { Sha256 } from '../base/sha256.js';
+import { Chores } from '../base/task-queue.js';
 import { SnapshotResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import { beginDump } from '../member/snapshot/dump.js';
 import { emptyConfState } from '../raft/memory-storage.js';
-import { RecordingCall } from '../testing/recording-call.js';
-import { SoloMember } from '../testing/solo-member.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
+import { SoloMember } from '../server/fixtures/solo-member.js';
 import type { Method } from '../wire/grpc/service.js';
 import { snapshotMethods } from './snapshot.js';
 

@@ -7,10 +7,10 @@
  */
 import type { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
-import type { Chore, Chores } from '../base/chores.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import type { Digest } from '../base/sha256.js';
+import type { Chore, Chores } from '../base/task-queue.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';

@@ -1,9 +1,9 @@
 /**
  * Implements what the maintenance service needs from an assembled member: sizes, hashes in slices, and defragmentation.
  */
-import type { Chores } from '../base/chores.js';
+import type { Chores } from '../base/task-queue.js';
 import type { Assembled } from '../member/assembly.js';
-import { hashSliceBytes, kvHashing } from '../member/duties/kv-hashing.js';
+import { hashSliceBytes, kvHashing } from '../member/background/kv-hashing.js';
 import { HashAllJob } from '../mvcc/hash-job.js';
 import type { StoreMaintenance } from './maintenance.js';
 

@@ -6,8 +6,8 @@ import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/p
 import { KvApplier } from '../apply/kv-applier.js';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
-import { Chores } from '../base/chores.js';
 import { ServerCounters } from '../base/counters.js';
+import { Chores } from '../base/task-queue.js';
 import { cost, sliceCost, valueCost } from '../base/work.js';
 import {
   type CompareSchema,
@@ -20,8 +20,8 @@ import {
   TxnResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
-import { RecordingCall } from '../testing/recording-call.js';
-import { SoloMember } from '../testing/solo-member.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
+import { SoloMember } from '../server/fixtures/solo-member.js';
 import type { Method } from '../wire/grpc/service.js';
 import { kvMethods } from './kv.js';
 

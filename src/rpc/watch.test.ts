@@ -13,9 +13,9 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { MemberFront } from '../member/front.js';
 import { WatchHub } from '../mvcc/watch/hub.js';
-import { PlainHistory } from '../testing/plain-history.js';
-import { RecordingCall } from '../testing/recording-call.js';
-import { RecordingGuard } from '../testing/recording-guard.js';
+import { PlainHistory } from '../server/fixtures/plain-history.js';
+import { RecordingCall } from '../server/fixtures/recording-call.js';
+import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { Answers } from './answers.js';
 import { WatchMethod } from './watch.js';
 

@@ -9,7 +9,7 @@ import type { RequestField } from '../apply/request-field.js';
 import type { Caller } from '../auth/caller.js';
 import type { LastingPermission } from '../auth/lasting-permission.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import type { Chores } from '../base/chores.js';
+import type { Chores } from '../base/task-queue.js';
 import type { MemberFront, ProposalWaiter } from '../member/front.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';

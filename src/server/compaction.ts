@@ -1,6 +1,7 @@
 /** Runs compactions in slices, and measures each slice and the whole. */
-import type { Chore } from '../base/chores.js';
+
 import type { MvccCounters } from '../base/counters.js';
+import type { Chore } from '../base/task-queue.js';
 import type { Store } from '../mvcc/store.js';
 
 export interface Clock {

@@ -10,14 +10,14 @@
  */
 
 import type { Passwords } from '../auth/passwords.js';
-import { type Chore, Chores } from '../base/chores.js';
 import type { Digest } from '../base/sha256.js';
-import { Recorder } from '../dashboard/recorder.js';
-import { SlowRequests } from '../dashboard/slow-requests.js';
-import { Gateway } from '../gateway/gateway.js';
+import { type Chore, Chores } from '../base/task-queue.js';
 import type { Serve } from '../http/exchange.js';
-import { countMethods } from '../http/grpc-metrics.js';
 import { plainHandler } from '../http/http2.js';
+import { Gateway } from '../http/json/gateway.js';
+import { countMethods } from '../http/metrics/grpc-metrics.js';
+import { Recorder } from '../http/ui-api/recorder.js';
+import { SlowRequests } from '../http/ui-api/slow-requests.js';
 import { type Assembled, type AssemblyParts, assemble } from '../member/assembly.js';
 import type { MemberOptions } from '../member/options.js';
 import { learnerServices } from '../rpc/learner.js';

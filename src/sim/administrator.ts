@@ -6,7 +6,7 @@
  * members that were restored from a snapshot.
  */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import type { AuthBook } from '../auth/book.js';
+import type { AuthBook } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import {

@@ -5,9 +5,9 @@
  */
 import { utf8 } from '../base/bytes.js';
 import type { Random } from '../base/random.js';
+import type { Judge } from './checker.js';
 import { Exchange, type OpenCall } from './exchange.js';
 import type { SimHost } from './host.js';
-import type { Judge } from './judge.js';
 import { KvClient } from './kv-client.js';
 import { LeaseClient } from './lease-client.js';
 import { OrdinaryClient } from './ordinary-client.js';

@@ -11,7 +11,7 @@ import { LeaseRevokeRequestSchema, WatchResponseSchema } from '../gen/etcdserver
 import { requestField } from '../member/front.js';
 import { buckets } from '../mvcc/buckets.js';
 import { newMessage } from '../raft/index.js';
-import type { RecordingCall } from '../testing/recording-call.js';
+import type { RecordingCall } from '../server/fixtures/recording-call.js';
 import { messageType } from '../wire/raftpb/types.js';
 import { type Fault, faults, repairFaults } from './faults.js';
 import type { SimHost } from './host.js';

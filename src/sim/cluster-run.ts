@@ -1,10 +1,11 @@
 /** Runs whole clusters: trouble for a minute, then recovery, with the judge watching all the time. */
+
+import { Verdict } from './checker.js';
 import { SimCluster } from './cluster.js';
 import { type ClusterFault, clusterViolations, type TestedFault } from './cluster-faults.js';
 import { Damages, noDamageCounts } from './damages.js';
 import { firstSeedThatShows } from './detection.js';
 import { repairFaults } from './faults.js';
-import { Verdict } from './judge.js';
 import { seedsFrom } from './runs.js';
 import { Trouble } from './trouble.js';
 import { usesV2 } from './v2/users.js';

@@ -2,8 +2,8 @@
 import { equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokenInvariant } from '../base/check.js';
+import { Verdict } from './checker.js';
 import { firstSeedThatShows } from './detection.js';
-import { Verdict } from './judge.js';
 import { seedsFrom } from './runs.js';
 
 /** Tries seeds 1 to 5, of which those from `from` on throw `error`. */

@@ -6,7 +6,7 @@
  * about that rule.
  */
 import { BrokenInvariant } from '../base/check.js';
-import { Verdict } from './judge.js';
+import { Verdict } from './checker.js';
 
 /**
  * Returns the first seed whose run reports an `expected` violation, or undefined if every run passes. Throws if a run

@@ -17,8 +17,8 @@ import type { Random } from '../base/random.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Metadata, SimCall } from './calls.js';
+import { type Judge, numberField } from './checker.js';
 import type { SimHost } from './host.js';
-import { type Judge, numberField } from './judge.js';
 
 /** An impatient client gives up within this time. */
 const patienceMs = 12_000;

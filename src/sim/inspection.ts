@@ -23,13 +23,13 @@ import {
   RangeRequestSchema,
   RangeResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { checkIndex } from '../mvcc/index/check-index.js';
+import { checkIndex } from '../mvcc/fixtures/check-index.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
-import { keyText } from '../testing/key-text.js';
+import { keyText } from '../server/fixtures/key-text.js';
 import { markBits } from '../v2/keeping.js';
 import { errors } from '../wire/errors.js';
+import { type Judge, rule, same } from './checker.js';
 import type { SimHost } from './host.js';
-import { type Judge, rule, same } from './judge.js';
 import { answerLine } from './model.js';
 import { WatchClient } from './watch-client.js';
 

@@ -16,12 +16,12 @@ import {
   TxnRequestSchema,
   TxnResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { keyText } from '../testing/key-text.js';
+import { keyText } from '../server/fixtures/key-text.js';
 import { errors } from '../wire/errors.js';
 import type { SimCall } from './calls.js';
+import { type Judge, rule } from './checker.js';
 import type { Exchange } from './exchange.js';
 import type { SimHost } from './host.js';
-import { type Judge, rule } from './judge.js';
 import { answerLine, endOf, kvLine } from './model.js';
 
 type Header = { readonly header?: ResponseHeader | undefined };

@@ -11,8 +11,8 @@ import {
   LeaseTimeToLiveRequestSchema,
   LeaseTimeToLiveResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
+import { type Judge, rule, same } from './checker.js';
 import { type Exchange, keepAlive } from './exchange.js';
-import { type Judge, rule, same } from './judge.js';
 import { at, revisionOf } from './kv-client.js';
 
 export class LeaseClient {

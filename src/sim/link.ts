@@ -4,7 +4,7 @@ import type { StreamDecoder, StreamEncoder } from '../wire/peer/message-stream.j
 import { Writer } from '../wire/proto/writer.js';
 import { decodeMessage, messageSize, writeMessage } from '../wire/raftpb/codec.js';
 import { type Message, messageType } from '../wire/raftpb/types.js';
-import { rule } from './judge.js';
+import { rule } from './checker.js';
 import type { Link } from './network.js';
 
 /** A reader that receives nothing for this long closes its connection. */

@@ -5,15 +5,15 @@
  *     crashEverywhere(seed)       one small workload, repeated with a power failure at every call of its disk
  */
 import { Random } from '../base/random.js';
+import { rule } from './checker.js';
 import { Clients } from './clients.js';
 import { firstSeedThatShows } from './detection.js';
 import { type CrashMode, SimCrash } from './disk.js';
 import { type Fault, type MemberFault, memberViolations } from './faults.js';
 import { SimHost } from './host.js';
 import { Inspection } from './inspection.js';
-import { rule } from './judge.js';
 import { isOrdinary, ordinaryOptions } from './ordinary-client.js';
-import { SoloJudge } from './solo-judge.js';
+import { SoloJudge } from './solo-checker.js';
 import { SimWorld, type WorldOptions } from './world.js';
 
 const modes: readonly CrashMode[] = ['drop', 'keep', 'tear'];

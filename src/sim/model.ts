@@ -20,8 +20,8 @@ import type {
   TxnRequest,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { KeyValue } from '../gen/mvccpb/kv_pb.js';
-import { keyText } from '../testing/key-text.js';
-import { type Fact, NaiveStore } from '../testing/naive-store.js';
+import { keyText } from '../server/fixtures/key-text.js';
+import { type Fact, NaiveStore } from '../server/fixtures/naive-store.js';
 import { errors } from '../wire/errors.js';
 import { type Entry, entryType } from '../wire/raftpb/types.js';
 import { V2Model } from './v2/model.js';

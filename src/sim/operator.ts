@@ -17,7 +17,7 @@ import {
   MemberUpdateRequestSchema,
   MoveLeaderRequestSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { RecordingCall } from '../testing/recording-call.js';
+import type { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { SimCluster } from './cluster.js';
 import type { SimHost } from './host.js';
 import type { Machine } from './machine.js';

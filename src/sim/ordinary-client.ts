@@ -1,5 +1,5 @@
 /**
- * A client that uses its keys as people do. `src/testing` decides what it does; this module sends the requests to the
+ * A client that uses its keys as people do. `src/server/fixtures` decides what it does; this module sends the requests to the
  * members.
  *
  * It has hundreds to thousands of keys with realistic names, so that pages of the index are split, merged and
@@ -11,11 +11,11 @@ import {
   Compare_CompareResult as CompareResult,
   Compare_CompareTarget as CompareTarget,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { type Action, type Condition, type Operation, put, type Range } from '../testing/action.js';
-import { gathered, txnOperationsMax } from '../testing/gathered.js';
-import { valuesOf } from '../testing/habits.js';
-import { keyNames, nameKinds } from '../testing/key-names.js';
-import { ordinaryUse } from '../testing/ordinary-use.js';
+import { type Action, type Condition, type Operation, put, type Range } from '../server/fixtures/action.js';
+import { gathered, txnOperationsMax } from '../server/fixtures/gathered.js';
+import { valuesOf } from '../server/fixtures/habits.js';
+import { keyNames, nameKinds } from '../server/fixtures/key-names.js';
+import { ordinaryUse } from '../server/fixtures/ordinary-use.js';
 import { type ClientParts, op } from './random-client.js';
 
 /** Every eighth run has such a client. */

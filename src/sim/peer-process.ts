@@ -2,7 +2,7 @@
 import { type Bytes, utf8 } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import type { Serve } from '../http/exchange.js';
-import { ask } from '../http/value-exchange.js';
+import { ask } from '../http/fixtures/value-exchange.js';
 import type { PeerAnswer, PeerRequest } from '../member/peers.js';
 import type { Message } from '../wire/raftpb/types.js';
 

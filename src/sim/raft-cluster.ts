@@ -33,7 +33,7 @@ import {
   messageType,
   type Snapshot,
 } from '../wire/raftpb/types.js';
-import { Judge, type Witness } from './raft-judge.js';
+import { Judge, type Witness } from './raft-checker.js';
 import { type FaultlessCluster, Liveness } from './raft-liveness.js';
 
 /**

@@ -7,10 +7,10 @@ import {
   Compare_CompareResult as CompareResult,
   Compare_CompareTarget as CompareTarget,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { keyText } from '../testing/key-text.js';
+import { keyText } from '../server/fixtures/key-text.js';
+import type { Judge } from './checker.js';
 import type { Exchange } from './exchange.js';
 import type { SimHost } from './host.js';
-import type { Judge } from './judge.js';
 import type { KvClient } from './kv-client.js';
 import type { LeaseClient } from './lease-client.js';
 import { endOf } from './model.js';

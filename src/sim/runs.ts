@@ -1,5 +1,5 @@
 /** Series of seeded runs in tests: their seeds, the report of a failure, and the least that must happen in them. */
-import { rule } from './judge.js';
+import { rule } from './checker.js';
 
 /** `count` consecutive seeds. */
 export function seedsFrom(first: number, count: number): number[] {

@@ -5,9 +5,9 @@
 import { utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import { DirectCall, type Reach } from './calls.js';
+import type { Judge } from './checker.js';
 import { Exchange } from './exchange.js';
 import type { SimHost } from './host.js';
-import type { Judge } from './judge.js';
 import { KvClient } from './kv-client.js';
 import { LeaseClient } from './lease-client.js';
 import { WatchClient } from './watch-client.js';

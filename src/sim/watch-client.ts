@@ -7,12 +7,12 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../base/bytes.js';
 import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { type Event, Event_EventType as EventType } from '../gen/mvccpb/kv_pb.js';
-import { keyBytes, keyText } from '../testing/key-text.js';
+import { keyBytes, keyText } from '../server/fixtures/key-text.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import type { SimCall } from './calls.js';
+import { type Judge, rule, same } from './checker.js';
 import type { SimHost } from './host.js';
-import { type Judge, rule, same } from './judge.js';
 import { factLine, kvLine } from './model.js';
 
 export interface WatchedKeys {

@@ -5,8 +5,8 @@
  * members must agree. Only the exact ids are reserved, because clients may choose any other id.
  */
 import { type LeaseId, noLease } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/book.js';
-import { type LeaseBook, ttlSecondsMax } from '../lease/book.js';
+import type { MembershipBook } from '../cluster/store.js';
+import { type LeaseBook, ttlSecondsMax } from '../lease/store.js';
 import { keeperLease, storeLease } from './keeping.js';
 import type { V2Store } from './store.js';
 

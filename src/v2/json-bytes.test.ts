@@ -2,8 +2,8 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes, text, utf8 } from '../base/bytes.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import { jsonText } from '../base/json.js';
-import { forSeeds } from '../base/seeds.js';
 import { writeInteger } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import { escapeBytesMax, escaped, unescaped, writeString } from './json-bytes.js';

@@ -8,8 +8,8 @@
  *     a store without records  is empty if there is no lease for it, and lost if there is
  */
 import { idToHex, type LeaseId, type MemberId } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/book.js';
-import type { LeaseBook } from '../lease/book.js';
+import type { MembershipBook } from '../cluster/store.js';
+import type { LeaseBook } from '../lease/store.js';
 
 /** The ids of these leases begin with the letters "v2", where others have the id of a member. */
 export const markBits = 0x7632;

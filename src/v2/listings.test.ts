@@ -3,8 +3,8 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes, text, utf8 } from '../base/bytes.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import { Budget, finish } from '../base/work.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { keptBytesMax } from './listings.js';

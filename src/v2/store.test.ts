@@ -1,10 +1,10 @@
 // Proves: a store that was loaded from its records goes on like one that never stopped, and what expires or is removed
-// leaves no record behind. `interop/v2` compares the answers with those of etcd.
+// leaves no record behind. `tests/differential/v2` compares the answers with those of etcd.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, uint64Of, utf8 } from '../base/bytes.js';
+import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
-import { forSeeds } from '../base/seeds.js';
 import { Budget, finish } from '../base/work.js';
 import { buckets } from '../mvcc/buckets.js';
 import { MemoryValues } from '../mvcc/memory-values.js';

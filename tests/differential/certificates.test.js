@@ -11,14 +11,14 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../dist/base/logger.js';
-import { selfSigned } from '../../dist/net/certificate.js';
-import { judgeChain } from '../../dist/net/certificate-rules.js';
-import { Handshakes } from '../../dist/net/handshakes.js';
-import { SecureDialing } from '../../dist/net/secure-dialing.js';
-import { connectSecurely } from '../../dist/net/secure-socket.js';
-import { parseCertificate } from '../../dist/net/x509/parse.js';
-import { writePem } from '../../dist/net/x509/pem.js';
-import { CertificatePool } from '../../dist/net/x509/verify.js';
+import { selfSigned } from '../../dist/net/tls/certificate.js';
+import { judgeChain } from '../../dist/net/tls/certificate-rules.js';
+import { Handshakes } from '../../dist/net/tls/handshakes.js';
+import { SecureDialing } from '../../dist/net/tls/secure-dialing.js';
+import { connectSecurely } from '../../dist/net/tls/secure-socket.js';
+import { parseCertificate } from '../../dist/net/tls/x509/parse.js';
+import { writePem } from '../../dist/net/tls/x509/pem.js';
+import { CertificatePool } from '../../dist/net/tls/x509/verify.js';
 import { goProgram } from '../harness/programs.js';
 
 const host = 'member.etcd.test';
@@ -119,7 +119,7 @@ async function weVerifyServer({ index, trusted }, version) {
   return { ...(await answer()), reason: await ended };
 }
 
-/** OpenSSL ends these handshakes before we see the certificate. `docs/compatibility.md` lists them. */
+/** OpenSSL ends these handshakes before we see the certificate. `docs/reference/compatibility.md` lists them. */
 const refusedByOpenSsl = {
   'client, TLS 1.2': /leaf: P-224$/,
   'server, TLS 1.2':
@@ -150,7 +150,7 @@ for (const [role, ours] of Object.entries({ client: weVerifyClient, server: weVe
   }
 }
 
-/** OpenSSL does not present these, or only in its newest versions. `docs/compatibility.md` lists them. */
+/** OpenSSL does not present these, or only in its newest versions. `docs/reference/compatibility.md` lists them. */
 const notPresented = {
   'TLS 1.2': new RegExp(`leaf: SHA-1|${refusedByOpenSsl['server, TLS 1.2'].source}`),
   'TLS 1.3': /leaf: SHA-1/,

@@ -4,7 +4,7 @@ import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { after, before, test } from 'node:test';
-import { freePorts } from '../../dist/net/free-ports.js';
+import { freePorts } from '../../dist/net/fixtures/free-ports.js';
 import { freePort } from '../harness/member.js';
 import { pageOf } from '../harness/page.js';
 import { outputOf, run, TestProcess } from '../harness/processes.js';
@@ -163,7 +163,7 @@ async function checkInstall(t, ...installArgs) {
   writeFileSync(join(cwd, 'package.json'), '{ "type": "module" }');
   await outputOf(['npm', 'install', ...installArgs], { cwd, env });
   fileLists.set(t.name, filesOf(join(cwd, 'node_modules', 'quorate')));
-  cpSync(join(root, 'interop', 'packages', 'project'), cwd, { recursive: true });
+  cpSync(join(root, 'tests', 'e2e', 'packages', 'tour', 'project'), cwd, { recursive: true });
   const program = (name, ...args) => [join(cwd, 'node_modules', '.bin', name), ...args];
   const project = { cwd, program };
 

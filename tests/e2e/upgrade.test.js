@@ -1,5 +1,5 @@
 // Proves: a cluster goes from 9825c776 to this version, back, and forward again, member by member and under writes, with
-// the commands of docs/upgrades.md. Nothing is lost. `UPGRADE_ROUNDS` sets how often it goes there and back.
+// the commands of docs/how-to/upgrades.md. Nothing is lost. `UPGRADE_ROUNDS` sets how often it goes there and back.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,12 +19,12 @@ const rates = { puts: 400, gets: 100 };
 /** A member misses this many writes while it is down. */
 const missedWrites = 200;
 
-const page = readFileSync(join(root, 'docs', 'upgrades.md'), 'utf8');
+const page = readFileSync(join(root, 'docs', 'how-to', 'upgrades.md'), 'utf8');
 
 /** Runs the page's command line that begins with these words. `values` replace the words that the reader would. */
 function documented(beginning, values) {
   const line = page.split('\n').find((each) => each.startsWith(beginning));
-  ok(line, `docs/upgrades.md has no command ${beginning}`);
+  ok(line, `docs/how-to/upgrades.md has no command ${beginning}`);
   const [program, ...args] = line.split(' ').map((word) => values[word] ?? word);
   return run(commandOf(program, ...args));
 }

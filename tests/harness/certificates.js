@@ -1,7 +1,7 @@
 /** The certificates of this suite, as files in a directory: `NAME.crt` and `NAME.key`. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { selfSigned } from '../../dist/net/certificate.js';
+import { selfSigned } from '../../dist/net/tls/certificate.js';
 
 const day = 24 * 60 * 60 * 1000;
 const yearsFromNow = (years) => new Date(Date.now() + years * 365 * day);

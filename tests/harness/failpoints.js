@@ -1,5 +1,5 @@
 // @ts-check
-/** Members with failpoints, and a client of gofail's HTTP API. docs/fault-testing.md lists the failpoints. */
+/** Members with failpoints, and a client of gofail's HTTP API. docs/internals/fault-testing.md lists the failpoints. */
 import { Cluster } from './cluster.js';
 import { freePort, Member } from './member.js';
 import { tempDir } from './scope.js';

@@ -3,7 +3,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '../../dist/client/index.js';
-import { freePort } from '../../dist/net/free-ports.js';
+import { freePort } from '../../dist/net/fixtures/free-ports.js';
 import { pageOf } from './page.js';
 import { TestProcess } from './processes.js';
 import { commandOf } from './programs.js';

@@ -53,7 +53,7 @@ const built = new Set();
 export function commandOf(name, ...args) {
   if (ours.includes(name)) return [process.execPath, join(root, 'bin', `${name}.js`), ...args];
   if (name === 'quorate-failpoints')
-    return [process.execPath, join(root, 'tests', 'failpoints', 'quorate.js'), ...args];
+    return [process.execPath, join(root, 'tests', 'chaos', 'failpoints', 'quorate.js'), ...args];
   const [program = '', commit = ''] = name.split('-');
   if (ours.includes(program) && releases.includes(commit))
     return [process.execPath, join(releaseFolder(commit), 'bin', `${program}.js`), ...args];

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { S3Client } from '../../dist/backup/store/s3-client.js';
-import { freePort } from '../../dist/net/free-ports.js';
+import { freePort } from '../../dist/net/fixtures/free-ports.js';
 import { TestProcess } from './processes.js';
 import { root } from './programs.js';
 import { defer, tempDir } from './scope.js';

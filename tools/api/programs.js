@@ -32,7 +32,7 @@ export async function programsOf(checkout) {
     { ...v2, name: 'quoratectl(v2)' },
     (await load(checkout, 'cli/utl/quorateutl')).quorateutl,
     ...(await load(checkout, 'cli/discovery/discovery')).quorate.commands.map(belowServer),
-    ...(await load(checkout, 'cli/gateway/gateway')).quorate.commands.map(belowServer),
+    ...(await load(checkout, 'cli/tcp-gateway/gateway')).quorate.commands.map(belowServer),
     belowServer((await load(checkout, 'cli/grpc-proxy/grpc-proxy')).grpcProxyCommand),
   ];
   return surfaceOf([
@@ -52,7 +52,7 @@ export async function programsOf(checkout) {
  */
 export async function routesOf(checkout) {
   const { methodDemands, routeDemands } = await load(checkout, 'auth/demands');
-  const { gatewayPaths, ownPaths, methodPathOf } = await load(checkout, 'gateway/paths');
+  const { gatewayPaths, ownPaths, methodPathOf } = await load(checkout, 'http/json/paths');
   const proxyPages = readFileSync(join(checkout, 'dist', 'proxy', 'grpc', 'pages.js'), 'utf8');
   /** @type {(owner: string, ...members: string[]) => Row} */
   const row = (owner, ...members) => [owner, members];

@@ -12,7 +12,7 @@ const client = {
   entry: 'client/index.d.ts',
   head: [
     '# Reference of the client',
-    `All that \`quorate/client\` exports. ${madeFromComments} [The client](client.md) is the better place to begin.`,
+    `All that \`quorate/client\` exports. ${madeFromComments} [The client](../how-to/client.md) is the better place to begin.`,
   ],
   chapters: {
     client: 'The client',
@@ -28,7 +28,7 @@ const recipes = {
   entry: 'recipes/index.d.ts',
   head: [
     '# Reference of the recipes',
-    `All that \`quorate/recipes\` exports. ${madeFromComments} [Recipes](recipes.md) and [services](services.md) are the better places to begin. What belongs to the client is in [its own reference](client-reference.md).`,
+    `All that \`quorate/recipes\` exports. ${madeFromComments} [Recipes](../how-to/recipes.md) and [services](../how-to/services.md) are the better places to begin. What belongs to the client is in [its own reference](client-reference.md).`,
   ],
   chapters: {
     'recipes/queue': 'Queues',
@@ -43,8 +43,8 @@ const recipes = {
 };
 
 export const references = [
-  { file: join(root, 'docs', 'client-reference.md'), page: () => pageOf(client, errorTable()) },
-  { file: join(root, 'docs', 'recipes-reference.md'), page: () => pageOf(recipes) },
+  { file: join(root, 'docs', 'reference', 'client-reference.md'), page: () => pageOf(client, errorTable()) },
+  { file: join(root, 'docs', 'reference', 'recipes-reference.md'), page: () => pageOf(recipes) },
 ];
 
 function pageOf({ entry, head, chapters }, tail = []) {

@@ -46,11 +46,15 @@ export const client = {
   dependencies: {},
   loadedByPath: {},
   folders: {},
-  readme: 'docs/client.md',
+  readme: 'docs/how-to/client.md',
   readmeEdits: [[/^# .*/, '# quorate-client']],
-  pages: ['client-reference', 'from-etcd3', 'recipes', 'recipes-reference', 'services'].map(
-    (page) => `docs/${page}.md`,
-  ),
+  pages: [
+    'how-to/from-etcd3',
+    'how-to/recipes',
+    'how-to/services',
+    'reference/client-reference',
+    'reference/recipes-reference',
+  ].map((page) => `docs/${page}.md`),
   renamed: { 'quorate/client': 'quorate-client', 'quorate/recipes': 'quorate-client/recipes' },
 };
 

@@ -14,7 +14,7 @@ import { ReleaseError } from './commands.js';
  * @property {string} nodeIntegrity What `npm view node-linux-CPU@VERSION dist.integrity` prints.
  */
 
-/** The current LTS. After a change, update both `nodeIntegrity`, and check the requirements in `docs/install.md`. */
+/** The current LTS. After a change, update both `nodeIntegrity`, and check the requirements in `docs/how-to/install.md`. */
 export const nodeVersion = '26.15.1';
 
 /** @type {readonly Target[]} */

@@ -1,4 +1,4 @@
-# docs/helm.md in Quorate's repository explains these values.
+# docs/how-to/helm.md in Quorate's repository explains these values.
 
 # The number of members: 1, 3 or 5. Change it with `helm upgrade` to scale.
 replicaCount: 3

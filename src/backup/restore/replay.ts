@@ -9,8 +9,8 @@
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { onFatal, untilFailure } from '../../disk/offline/tool-failure.js';
 import { importDatabase } from '../../disk/restore-values.js';
-import { onFatal, untilFailure } from '../../disk/tool-failure.js';
 import { committed, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
 import type { Run } from '../chain.js';
 import { Damage } from '../errors.js';

@@ -2,7 +2,7 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { readChains } from '../chain.js';
-import { MemoryStore, putChain } from '../memory-store.js';
+import { MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { Repository } from '../repository.js';
 import { prune } from './retention.js';
 

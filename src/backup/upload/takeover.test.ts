@@ -2,7 +2,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { historiesOf, readChains } from '../chain.js';
-import { MemoryStore, putChain } from '../memory-store.js';
+import { MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { Repository } from '../repository.js';
 import { linkChains } from './takeover.js';
 

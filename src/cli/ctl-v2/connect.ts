@@ -3,7 +3,7 @@ import { faultText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import { silentLogger } from '../../base/logger.js';
 import { urlAddress, urlOf } from '../../base/urls.js';
-import { SecureDialing } from '../../net/secure-dialing.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { askPassword } from '../ctl/ask-password.js';
 import { Cluster } from './client/cluster.js';
 import { ClusterUnavailable, Unanswered } from './client/errors.js';

@@ -1,11 +1,11 @@
 // Proves: the commands for the v2 API work on a member, in every format, and fail with the exit codes that scripts know. The
-// suite `interop/ctl-v2` compares every text with etcdctl.
+// suite `tests/differential/ctl-v2` compares every text with etcdctl.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type EmbeddedMember, startMember } from '../../host/embed.js';
-import { outcomeOf } from '../outcome.js';
+import { outcomeOf } from '../fixtures/outcome.js';
 import { run as runCtl } from './quoratectl-v2.js';
 
 const binary = fileURLToPath(new URL('../../../bin/quoratectl.js', import.meta.url));

@@ -1,5 +1,5 @@
 // Proves: quoratectl's commands work on a member, in every format, and fail with the exit codes that scripts know. The
-// suite `interop/ctl` compares every text with etcdctl.
+// suite `tests/differential/ctl` compares every text with etcdctl.
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { startTestedMember, type TestedMember } from '../../host/tested-member.js';
-import { outcomeOf } from '../outcome.js';
+import { startTestedMember, type TestedMember } from '../../host/fixtures/member.js';
+import { outcomeOf } from '../fixtures/outcome.js';
 import { run as runCtl } from './quoratectl.js';
 
 const binary = fileURLToPath(new URL('../../../bin/quoratectl.js', import.meta.url));

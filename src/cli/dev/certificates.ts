@@ -1,8 +1,8 @@
 /** The certificates of `quorate dev --tls`, made anew at each start: one for all members and one for their clients. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { selfSigned } from '../../net/certificate.js';
-import type { TlsSettings } from '../../net/tls-settings.js';
+import { selfSigned } from '../../net/tls/certificate.js';
+import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import { loopback } from './ports.js';
 
 const dayMs = 24 * 60 * 60 * 1000;

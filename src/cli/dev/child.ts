@@ -5,7 +5,7 @@
  * The IPC channel to the parent closes however the parent ends, which is how the member notices. The parent also closes
  * it to stop the member, because Windows has no signal for that.
  */
-import { raise } from '../../host/signals.js';
+import { raise } from '../../host/process/signals.js';
 import { quorate } from '../programs.js';
 
 // Otherwise Node would open its debugger.

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../../client/index.js';
-import { freePorts } from '../../net/free-ports.js';
+import { freePorts } from '../../net/fixtures/free-ports.js';
 import { parseDevArguments } from './options.js';
 import { portRefusal } from './ports.js';
 import { isTelling, memberLine } from './view.js';

@@ -9,7 +9,7 @@ import { randomUUID } from 'node:crypto';
 import { faultText } from '../../base/fault.js';
 import { silentLogger } from '../../base/logger.js';
 import { visibleText } from '../../base/visible-text.js';
-import { RegistryClient } from '../../host/discovery/registry-client.js';
+import { RegistryClient } from '../../host/bootstrap/discovery/registry-client.js';
 import { type Command, type FlagValues, type Output, runCommand } from '../command-tree.js';
 import { uint } from '../flags.js';
 import { accessOf } from '../server/discovery.js';

@@ -1,8 +1,8 @@
 /** Reads the flags of `quorate grpc-proxy start`. The error texts are etcd's, as far as it has them. */
 import { type Parsed, parseDurationMs, parsed, quote, refused } from '../../base/go-text.js';
 import { splitHostPort } from '../../base/urls.js';
-import { cipherFault } from '../../net/cipher-suites.js';
-import type { TlsSettings, TlsVersion } from '../../net/tls-settings.js';
+import { cipherFault } from '../../net/tls/cipher-suites.js';
+import type { TlsSettings, TlsVersion } from '../../net/tls/tls-settings.js';
 import type { FlagValues } from '../command-tree.js';
 
 export interface GrpcProxySettings {

@@ -1,9 +1,9 @@
 // Proves: the flags of the gRPC proxy are understood, and a proxy does not start in front of itself.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { freePort } from '../../net/free-ports.js';
+import { freePort } from '../../net/fixtures/free-ports.js';
 import { runCommand } from '../command-tree.js';
-import { outcomeOf } from '../outcome.js';
+import { outcomeOf } from '../fixtures/outcome.js';
 import { grpcProxyCommand, withGrpcProxy } from './grpc-proxy.js';
 import { type GrpcProxySettings, readGrpcProxySettings } from './grpc-proxy-settings.js';
 

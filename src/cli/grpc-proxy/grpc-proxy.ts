@@ -6,8 +6,8 @@
  */
 import { type Command, runCommand } from '../command-tree.js';
 import { duration, int, on, text, texts, uint, uint32 } from '../flags.js';
-import { quorate } from '../gateway/gateway.js';
 import { standardOutput } from '../standard-output.js';
+import { quorate } from '../tcp-gateway/gateway.js';
 import { startGrpcProxy } from './start-grpc-proxy.js';
 
 export const grpcProxyCommand: Command = {

@@ -11,22 +11,22 @@ import type { ChannelOptions } from '../../client/channel/options.js';
 import { connect } from '../../client/connect.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
 import { authService } from '../../gen/api.js';
-import { endOnFault } from '../../host/crash.js';
-import { notifyReady } from '../../host/notify-init.js';
-import { openLogger } from '../../host/open-logger.js';
-import { ownCertificate } from '../../host/own-certificate.js';
-import { fdLimit, ProcessWatch } from '../../host/process-figures.js';
-import { stopOnSignals } from '../../host/signals.js';
-import { type DebugParts, debugRoutes } from '../../http/debug-pages.js';
-import { processFamilies } from '../../http/process-metrics.js';
+import { ownCertificate } from '../../host/credentials/own-certificate.js';
+import { openLogger } from '../../host/logging/open-logger.js';
+import { endOnFault } from '../../host/process/crash.js';
+import { notifyReady } from '../../host/process/notify-init.js';
+import { fdLimit, ProcessWatch } from '../../host/process/process-stats.js';
+import { stopOnSignals } from '../../host/process/signals.js';
+import { type DebugParts, debugRoutes } from '../../http/debug/debug-pages.js';
+import { processFamilies } from '../../http/metrics/process-metrics.js';
 import type { Routes } from '../../http/router.js';
-import { commonNameIn } from '../../net/certificate-files.js';
 import { shareDescriptors } from '../../net/connections.js';
 import { resolver } from '../../net/dns/resolver.js';
 import { listenPlace, resolvePlace } from '../../net/listen-place.js';
-import { SecureDialing } from '../../net/secure-dialing.js';
 import { systemSrv } from '../../net/srv-records.js';
-import type { TlsSettings } from '../../net/tls-settings.js';
+import { commonNameIn } from '../../net/tls/certificate-files.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import { GrpcProxy } from '../../proxy/grpc/grpc-proxy.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';
 import type { FlagValues, Output } from '../command-tree.js';
@@ -94,7 +94,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
 }
 
 async function profilePages({ argv, gzip }: ProcessWatch, channel: Channel): Promise<Routes> {
-  const { V8Profiler } = await import('../../host/profiler.js');
+  const { V8Profiler } = await import('../../host/process/profiler.js');
   const profiler = new V8Profiler(({ url, lineNumber }) => ({ url, lineNumber }));
   // The heap holds the tokens and passwords of all clients. Only root may list the users, if there are any.
   const askCluster: DebugParts['askCluster'] = (token = '', answered) =>

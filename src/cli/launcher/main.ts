@@ -6,7 +6,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'node:path';
-import { readyChannel } from '../../host/ready-channel.js';
+import { readyChannel } from '../../host/process/ready-channel.js';
 import type { ImageDefaults } from '../server/image-defaults.js';
 import { healthCheckName, type Invocation, invocationOf, nameOf, programs } from './invocation.js';
 

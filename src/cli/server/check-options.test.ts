@@ -2,9 +2,9 @@
 // `tests/differential/old-options.test.js` asks those versions themselves.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
+import { start } from '../fixtures/server-start.js';
 import { checkOptions, type OptionsToCheck } from './check-options.js';
 import type { Config } from './options.js';
-import { start } from './tested-start.js';
 
 function expect(given: OptionsToCheck, expected: Partial<Config>): void {
   const { problems, config } = checkOptions(given);

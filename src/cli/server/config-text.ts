@@ -3,7 +3,7 @@
  * tells where the value comes from.
  */
 import { isSecretName, withoutCredentials } from '../../base/open-arguments.js';
-import type { Setting } from '../../dashboard/views.js';
+import type { Setting } from '../../http/ui-api/views.js';
 import type { Option } from './option.js';
 import { anyOption, type Config, defaultConfig, type OptionName, optionNames } from './options.js';
 

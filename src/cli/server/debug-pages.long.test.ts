@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { Auth, KV } from '../../gen/etcdserverpb/rpc_pb.js';
-import { UserClient } from '../../host/holes/user-client.js';
-import type { CpuProfile, HeapNode } from '../../http/profiler.js';
-import { Program } from '../launched-program.js';
+import { UserClient } from '../../host/fixtures/user-client.js';
+import type { CpuProfile, HeapNode } from '../../http/debug/profiler.js';
+import { Program } from '../fixtures/launched-program.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-debug-'));
 after(() => {

@@ -1,7 +1,7 @@
 /** Turns the discovery options into what finds the other members, and into access to the cluster that has the token. */
-import type { Discovery } from '../../host/discovery/discovery.js';
-import type { RegistryAccess } from '../../host/discovery/registry-client.js';
-import type { UrlDiscovery } from '../../host/discovery/url-registry.js';
+import type { Discovery } from '../../host/bootstrap/discovery/discovery.js';
+import type { RegistryAccess } from '../../host/bootstrap/discovery/registry-client.js';
+import type { UrlDiscovery } from '../../host/bootstrap/discovery/url-registry.js';
 import type { Config } from './options.js';
 
 /** Returns undefined if the flags name the members. */

@@ -5,7 +5,7 @@
  * It is pure: the caller passes in everything that it reads.
  */
 import { quote } from '../../base/go-text.js';
-import type { LogSettings } from '../../host/open-logger.js';
+import type { LogSettings } from '../../host/logging/open-logger.js';
 import { type CommandLine, parseCommandLine } from './command-line.js';
 import { type FileRefusal, readConfigFile } from './config-file.js';
 import { derive, raiseRaftTimeouts } from './derive.js';

@@ -3,6 +3,8 @@ export function fileAdvice(error: string, dataDir: string): { readonly 'what-to-
   if (/no space left|quota exceeded/i.test(error))
     return { 'what-to-do': `make room on the disk of ${dataDir}, and start again: no acknowledged write is lost` };
   if (/permission denied|not permitted/i.test(error))
-    return { 'what-to-do': `give all files in ${dataDir} to the user who runs the server; see docs/recovery.md` };
+    return {
+      'what-to-do': `give all files in ${dataDir} to the user who runs the server; see docs/how-to/recovery.md`,
+    };
   return {};
 }

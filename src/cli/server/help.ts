@@ -1,4 +1,4 @@
-/** `--version`, `--help` and the page `docs/flags.md`, all generated from the table of options. */
+/** `--version`, `--help` and the page `docs/reference/flags.md`, all generated from the table of options. */
 import { apiVersion, productVersion } from '../../base/version.js';
 import { featureGates } from './feature-gates.js';
 import { type OldOption, oldOptions, oldValues } from './old-options.js';
@@ -56,7 +56,7 @@ function flagText(option: Option<unknown>): string {
 
 export const help = `${entries.map(([title, group]) => `\n${title}:\n${group.map(flagText).join('')}`).join('')}
 Unsafe flags may break what the consensus protocol promises.
-The flags of etcd 3.4 to 3.6, such as --experimental-initial-corrupt-check, are accepted too. See docs/flags.md.
+The flags of etcd 3.4 to 3.6, such as --experimental-initial-corrupt-check, are accepted too. See docs/reference/flags.md.
 `;
 
 function row(option: Option<unknown>): readonly string[] {
@@ -123,7 +123,7 @@ const changedDefaults = [
   ],
 ];
 
-/** Returns the whole page `docs/flags.md`. */
+/** Returns the whole page `docs/reference/flags.md`. */
 export function flagsPage(): string {
   const head = ['flag', 'default', 'environment', 'file key', 'meaning'];
   const tables = entries.map(([title, group]) => `## ${title}\n\n${markdownTable(head, group.map(row))}\n`);

@@ -1,11 +1,11 @@
-// Proves: docs/logs.md explains only messages that the server can write.
+// Proves: docs/reference/logs.md explains only messages that the server can write.
 import { ok } from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
 const built = join(import.meta.dirname, '..', '..');
-const page = readFileSync(join(built, '..', 'docs', 'logs.md'), 'utf8');
+const page = readFileSync(join(built, '..', 'docs', 'reference', 'logs.md'), 'utf8');
 
 test('the lines that matter exist', () => {
   const section = page.slice(page.indexOf('## Lines that matter'), page.indexOf('## Different from etcd'));

@@ -1,6 +1,6 @@
 /** Reads `--log-rotation-config-json`, with the keys of lumberjack and the errors of etcd. */
 import { type Parsed, parsed, refused } from '../../base/go-text.js';
-import type { Rotation } from '../../host/old-log-files.js';
+import type { Rotation } from '../../host/logging/old-log-files.js';
 
 const streams: readonly string[] = ['default', 'stderr', 'stdout'];
 const megabyte = 1 << 20;

@@ -2,7 +2,7 @@
 
 import { quote } from '../../base/go-text.js';
 import { levelOf } from '../../base/logger.js';
-import { journalOutput, type LogSettings } from '../../host/open-logger.js';
+import { journalOutput, type LogSettings } from '../../host/logging/open-logger.js';
 import { readRotation } from './log-rotation.js';
 import type { Config } from './options.js';
 

@@ -1,4 +1,4 @@
-/** The options of continuous backups. See docs/backups.md. etcd has none of them. */
+/** The options of continuous backups. See docs/how-to/backups.md. etcd has none of them. */
 import { addressingStyles, defaultSchedule } from '../../backup/options.js';
 import { ownDuration, text, wordOf } from './kinds.js';
 import { option } from './option.js';

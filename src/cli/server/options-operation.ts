@@ -128,7 +128,7 @@ export const features = {
   ),
 };
 
-/** Flags that help a member that crashes at every start. See docs/recovery.md. etcd has none of them. */
+/** Flags that help a member that crashes at every start. See docs/how-to/recovery.md. etcd has none of them. */
 export const recovery = {
   autoRepair: option(
     'auto-repair',

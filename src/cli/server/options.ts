@@ -1,6 +1,6 @@
 /**
  * The table of all server options. Flags, `ETCD_*` and `QUORATE_*` variables, the configuration file, `--help`, the page
- * `docs/flags.md` and the type `Config` are all derived from it. `validate.ts` checks relations between options.
+ * `docs/reference/flags.md` and the type `Config` are all derived from it. `validate.ts` checks relations between options.
  */
 import type { Option } from './option.js';
 import { backup } from './options-backup.js';
@@ -11,7 +11,7 @@ import { proxy } from './options-proxy.js';
 import { replacement } from './options-replacement.js';
 import { auth, security } from './options-security.js';
 
-/** Groups for `--help` and `docs/flags.md`. */
+/** Groups for `--help` and `docs/reference/flags.md`. */
 export const optionGroups = {
   Member: member,
   Clustering: clustering,

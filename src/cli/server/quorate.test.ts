@@ -69,7 +69,7 @@ describe('the program', { concurrency: true }, () => {
   });
 
   test('on Windows, the program stops cleanly on a signal from itself', async () => {
-    const signals = new URL('../../host/signals.js', import.meta.url);
+    const signals = new URL('../../host/process/signals.js', import.meta.url);
     const raising = `import('${signals}').then(({ raise }) => setImmediate(raise, 'SIGTERM'))`;
     const start = `(Object.defineProperty(process, 'platform', { value: 'win32' }), ${raising}, ${member})`;
     const ended = await end(launch(['--name=windows'], start));

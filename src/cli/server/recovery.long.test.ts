@@ -16,8 +16,8 @@ import {
   TxnRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { startMember } from '../../host/embed.js';
-import { freePorts } from '../../net/free-ports.js';
-import { Program } from '../launched-program.js';
+import { freePorts } from '../../net/fixtures/free-ports.js';
+import { Program } from '../fixtures/launched-program.js';
 
 const quorateutl = fileURLToPath(new URL('../../../bin/quorateutl.js', import.meta.url));
 const moduleAt = (path: string) => JSON.stringify(new URL(path, import.meta.url).href);

@@ -2,9 +2,9 @@
 // recorded from it. What was probably meant is added.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
+import { start } from '../fixtures/server-start.js';
 import type { Environment } from './environment.js';
 import type { Start } from './server-config.js';
-import { start } from './tested-start.js';
 
 /**
  * Returns the exit code and the error: the first line on stderr, or the error of the last log line, ignoring warnings

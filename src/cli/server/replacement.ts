@@ -1,9 +1,9 @@
 /** Turns the options of `--replace-lost-member` into the way in which the host starts. */
 import type { Logger } from '../../base/logger.js';
+import { readPassword } from '../../host/credentials/password-file.js';
 import { type Host, type HostOptions, startHost } from '../../host/host.js';
-import { readPassword } from '../../host/password-file.js';
-import { SecureDialing } from '../../net/secure-dialing.js';
-import type { TlsSettings } from '../../net/tls-settings.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import type { Config } from './options.js';
 
 export async function startConfiguredHost(config: Config, options: HostOptions, log: Logger): Promise<Host> {
@@ -13,7 +13,7 @@ export async function startConfiguredHost(config: Config, options: HostOptions, 
   // Otherwise a wrong path would only show on the day when a disk is lost.
   if (passwordFile !== undefined) readPassword(passwordFile);
   if (config.replaceCertFile !== '' || config.replaceTrustedCaFile !== '') new SecureDialing(tls, log);
-  const { startReplacingHost } = await import('../../host/replacement/replacing-host.js');
+  const { startReplacingHost } = await import('../../host/bootstrap/replacement/replacing-host.js');
   return startReplacingHost(options, log, {
     folders: config,
     credentials: { tls, user: config.replaceUser, passwordFile },

@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { UnaryClient } from '../../client/unary.js';
-import { freePort } from '../../net/free-ports.js';
-import { authority, certified, get, issued, server } from '../../net/tls-places.js';
-import { Program } from '../launched-program.js';
+import { freePort } from '../../net/fixtures/free-ports.js';
+import { authority, certified, get, issued, server } from '../../net/fixtures/tls-files.js';
+import { Program } from '../fixtures/launched-program.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-revoked-'));
 after(() => {

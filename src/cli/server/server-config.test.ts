@@ -1,10 +1,10 @@
 // Proves: flags, variables and files settle into the configuration that etcd has with them. `--check-config` prints it.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
+import { start } from '../fixtures/server-start.js';
 import type { Note } from './note.js';
 import { type Config, optionNames, options } from './options.js';
 import { type Start, startOf } from './server-config.js';
-import { start } from './tested-start.js';
 
 function running(outcome: Start): Config {
   if (outcome.kind !== 'run') throw new Error(JSON.stringify(outcome));

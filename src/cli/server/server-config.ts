@@ -6,7 +6,7 @@
  */
 
 import { openArguments } from '../../base/open-arguments.js';
-import type { LogSettings } from '../../host/open-logger.js';
+import type { LogSettings } from '../../host/logging/open-logger.js';
 import { parseCommandLine } from './command-line.js';
 import { configText } from './config-text.js';
 import { examine, type Findings, type Inputs, type Problem } from './examine.js';

@@ -2,8 +2,9 @@
  * Faults that etcd notices only when it starts: it logs them as "discovery failed", and not as wrong flags. They can be
  * found without touching the machine, so `--check-config` reports them too.
  */
-import { cipherFault } from '../../net/cipher-suites.js';
+
 import { listenPlace, placeText } from '../../net/listen-place.js';
+import { cipherFault } from '../../net/tls/cipher-suites.js';
 import { autoCompactionOf } from './auto-compaction.js';
 import type { Config } from './options.js';
 

@@ -9,11 +9,11 @@ import { diskStorage } from '../../disk/disk-storage.js';
 import { logFolderOf } from '../../disk/member-folders.js';
 import { repairDirectory } from '../../disk/repair-directory.js';
 import { logExists } from '../../disk/wal.js';
-import { tokensOf } from '../../host/auth-token.js';
 import { bcryptCosts } from '../../host/bcrypt-passwords.js';
-import { type BootstrapContext, bootstrapCluster } from '../../host/bootstrap.js';
-import { memoryLimitBytes } from '../../host/memory-limit.js';
+import { type BootstrapContext, bootstrapCluster } from '../../host/bootstrap/bootstrap.js';
+import { tokensOf } from '../../host/credentials/auth-token.js';
 import { builtPage } from '../../host/page-files.js';
+import { memoryLimitBytes } from '../../host/process/memory-limit.js';
 import { memberDefaults, requestDefaults, requestTimeoutMsOf } from '../../member/options.js';
 import { keepaliveDefaults } from '../../wire/http2/pings.js';
 import { sourceLine } from '../bundle-lines.js';
@@ -139,7 +139,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
 /** The inspector is only loaded if it is needed. */
 async function profilerOf({ enablePprof, logLevel }: Config) {
   if (!enablePprof && logLevel.toLowerCase() !== 'debug') return undefined;
-  const { V8Profiler } = await import('../../host/profiler.js');
+  const { V8Profiler } = await import('../../host/process/profiler.js');
   // The folder of the bundle that this code runs from, if it does.
   const folder = fileURLToPath(new URL('.', import.meta.url));
   return new V8Profiler(({ url, lineNumber }) => {

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
-import { freePort } from '../../net/free-ports.js';
-import { listen } from '../../net/test-server.js';
+import { freePort } from '../../net/fixtures/free-ports.js';
+import { listen } from '../../net/fixtures/test-server.js';
 import { defaultConfig } from './options.js';
 import { startProxy } from './start-proxy.js';
 

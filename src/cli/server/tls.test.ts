@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
-import { selfSigned } from '../../net/certificate.js';
+import { selfSigned } from '../../net/tls/certificate.js';
 import { type Config, defaultConfig } from './options.js';
 import { tlsOf } from './tls.js';
 

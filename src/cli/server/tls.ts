@@ -1,9 +1,9 @@
 /** Turns the security options into the TLS settings of a member. */
 import type { Logger } from '../../base/logger.js';
-import { ownCertificate } from '../../host/own-certificate.js';
+import { ownCertificate } from '../../host/credentials/own-certificate.js';
 import { type FileOrContent, pathOf } from '../../net/file-backed.js';
 import { listenPlace } from '../../net/listen-place.js';
-import { hasCertificate, requiresCertificates, type TlsSettings, type TlsVersion } from '../../net/tls-settings.js';
+import { hasCertificate, requiresCertificates, type TlsSettings, type TlsVersion } from '../../net/tls/tls-settings.js';
 import type { Config } from './options.js';
 
 /** Makes the certificates of `--auto-tls` and `--peer-auto-tls` if there are none yet. */

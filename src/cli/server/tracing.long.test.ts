@@ -8,10 +8,10 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../base/bytes.js';
 import { PutRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Listener } from '../../net/listener.js';
-import { TraceCollector } from '../../testing/trace-collector.js';
+import { TraceCollector } from '../../server/fixtures/trace-collector.js';
 import { CallHead } from '../../wire/grpc/client.js';
 import { createGrpcServer } from '../../wire/grpc/server.js';
-import { Program } from '../launched-program.js';
+import { Program } from '../fixtures/launched-program.js';
 
 test('the traces of clients reach the collector', async () => {
   const collector = new TraceCollector();

@@ -1,6 +1,6 @@
 /** Prints the status of a database file in the formats of `etcdutl`. */
 import { printBytes } from '../../base/go-text.js';
-import type { DatabaseStatus } from '../../disk/database-status.js';
+import type { DatabaseStatus } from '../../disk/offline/database-status.js';
 import { table } from '../table.js';
 
 export function printDatabaseStatus(status: DatabaseStatus, format: string): string {

@@ -2,9 +2,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
-import { databaseHash, hashErrorText } from '../../disk/database-hash.js';
 import { databaseIn } from '../../disk/go-data-dir.js';
-import { stoppedHash } from '../../disk/rescue.js';
+import { databaseHash, hashErrorText } from '../../disk/offline/database-hash.js';
+import { stoppedHash } from '../../disk/offline/rescue.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { Command } from '../command-tree.js';

@@ -2,7 +2,7 @@
 import { faultText } from '../../base/fault.js';
 import { type Parsed, parsed, quote, refused } from '../../base/go-text.js';
 import { compareVersions, type Version } from '../../cluster/version.js';
-import { migrateStorage, oldestStorage } from '../../disk/storage-version.js';
+import { migrateStorage, oldestStorage } from '../../disk/offline/storage-version.js';
 import type { Command } from '../command-tree.js';
 import { on, text } from '../flags.js';
 import { demanding } from './arguments.js';

@@ -4,7 +4,7 @@ import { idToHex } from '../../base/ids.js';
 import { Unservable } from '../../base/unservable.js';
 import { visibleText } from '../../base/visible-text.js';
 import { shortVersion } from '../../cluster/version.js';
-import { adopt, exportDirectory, type Moved, type MoveOptions } from '../../disk/moved-directory.js';
+import { adopt, exportDirectory, type Moved, type MoveOptions } from '../../disk/offline/moved-directory.js';
 import type { Command, CommandFlag } from '../command-tree.js';
 import { on, text } from '../flags.js';
 import { exitCode, failed } from './failure.js';
@@ -70,7 +70,9 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
           `${to} has member ${idToHex(identity.memberId)} with ${isV2Left ? 'its v3' : 'all its'} data${rest}\n`,
         );
         if (isV2Left)
-          output.out('etcd cannot read our v2 store: copy its keys while this member runs. See docs/v2.md.\n');
+          output.out(
+            'etcd cannot read our v2 store: copy its keys while this member runs. See docs/reference/v2.md.\n',
+          );
         const except = flags.get('wal-dir') ? ', but without --wal-dir, because its log is inside now' : '';
         output.out(`Start it with the flags that it had${except}: ${program} --data-dir ${to} ...\n`);
         if (program === 'etcd' && clusterVersion !== undefined)

@@ -1,7 +1,7 @@
 /** Shows how far long work is, on one line of a terminal. Nothing is shown during the first second, or in a file. */
 import { writeSync } from 'node:fs';
 import { printBytes } from '../../base/go-text.js';
-import type { Progress } from '../../disk/verify/findings.js';
+import type { Progress } from '../../disk/offline/verify/findings.js';
 
 const quietMs = 1000;
 const everyMs = 100;

@@ -28,7 +28,7 @@ import { MemoryValues } from '../../mvcc/memory-values.js';
 import { PlainIndex } from '../../mvcc/plain-index.js';
 import { Store } from '../../mvcc/store.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
-import { runUtility as run } from './run-utility.js';
+import { runUtility as run } from '../fixtures/run-utility.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-utl-'));
 after(() => rmSync(home, { recursive: true }));

@@ -1,6 +1,6 @@
 /** `quorateutl rollback`: lets the previous release of Quorate start on the data of a stopped member. */
 import { faultText } from '../../base/fault.js';
-import { previousFormat, rollBack } from '../../disk/rollback.js';
+import { previousFormat, rollBack } from '../../disk/offline/rollback.js';
 import type { Command } from '../command-tree.js';
 import { demanding } from './arguments.js';
 import { exitCode, failed } from './failure.js';

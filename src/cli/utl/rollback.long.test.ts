@@ -21,8 +21,8 @@ import { catalogIn } from '../../disk/values/catalog.js';
 import { sealKey } from '../../disk/values/catalog-sums.js';
 import { valueFileName } from '../../disk/values/value-file.js';
 import { startMember } from '../../host/embed.js';
-import { base64, call, putKeys } from './filled-directory.js';
-import { runUtility } from './run-utility.js';
+import { base64, call, putKeys } from '../fixtures/filled-directory.js';
+import { runUtility } from '../fixtures/run-utility.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-rollback-'));
 const original = join(home, 'original');

@@ -9,9 +9,9 @@ import { after, before, test } from 'node:test';
 import { plainBytes } from '../../base/bytes.js';
 import { startMember } from '../../host/embed.js';
 import { pageHeaderBytes, readMeta } from '../../wire/lmdb/format.js';
-import { base64, call, fillDirectory, putKeys, shortenSegments } from './filled-directory.js';
-import { serveAndKill } from './killed-member.js';
-import { runUtility } from './run-utility.js';
+import { base64, call, fillDirectory, putKeys, shortenSegments } from '../fixtures/filled-directory.js';
+import { serveAndKill } from '../fixtures/killed-member.js';
+import { runUtility } from '../fixtures/run-utility.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-save-'));
 const filled = join(home, 'filled.etcd');

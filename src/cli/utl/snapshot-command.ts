@@ -1,8 +1,8 @@
 /** `quorateutl snapshot`: describes a snapshot file, or creates a data directory from one. */
 import { statSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
-import { type DatabaseStatus, databaseStatus } from '../../disk/database-status.js';
-import { restoreDirectory } from '../../disk/restore-directory.js';
+import { type DatabaseStatus, databaseStatus } from '../../disk/offline/database-status.js';
+import { restoreDirectory } from '../../disk/offline/restore-directory.js';
 import { BoltFault } from '../../wire/bolt/format.js';
 import type { Command, FlagValues, Output } from '../command-tree.js';
 import { isFormat } from '../formats.js';

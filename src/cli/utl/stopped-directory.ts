@@ -12,7 +12,7 @@ import { databaseIn } from '../../disk/go-data-dir.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { asOwnerOf } from '../../disk/owner.js';
 import { refuseUnrepaired } from '../../disk/repair-directory.js';
-import { openLogger } from '../../host/open-logger.js';
+import { openLogger } from '../../host/logging/open-logger.js';
 import type { CommandFlag } from '../command-tree.js';
 import { text } from '../flags.js';
 

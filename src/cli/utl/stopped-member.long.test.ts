@@ -17,13 +17,13 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { text } from '../../base/bytes.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
-import { rewriteDatabase } from '../../disk/rewritten-database.js';
+import { rewriteDatabase } from '../../disk/offline/rewritten-database.js';
 import { catalogIn } from '../../disk/values/catalog.js';
 import { StoppedCatalog } from '../../disk/values/stopped-catalog.js';
 import { startMember } from '../../host/embed.js';
 import { termKey } from '../../mvcc/buckets.js';
-import { base64, call, fillDirectory } from './filled-directory.js';
-import { runUtility } from './run-utility.js';
+import { base64, call, fillDirectory } from '../fixtures/filled-directory.js';
+import { runUtility } from '../fixtures/run-utility.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-stopped-'));
 const ours = join(home, 'ours.etcd');

@@ -1,7 +1,7 @@
 /** `quorateutl verify`: checks all files of a stopped member, and says what can be done about damage. */
 import { visibleJson, visibleText } from '../../base/visible-text.js';
-import type { Finding } from '../../disk/verify/findings.js';
-import { type Verdict, verify } from '../../disk/verify/verify.js';
+import type { Finding } from '../../disk/offline/verify/findings.js';
+import { type Verdict, verify } from '../../disk/offline/verify/verify.js';
 import type { Command } from '../command-tree.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
@@ -72,6 +72,6 @@ function adviceFor(damages: readonly Finding[], dataDir: string): string[] {
     ...(isOfCatalog
       ? ['  If the catalog cannot be read, that works only while the log still begins at its first entry.']
       : []),
-    '  See docs/recovery.md.',
+    '  See docs/how-to/recovery.md.',
   ];
 }

@@ -15,11 +15,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Random } from '../../base/random.js';
+import { verify } from '../../disk/offline/verify/verify.js';
 import { StoppedCatalog } from '../../disk/values/stopped-catalog.js';
-import { verify } from '../../disk/verify/verify.js';
-import { fillDirectory, shortenSegments } from './filled-directory.js';
-import { serveAndKill } from './killed-member.js';
-import { runUtility } from './run-utility.js';
+import { fillDirectory, shortenSegments } from '../fixtures/filled-directory.js';
+import { serveAndKill } from '../fixtures/killed-member.js';
+import { runUtility } from '../fixtures/run-utility.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-verify-'));
 const dir = join(home, 'member.etcd');

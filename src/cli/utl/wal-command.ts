@@ -1,7 +1,7 @@
 /** `quorateutl wal dump`: the log of a stopped member in words. */
 import { faultText } from '../../base/fault.js';
-import { readLogRecords } from '../../disk/log-records.js';
 import { logFolderOf } from '../../disk/member-folders.js';
+import { readLogRecords } from '../../disk/offline/log-records.js';
 import { decodeEntry } from '../../wire/raftpb/codec.js';
 import { recordType } from '../../wire/wal/format.js';
 import type { SegmentEnd, SegmentReader } from '../../wire/wal/segment-reader.js';

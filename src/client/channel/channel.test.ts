@@ -5,12 +5,12 @@ import { type AddressInfo, createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { text, utf8 } from '../../base/bytes.js';
 import { kvService, maintenanceService, type WatchResponse, watchService } from '../../gen/api.js';
-import { startTestedMember, type TestedMember } from '../../host/tested-member.js';
+import { startTestedMember, type TestedMember } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { StreamEvents } from '../caller.js';
-import { failure, refusal } from '../testing/failure.js';
-import { Relay } from '../testing/relay.js';
-import { type Answer, ScriptedServer } from '../testing/scripted-server.js';
+import { failure, refusal } from '../fixtures/failure.js';
+import { type Answer, ScriptedServer } from '../fixtures/scripted-server.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 

@@ -5,11 +5,11 @@ import { after, before, describe, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { kvService, maintenanceService } from '../../gen/api.js';
 import { type EmbeddedMember, startMember } from '../../index.js';
-import { freePorts } from '../../net/free-ports.js';
-import { NameServer } from '../../net/name-server.js';
-import { calmClock } from '../testing/calm-clock.js';
-import { failure, refusal } from '../testing/failure.js';
-import { Relay } from '../testing/relay.js';
+import { freePorts } from '../../net/fixtures/free-ports.js';
+import { NameServer } from '../../net/fixtures/name-server.js';
+import { Relay } from '../../testing/relay.js';
+import { calmClock } from '../fixtures/calm-clock.js';
+import { failure, refusal } from '../fixtures/failure.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { authService, kvService, type WatchResponse, watchService } from '../../gen/api.js';
-import { startTestedMember, type TestedMember } from '../../host/tested-member.js';
+import { startTestedMember, type TestedMember } from '../../host/fixtures/member.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
-import { failure } from '../testing/failure.js';
-import { ScriptedServer } from '../testing/scripted-server.js';
+import { failure } from '../fixtures/failure.js';
+import { ScriptedServer } from '../fixtures/scripted-server.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 

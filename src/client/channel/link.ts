@@ -1,6 +1,6 @@
 /** The way to one endpoint: its connection, or when to try again to make one. */
 import { faultText } from '../../base/fault.js';
-import { dialErrorText } from '../../net/tls-errors.js';
+import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { CallHead, type ClientConnection } from '../../wire/grpc/client.js';
 import type { Header } from '../../wire/http2/hpack-encoder.js';
 import { EtcdError } from '../errors.js';

@@ -3,8 +3,8 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { authService, maintenanceService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import { failure } from '../testing/failure.js';
-import { ScriptedServer } from '../testing/scripted-server.js';
+import { failure } from '../fixtures/failure.js';
+import { ScriptedServer } from '../fixtures/scripted-server.js';
 import { Channel } from './channel.js';
 
 const patient = { requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };

@@ -3,7 +3,7 @@
 import type { Logger } from '../../base/logger.js';
 import { checkMilliseconds } from '../../base/option-checks.js';
 import type { SrvResolver } from '../../net/srv-records.js';
-import type { TlsSettings } from '../../net/tls-settings.js';
+import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import type { ClientLogger } from '../log.js';
 import type { AuthCredentials } from './credentials.js';
 import type { CallHeaders } from './headers.js';

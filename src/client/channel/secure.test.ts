@@ -7,8 +7,8 @@ import { after, before, describe, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { kvService } from '../../gen/api.js';
 import { type EmbeddedMember, startMember } from '../../index.js';
-import { selfSigned } from '../../net/certificate.js';
-import { refusal } from '../testing/failure.js';
+import { selfSigned } from '../../net/tls/certificate.js';
+import { refusal } from '../fixtures/failure.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 

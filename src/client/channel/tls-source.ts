@@ -1,7 +1,7 @@
 /** The TLS settings for each new connection: fixed ones, or those that a callback returns at that moment. */
 import type { ConnectionOptions } from 'node:tls';
-import { SecureDialing } from '../../net/secure-dialing.js';
-import type { TlsSettings } from '../../net/tls-settings.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import { abortable } from '../abortable.js';
 import { callbackFailed } from '../errors.js';
 import { loggerOf } from '../log.js';

@@ -1,7 +1,7 @@
 // Proves: reads, writes and transactions do what they say, on a real member.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../../host/tested-member.js';
+import { startTestedClient } from '../../host/fixtures/member.js';
 import { type Etcd, EtcdError, InvalidValueError, type Pair, type StandardSchema } from '../index.js';
 
 const { etcd } = await startTestedClient();

@@ -1,7 +1,7 @@
 // Proves: code in an stm call sees a state that no other client changes, whatever the others do.
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { startTestedClient } from '../../host/tested-member.js';
+import { startTestedClient } from '../../host/fixtures/member.js';
 
 const { etcd } = await startTestedClient();
 

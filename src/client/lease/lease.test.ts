@@ -2,11 +2,11 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
+import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
 import { Channel } from '../channel/channel.js';
+import { ObservedChannel } from '../fixtures/observed-channel.js';
 import { connect, Etcd, EtcdError, LeaseEndedError } from '../index.js';
-import { ObservedChannel } from '../testing/observed-channel.js';
-import { Relay } from '../testing/relay.js';
 
 // With these times, leases may be as short as one second.
 const { member, etcd } = await startTestedClient({ heartbeatMs: 20 });

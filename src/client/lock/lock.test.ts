@@ -2,11 +2,11 @@
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
+import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
+import { OvertakenChannel } from '../fixtures/overtaken-channel.js';
 import { connect, Etcd, LockEndedError } from '../index.js';
 import { disposalMsMax } from '../lease/lease.js';
-import { OvertakenChannel } from '../testing/overtaken-channel.js';
-import { Relay } from '../testing/relay.js';
 
 const { member, etcd } = await startTestedClient({ heartbeatMs: 20 });
 

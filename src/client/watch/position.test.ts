@@ -1,7 +1,7 @@
 // Proves: however a history is split into responses, and wherever streams are lost, a watch gets each event once.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../../base/seeds.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { type Event, EventEventType, type WatchResponse } from '../../gen/api.js';
 import { Position } from './position.js';
 

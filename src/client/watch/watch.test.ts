@@ -5,11 +5,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startTestedClient, startTestedMember } from '../../host/tested-member.js';
+import { startTestedClient, startTestedMember } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
 import { Channel } from '../channel/channel.js';
+import { ObservedChannel } from '../fixtures/observed-channel.js';
 import { type Change, connect, Etcd, EtcdError, type Watch, WatchCompactedError } from '../index.js';
-import { ObservedChannel } from '../testing/observed-channel.js';
-import { Relay } from '../testing/relay.js';
 
 const { member, etcd } = await startTestedClient();
 

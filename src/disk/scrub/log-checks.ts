@@ -10,7 +10,7 @@ import { lastWritten, SegmentReader } from '../../wire/wal/segment-reader.js';
 import { decodeSnapFile } from '../../wire/wal/snap-file.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
-import { recordFault, Sequence } from '../verify/verify-log.js';
+import { recordFault, Sequence } from '../offline/verify/verify-log.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
 
 export type WrittenLog = Pick<WalWriter, 'segments' | 'writtenTo'>;

@@ -34,7 +34,8 @@ export interface ScrubOptions {
   readonly pace?: typeof defaultPace;
 }
 
-const advice = 'take a backup now with `quoratectl snapshot save`, before this member stops; see docs/recovery.md';
+const advice =
+  'take a backup now with `quoratectl snapshot save`, before this member stops; see docs/how-to/recovery.md';
 const adviceIfOff = `in a cluster, restart without --auto-repair=false, and the next scrub repairs it; alone, ${advice}`;
 
 export class Scrub {

@@ -4,7 +4,7 @@
  *
  * Views are closed early, oldest first, when they have not been read for ten minutes, or when the held files take more
  * space than the disk has left. The quota check closes views too before it refuses a write. A slow reader is left alone
- * while there is enough space. The reasons are in docs/decisions/held-views.md.
+ * while there is enough space. The reasons are in docs/internals/decisions/held-views.md.
  */
 import { statfsSync } from 'node:fs';
 import type { DiskCounters } from '../../base/counters.js';

@@ -2,8 +2,8 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Auth } from '../../gen/etcdserverpb/rpc_pb.js';
-import { FewServers } from '../../testing/few-servers.js';
-import { askV2, serveV2 } from '../../testing/v2-member.js';
+import { FewServers } from '../../server/fixtures/few-servers.js';
+import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
 
 const basic = (name: string) => `Basic ${btoa(`${name}:${name}`)}`;
 

@@ -11,7 +11,7 @@ import type { Exchange } from '../exchange.js';
 import { rootCaller } from '../root-refusal.js';
 import type { V2Parts } from './parts.js';
 import { messageResponse } from './responses.js';
-import type { UserBook } from './user-book.js';
+import type { UserBook } from './user-store.js';
 
 export interface AccessParts extends Pick<V2Parts, 'guard'> {
   readonly book: UserBook;

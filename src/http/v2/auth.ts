@@ -22,8 +22,8 @@ import type { HttpRequest, HttpResponse } from '../message.js';
 import { type Access, passwordCall } from './access.js';
 import type { V2Parts } from './parts.js';
 import { faultResponse, jsonAnswer, messageResponse, wrongMethod } from './responses.js';
-import { isMissing, isThere, type UserBook } from './user-book.js';
 import { readRole, readUser } from './user-json.js';
+import { isMissing, isThere, type UserBook } from './user-store.js';
 import { failure } from './writes.js';
 
 type Respond = (response: HttpResponse) => void;

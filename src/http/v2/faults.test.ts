@@ -3,10 +3,10 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
-import { FewMembers, type TestMember } from '../../testing/few-members.js';
-import { askV2, serveV2, type V2Answer } from '../../testing/v2-member.js';
+import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
+import { askV2, serveV2, type V2Answer } from '../../server/fixtures/v2-member.js';
 import { isFault, V2Store } from '../../v2/store.js';
 
 const steps = 60;

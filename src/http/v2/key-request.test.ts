@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../../base/bytes.js';
-import { forSeeds } from '../../base/seeds.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { isFault } from '../../v2/store.js';
 import { readForm } from './form.js';
 import { readKeyRequest } from './key-request.js';

@@ -3,10 +3,10 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, text } from '../../base/bytes.js';
-import { Chores } from '../../base/chores.js';
-import { FewMembers } from '../../testing/few-members.js';
-import { FewServers } from '../../testing/few-servers.js';
-import { askV2, serveV2 } from '../../testing/v2-member.js';
+import { Chores } from '../../base/task-queue.js';
+import { FewMembers } from '../../server/fixtures/few-members.js';
+import { FewServers } from '../../server/fixtures/few-servers.js';
+import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
 import { keptBytesHigh } from '../../v2/listings.js';
 import { Exchange, type Serve } from '../exchange.js';
 

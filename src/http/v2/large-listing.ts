@@ -1,5 +1,5 @@
 /** A listing that takes several turns. It is written piece by piece, as fast as its client reads. */
-import type { Chore, Chores } from '../../base/chores.js';
+import type { Chore, Chores } from '../../base/task-queue.js';
 import type { Listing } from '../../v2/listing.js';
 import { keptBytesHigh, type Listings, type OpenListing } from '../../v2/listings.js';
 import type { Exchange } from '../exchange.js';

@@ -2,7 +2,7 @@
 import { doubling, HistogramsBy } from '../../base/histogram.js';
 import type { Counted } from '../../v2/stats.js';
 import type { V2Store } from '../../v2/store.js';
-import type { Family, Sample } from '../metrics-text.js';
+import type { Family, Sample } from '../metrics/metrics-text.js';
 
 /** Requests that do not wait for changes. `QGET` is a read with `quorum=true`. */
 export class KeyRequests {

@@ -1,10 +1,10 @@
 import type { Guard } from '../../auth/guard.js';
 import type { Passwords } from '../../auth/passwords.js';
-import type { Chores } from '../../base/chores.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/book.js';
-import type { LeaseBook } from '../../lease/book.js';
-import type { Reconfiguration } from '../../member/duties/reconfiguration.js';
+import type { Chores } from '../../base/task-queue.js';
+import type { MembershipBook } from '../../cluster/store.js';
+import type { LeaseBook } from '../../lease/store.js';
+import type { Reconfiguration } from '../../member/background/reconfiguration.js';
 import type { Replica } from '../../member/replica.js';
 import type { V2Store } from '../../v2/store.js';
 import type { KeyRequests } from './metrics.js';

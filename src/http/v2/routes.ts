@@ -6,7 +6,7 @@ import { keysEndpoint } from './keys.js';
 import { machinesEndpoint, membersEndpoint } from './members.js';
 import type { V2Parts } from './parts.js';
 import { type StatsParts, statsRoutes } from './stats.js';
-import { UserBook } from './user-book.js';
+import { UserBook } from './user-store.js';
 import { Writes } from './writes.js';
 
 export function v2Routes(parts: V2Parts & StatsParts): Routes {

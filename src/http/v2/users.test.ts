@@ -1,10 +1,10 @@
 // Proves: users and roles of the v2 API are there on all members, decide about keys, and cannot be read as keys.
-// `interop/v2` compares all of their endpoints with etcd.
+// `tests/differential/v2` compares all of their endpoints with etcd.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { FewMembers } from '../../testing/few-members.js';
-import { FewServers } from '../../testing/few-servers.js';
-import { askV2, serveV2 } from '../../testing/v2-member.js';
+import { FewMembers } from '../../server/fixtures/few-members.js';
+import { FewServers } from '../../server/fixtures/few-servers.js';
+import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
 import { privateRoot } from '../../v2/node.js';
 
 const few = new FewMembers(3, { servesV2: true });

@@ -1,6 +1,6 @@
 /**
  * A data directory as repairs see it: the second copy of term and vote, and the marker of an unfinished repair. One
- * object lasts for the whole process, while the member is stopped and started again. `docs/decisions/repair.md` has the
+ * object lasts for the whole process, while the member is stopped and started again. `docs/internals/decisions/repair.md` has the
  * argument for the rules.
  *
  * Rule: a term or a vote is in `member/identity` before it is given to the log.
@@ -214,7 +214,7 @@ export function refuseIncomplete(disk: Disk, memberFolder: string): void {
   if (marker === undefined || !marker.abstains || marker.aside === 'none') return;
   throw new Unservable(
     `${memberFolder} is in the middle of a repair, and lacks data that the member had`,
-    `start the member among the others, or use another member; the files from before the repair are in ${asideFolderIn(memberFolder)}, see docs/repair.md`,
+    `start the member among the others, or use another member; the files from before the repair are in ${asideFolderIn(memberFolder)}, see docs/how-to/repair.md`,
   );
 }
 

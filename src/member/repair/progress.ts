@@ -9,7 +9,7 @@ const relapseMs = 60_000;
 const promptRelapses = 3;
 const delayMsMax = 600_000;
 const spaceAdvice =
-  'make room on the disk, or delete keys and compact through the other members; the repair then goes on; see docs/repair.md';
+  'make room on the disk, or delete keys and compact through the other members; the repair then goes on; see docs/how-to/repair.md';
 
 export interface Clocks {
   nowMs(): number;

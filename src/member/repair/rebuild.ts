@@ -152,7 +152,7 @@ export class Rebuild {
       path,
       error,
       detail: why,
-      'what-to-do': 'start the other members; if they are lost, see docs/recovery.md',
+      'what-to-do': 'start the other members; if they are lost, see docs/how-to/recovery.md',
     });
   }
 

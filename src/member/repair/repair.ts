@@ -7,8 +7,8 @@
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/book.js';
 import type { Member } from '../../cluster/member.js';
+import type { MembershipBook } from '../../cluster/store.js';
 import { newMessage } from '../../raft/message.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../options.js';

@@ -1,4 +1,4 @@
-/** What was damaged, and how far its repair has come. `docs/repair.md` describes the phases. */
+/** What was damaged, and how far its repair has come. `docs/how-to/repair.md` describes the phases. */
 
 /**
  * `values`: a value file or the catalog. `log`: a segment of the log, or entries that the member has acknowledged are

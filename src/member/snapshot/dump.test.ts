@@ -2,11 +2,11 @@
 // generated. A store that imports it has the same contents.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { AuthBook } from '../../auth/book.js';
+import { AuthBook } from '../../auth/store.js';
 import { type Bytes, concatBytes, noBytes, text, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { LeaseId, MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
 import { encodeLease, leaseKey } from '../../lease/record.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { PlainIndex } from '../../mvcc/plain-index.js';

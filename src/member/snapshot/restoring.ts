@@ -7,13 +7,13 @@
  * Components with such work are notified as followers. Afterwards, the member is in the same state as if it had applied
  * every entry up to the snapshot's index.
  */
-import type { AlarmBook } from '../../apply/alarm-book.js';
-import type { AuthBook } from '../../auth/book.js';
+import type { AlarmBook } from '../../apply/alarm-store.js';
+import type { AuthBook } from '../../auth/store.js';
 import { check } from '../../base/check.js';
 import type { ServerCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/book.js';
-import type { LeaseBook } from '../../lease/book.js';
+import type { MembershipBook } from '../../cluster/store.js';
+import type { LeaseBook } from '../../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { KeyIndex } from '../../mvcc/key-index.js';
 import { StoreLoader } from '../../mvcc/loader.js';

@@ -16,7 +16,7 @@ import {
   PutRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { HashAllJob, HashKvJob } from '../../mvcc/hash-job.js';
-import { FewMembers, type TestMember } from '../../testing/few-members.js';
+import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
 import { confChangeType, messageType } from '../../wire/raftpb/types.js';
 
 const options = { snapshotCount: 20, catchUpEntries: 5 };

@@ -3,16 +3,16 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
-import type { Action, Operation } from '../../testing/action.js';
-import { keyNames, type NameKind, nameKinds } from '../../testing/key-names.js';
-import { keyBytes, keyText } from '../../testing/key-text.js';
-import { ordinaryUse } from '../../testing/ordinary-use.js';
+import type { Action, Operation } from '../../server/fixtures/action.js';
+import { keyNames, type NameKind, nameKinds } from '../../server/fixtures/key-names.js';
+import { keyBytes, keyText } from '../../server/fixtures/key-text.js';
+import { ordinaryUse } from '../../server/fixtures/ordinary-use.js';
+import { checkIndex } from '../fixtures/check-index.js';
 import { type KeyIndex, KeyState } from '../key-index.js';
 import { PlainIndex } from '../plain-index.js';
-import { checkIndex } from './check-index.js';
 import { PagedKeyIndex } from './paged-key-index.js';
 import { readSavedIndex, writeSavedIndex } from './saved-index.js';
 

@@ -3,11 +3,11 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, compareBytes, concatBytes, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
+import { checkIndex } from '../fixtures/check-index.js';
 import { KeyState } from '../key-index.js';
-import { checkIndex } from './check-index.js';
 import { PagedKeyIndex } from './paged-key-index.js';
 import { readSavedIndex, writeSavedIndex } from './saved-index.js';
 

@@ -4,10 +4,10 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, compareBytes, equalBytes, noBytes, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
 import { endOfKey } from '../../base/range-ends.js';
-import { forSeeds } from '../../base/seeds.js';
-import { PlainHistory } from '../../testing/plain-history.js';
+import { PlainHistory } from '../../server/fixtures/plain-history.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { Reader } from '../../wire/proto/reader.js';
 import type { EventBatch } from './event-batch.js';

@@ -2,9 +2,9 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, compareBytes } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
 import { endOfKey } from '../../base/range-ends.js';
-import { forSeeds } from '../../base/seeds.js';
 import { endOfSpot, Ranges } from './ranges.js';
 import type { Spot } from './watcher.js';
 

@@ -1,8 +1,8 @@
 // Proves: names are found where Go finds them, and no name that gets no answer delays another.
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { originFault } from '../certificate-hosts.js';
-import { type NameRecords, NameServer } from '../name-server.js';
+import { type NameRecords, NameServer } from '../fixtures/name-server.js';
+import { originFault } from '../tls/certificate-hosts.js';
 import { type DnsConfig, Hosts, parseResolvConf } from './config.js';
 import { NameResolver } from './resolver.js';
 import { SharedLookups } from './shared-lookups.js';

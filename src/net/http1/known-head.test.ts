@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
-import { forSeeds } from '../../base/seeds.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { type Serve, whole } from '../../http/exchange.js';
 import { parseRequestHead, type RequestHead, withOtherLine } from '../../wire/http1/request-head.js';
 import { usualMethod, usualTargetEnd } from '../../wire/http1/usual-line.js';

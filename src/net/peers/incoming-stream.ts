@@ -10,7 +10,7 @@ import type { StreamDecoder } from '../../wire/peer/message-stream.js';
 import { type ResponseHead, ResponseReader } from '../../wire/peer/response-reader.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { HttpRoute } from '../http-route.js';
-import { dialErrorText } from '../tls-errors.js';
+import { dialErrorText } from '../tls/tls-errors.js';
 import { type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { Carrier, PeerStatus } from './peer-status.js';
 import type { PeerPlace, UrlPicker } from './peer-url.js';

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
-import { SecureDialing } from '../secure-dialing.js';
+import { SecureDialing } from '../tls/secure-dialing.js';
 import { type HttpAnswer, PeerHttp } from './peer-http.js';
 import { peerPlace } from './peer-url.js';
 

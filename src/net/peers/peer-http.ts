@@ -3,8 +3,8 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
 import { HttpRoute, RouteAgent } from '../http-route.js';
-import type { SecureDialing } from '../secure-dialing.js';
-import { dialErrorText } from '../tls-errors.js';
+import type { SecureDialing } from '../tls/secure-dialing.js';
+import { dialErrorText } from '../tls/tls-errors.js';
 import type { PeerPlace } from './peer-url.js';
 
 export interface HttpAsk {

@@ -6,7 +6,7 @@ import type { Logger } from '../../base/logger.js';
 import { apiVersion, minClusterVersion } from '../../base/version.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
 import type { Message } from '../../wire/raftpb/types.js';
-import type { SecureDialing } from '../secure-dialing.js';
+import type { SecureDialing } from '../tls/secure-dialing.js';
 import type { Turn } from '../turn.js';
 
 /** Events of the transport, and what it asks of the member. */

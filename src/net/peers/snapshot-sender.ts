@@ -12,7 +12,7 @@ import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
 import { MessageEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { Message } from '../../wire/raftpb/types.js';
-import { dialErrorText } from '../tls-errors.js';
+import { dialErrorText } from '../tls/tls-errors.js';
 import { gather, headerOf, type PeerHttp } from './peer-http.js';
 import { checksumTrailer, type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { PeerStatus } from './peer-status.js';

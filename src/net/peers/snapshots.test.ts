@@ -4,7 +4,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { a, b, closeAll, pair, snapMessage, TestDump, until } from './places.js';
+import { a, b, closeAll, pair, snapMessage, TestDump, until } from '../fixtures/peers.js';
 
 afterEach(closeAll);
 

@@ -14,7 +14,6 @@ import { writeUint64 } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';
 import { type Message, type MessageType, messageType } from '../../wire/raftpb/types.js';
-import { linkHeartbeatMs } from './peer-setup.js';
 import {
   a,
   append,
@@ -31,7 +30,8 @@ import {
   TestDump,
   until,
   urlOf,
-} from './places.js';
+} from '../fixtures/peers.js';
+import { linkHeartbeatMs } from './peer-setup.js';
 
 afterEach(closeAll);
 

@@ -5,9 +5,9 @@ import { after, test } from 'node:test';
 import { Channel } from '../../client/channel/channel.js';
 import { connect } from '../../client/connect.js';
 import type { Etcd } from '../../client/etcd.js';
-import { startTestedMember } from '../../host/tested-member.js';
-import { startTestedProxy } from '../../host/tested-proxy.js';
-import { authority, ofServer, validity } from '../../net/tls-places.js';
+import { startTestedMember } from '../../host/fixtures/member.js';
+import { startTestedProxy } from '../../host/fixtures/proxy.js';
+import { authority, ofServer, validity } from '../../net/fixtures/tls-files.js';
 import type { GrpcProxyOptions } from './grpc-proxy.js';
 
 const member = await startTestedMember();

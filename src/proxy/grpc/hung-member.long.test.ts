@@ -4,10 +4,10 @@ import { after, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { Channel } from '../../client/channel/channel.js';
 import { connect } from '../../client/connect.js';
-import { Relay } from '../../client/testing/relay.js';
 import { kvService, type LeaseKeepAliveResponse, leaseService, type RangeStreamResponse } from '../../gen/api.js';
-import { startTestedClient } from '../../host/tested-member.js';
-import { startTestedProxy } from '../../host/tested-proxy.js';
+import { startTestedClient } from '../../host/fixtures/member.js';
+import { startTestedProxy } from '../../host/fixtures/proxy.js';
+import { Relay } from '../../testing/relay.js';
 
 const { member, etcd } = await startTestedClient();
 /** Nothing that works takes this long, and no ping ends a connection before. */

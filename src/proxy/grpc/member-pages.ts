@@ -10,7 +10,7 @@ import { maintenanceService } from '../../gen/api.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, textType } from '../../http/message.js';
 import { onlyGet } from '../../http/router.js';
 import { type Answer, get } from '../../net/ask.js';
-import type { SecureDialing } from '../../net/secure-dialing.js';
+import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
 export interface Members {
   readonly caller: Caller;

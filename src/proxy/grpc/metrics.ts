@@ -1,6 +1,6 @@
 /** The metrics of etcd's gRPC proxy, and what ours tells in addition. */
-import { areaFamilies, type Rows } from '../../http/metric-rows.js';
-import type { Family } from '../../http/metrics-text.js';
+import { areaFamilies, type Rows } from '../../http/metrics/metric-rows.js';
+import type { Family } from '../../http/metrics/metrics-text.js';
 import type { RangeCache } from './cache/range-cache.js';
 import type { WatchFigures } from './watch/watch-method.js';
 

@@ -6,9 +6,9 @@ import { jsonText } from '../../base/json.js';
 import { EtcdError } from '../../client/errors.js';
 import type { Etcd } from '../../client/etcd.js';
 import { errorResponse, type Handler, type HttpResponse, textType } from '../../http/message.js';
-import type { Family } from '../../http/metrics-text.js';
+import type { Family } from '../../http/metrics/metrics-text.js';
+import { scrapeHandler } from '../../http/metrics/scrape.js';
 import { bodilessRoutes, onlyGet, type Routes } from '../../http/router.js';
-import { scrapeHandler } from '../../http/scrape.js';
 import { type Members, memberChecks, memberMetrics, memberVersion } from './member-pages.js';
 
 export interface PagesParts {

@@ -3,7 +3,7 @@ import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Bytes } from '../../base/bytes.js';
 import type { HttpHeadAsk, PeerHttp } from '../../net/peers/peer-http.js';
 import { peerPlace } from '../../net/peers/peer-url.js';
-import { dialErrorText } from '../../net/tls-errors.js';
+import { dialErrorText } from '../../net/tls/tls-errors.js';
 
 /** 0 means no limit. */
 export interface AttemptTimeouts {

@@ -1,6 +1,6 @@
 /** What the proxy counts. Names, labels and buckets are etcd's. */
 import { doubling, HistogramsBy } from '../../base/histogram.js';
-import type { Family, Sample } from '../../http/metrics-text.js';
+import type { Family, Sample } from '../../http/metrics/metrics-text.js';
 
 export type DropReason = 'zero_endpoints' | 'failed_sending_request' | 'failed_getting_response';
 

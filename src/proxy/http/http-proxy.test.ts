@@ -10,13 +10,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
-import { freePort } from '../../net/free-ports.js';
+import { freePort } from '../../net/fixtures/free-ports.js';
+import { listen } from '../../net/fixtures/test-server.js';
+import { authority, ofServer, stranger, validity } from '../../net/fixtures/tls-files.js';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
 import { Listener } from '../../net/listener.js';
-import { SecureDialing } from '../../net/secure-dialing.js';
-import { listen } from '../../net/test-server.js';
-import { authority, ofServer, stranger, validity } from '../../net/tls-places.js';
-import { RecordingLogger } from '../../testing/recording-logger.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { ClusterFile } from './cluster-file.js';
 import { HttpProxy, type HttpProxyOptions } from './http-proxy.js';
 

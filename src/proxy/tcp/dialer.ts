@@ -2,8 +2,8 @@
 import type { Socket } from 'node:net';
 import { joinHostPort, parseIp } from '../../base/ip.js';
 import { type DialOptions, dial } from '../../net/dial.js';
-import type { SecureDialing } from '../../net/secure-dialing.js';
-import { dialErrorText } from '../../net/tls-errors.js';
+import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { dialErrorText } from '../../net/tls/tls-errors.js';
 import type { OwnAddress } from './own-address.js';
 import { addressOf, type Endpoint } from './remotes.js';
 

@@ -3,7 +3,7 @@ import { equal } from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
-import { listen } from '../../net/test-server.js';
+import { listen } from '../../net/fixtures/test-server.js';
 import { Link } from './link.js';
 
 /** Returns both ends of a connection. */

@@ -1,7 +1,7 @@
 // Proves: endpoints take turns or get their share by weight, the preferred ones first, and those set aside only last.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../../base/seeds.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { type Endpoint, type Remote, Remotes } from './remotes.js';
 
 const at = (port: number, priority = 0, weight = 0): Endpoint => ({

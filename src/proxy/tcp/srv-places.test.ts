@@ -3,8 +3,8 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import type { SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
 import { test } from 'node:test';
-import { NameServer } from '../../net/name-server.js';
-import { RecordingLogger } from '../../testing/recording-logger.js';
+import { NameServer } from '../../net/fixtures/name-server.js';
+import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { SrvPlaces } from './srv-places.js';
 
 const record = (name: string, priority = 0): SrvRecord => ({ name, port: 2379, priority, weight: 3 });

@@ -5,11 +5,11 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { after, test } from 'node:test';
 import { createServer as createSecureServer } from 'node:tls';
-import { freePort } from '../../net/free-ports.js';
-import { SecureDialing } from '../../net/secure-dialing.js';
-import { listen } from '../../net/test-server.js';
-import { authority, ofServer, stranger, validity } from '../../net/tls-places.js';
-import { RecordingLogger } from '../../testing/recording-logger.js';
+import { freePort } from '../../net/fixtures/free-ports.js';
+import { listen } from '../../net/fixtures/test-server.js';
+import { authority, ofServer, stranger, validity } from '../../net/fixtures/tls-files.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import type { Endpoint } from './remotes.js';
 import { TcpGateway, type TcpGatewayOptions } from './tcp-gateway.js';
 

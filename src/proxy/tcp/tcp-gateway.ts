@@ -18,7 +18,7 @@ import type { Logger } from '../../base/logger.js';
 import { bind } from '../../net/bind.js';
 import { type Connections, shareDescriptors } from '../../net/connections.js';
 import type { ListenPlace } from '../../net/listen-place.js';
-import type { SecureDialing } from '../../net/secure-dialing.js';
+import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { Dialer } from './dialer.js';
 import { Link } from './link.js';
 import { OwnAddress } from './own-address.js';

@@ -1,8 +1,8 @@
 // Proves: commit indexes and election results match their definitions, for one majority and for joint ones.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
 import * as joint from './joint.js';
 import * as majority from './majority.js';
 

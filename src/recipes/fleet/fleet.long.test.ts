@@ -3,8 +3,8 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect } from '../../client/index.js';
-import { Relay } from '../../client/testing/relay.js';
-import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
+import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
 import { fleet } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });

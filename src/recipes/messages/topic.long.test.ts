@@ -2,8 +2,8 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect } from '../../client/index.js';
-import { Relay } from '../../client/testing/relay.js';
-import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
+import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
 import { type Message, topic } from '../index.js';
 
 const { member, etcd, admin, access } = await startTestedClient({ heartbeatMs: 20 });

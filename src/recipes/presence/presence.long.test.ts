@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { connect, type Etcd } from '../../client/index.js';
-import { Relay } from '../../client/testing/relay.js';
-import { startTestedClient } from '../../host/tested-member.js';
+import { startTestedClient } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
 import { fleet, service, tasks } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });

@@ -1,11 +1,11 @@
 // Proves: items come out in their order, each once while all workers live, and again when a worker dies.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { OvertakenChannel } from '../../client/fixtures/overtaken-channel.js';
 import { Collection, Etcd, LockEndedError } from '../../client/index.js';
-import { OvertakenChannel } from '../../client/testing/overtaken-channel.js';
-import { startTestedClient } from '../../host/tested-member.js';
+import { startTestedClient } from '../../host/fixtures/member.js';
+import { untilThere } from '../fixtures/until-there.js';
 import { queue } from '../index.js';
-import { untilThere } from '../testing/until-there.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 

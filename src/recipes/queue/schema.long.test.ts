@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvalidValueError, type StandardSchema } from '../../client/index.js';
-import { startTestedClient } from '../../host/tested-member.js';
+import { startTestedClient } from '../../host/fixtures/member.js';
 import { queue } from '../index.js';
 
 const { etcd } = await startTestedClient({ heartbeatMs: 20 });

@@ -1,8 +1,8 @@
 // Proves: a cron expression names the times that a look at every minute finds, and each once when clocks are changed.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
 import { Cron } from './cron.js';
 
 function timesOf(cron: Cron, after: string, count: number): string[] {

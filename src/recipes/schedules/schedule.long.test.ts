@@ -3,12 +3,12 @@ import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { Channel } from '../../client/channel/channel.js';
+import { ObservedChannel } from '../../client/fixtures/observed-channel.js';
 import { connect, Etcd } from '../../client/index.js';
-import { ObservedChannel } from '../../client/testing/observed-channel.js';
-import { Relay } from '../../client/testing/relay.js';
-import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
+import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
+import { untilThere } from '../fixtures/until-there.js';
 import { type ScheduledRun, schedule } from '../index.js';
-import { untilThere } from '../testing/until-there.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 

@@ -1,4 +1,4 @@
-// Proves: each example in docs/services.md compiles, runs, and prints what its comments say.
-import { testExamples } from '../../host/tested-examples.js';
+// Proves: each example in docs/how-to/services.md compiles, runs, and prints what its comments say.
+import { testExamples } from '../../host/fixtures/examples.js';
 
 testExamples('services.md');

@@ -6,11 +6,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Init, Method } from '../../base/message-table.js';
 import type { CallOptions } from '../../client/caller.js';
 import { Channel } from '../../client/channel/channel.js';
+import { unhandledDuring } from '../../client/fixtures/unhandled.js';
 import { connect, Etcd } from '../../client/index.js';
-import { Relay } from '../../client/testing/relay.js';
-import { unhandledDuring } from '../../client/testing/unhandled.js';
 import { leaseService } from '../../gen/api.js';
-import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
+import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
 import { type Instances, leastCalls, service, weighted } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });

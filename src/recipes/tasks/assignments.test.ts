@@ -1,7 +1,7 @@
 // Proves: no task is given to two workers, none waits while a worker has time, and no worker gets more than it takes.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../../base/seeds.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { Assignments } from './assignments.js';
 
 test('the idlest worker gets the oldest task, and tasks of lost workers come first', () => {

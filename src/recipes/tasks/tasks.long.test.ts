@@ -3,10 +3,10 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { connect, type Etcd } from '../../client/index.js';
-import { Relay } from '../../client/testing/relay.js';
-import { briefSeconds, startTestedClient } from '../../host/tested-member.js';
+import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
+import { Relay } from '../../testing/relay.js';
+import { untilThere } from '../fixtures/until-there.js';
 import { TaskFailedError, tasks } from '../index.js';
-import { untilThere } from '../testing/until-there.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 

@@ -1,5 +1,5 @@
 /** etcd issues in which a crash left the data in a state that no sequence of requests can produce. */
-import { Chores } from '../../base/chores.js';
+import { Chores } from '../../base/task-queue.js';
 import { storeMaintenance } from '../../rpc/store-maintenance.js';
 import type { SimHost } from '../host.js';
 import type { EtcdIssue } from '../scenario.js';

@@ -1,5 +1,5 @@
 // Proves: members keep their promises in the circumstances in which etcd once broke them, and each scenario fails when
-// the same mistake is planted. `docs/etcd-issues.md` describes what happened, and what prevents it here.
+// the same mistake is planted. `docs/internals/etcd-issues.md` describes what happened, and what prevents it here.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { detectsMistake, runScenario } from '../scenario.js';

@@ -2,7 +2,7 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { rule } from '../judge.js';
+import { rule } from '../checker.js';
 import type { EtcdIssue } from '../scenario.js';
 
 export const leases: readonly EtcdIssue[] = [

@@ -1,6 +1,6 @@
 /** etcd issues about linearizable reads that missed a write. */
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../judge.js';
+import { rule } from '../checker.js';
 import type { EtcdIssue } from '../scenario.js';
 
 export const reads: readonly EtcdIssue[] = [

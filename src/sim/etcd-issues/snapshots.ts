@@ -1,6 +1,6 @@
 /** etcd issues about members that are restored from the leader's snapshot. */
 import { snapDbName } from '../../wire/wal/snap-file.js';
-import { rule } from '../judge.js';
+import { rule } from '../checker.js';
 import type { EtcdIssue } from '../scenario.js';
 import { defragment } from './crashes.js';
 

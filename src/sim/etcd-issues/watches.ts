@@ -1,8 +1,8 @@
 /** etcd issues about what a watch receives: an event that was lost, sent twice, or sent after progress beyond it. */
 import { utf8 } from '../../base/bytes.js';
 import type { Watcher } from '../../mvcc/watch/watcher.js';
+import { rule } from '../checker.js';
 import type { SimHost } from '../host.js';
-import { rule } from '../judge.js';
 import { op } from '../random-client.js';
 import type { EtcdIssue } from '../scenario.js';
 import type { Stage } from '../stage.js';

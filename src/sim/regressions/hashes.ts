@@ -1,6 +1,6 @@
 /** A bug that Quorate once had in the comparison of members' hashes. */
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import { same } from '../judge.js';
+import { same } from '../checker.js';
 import type { Scenario } from '../scenario.js';
 
 export const hashes: readonly Scenario[] = [

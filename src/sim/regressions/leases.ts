@@ -1,6 +1,6 @@
 /** Bugs that Quorate once had in the renewal of leases. */
 import type { LeaseId } from '../../base/ids.js';
-import { rule, same } from '../judge.js';
+import { rule, same } from '../checker.js';
 import type { Scenario } from '../scenario.js';
 
 const lease = 7n as LeaseId;

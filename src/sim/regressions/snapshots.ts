@@ -1,6 +1,6 @@
 /** A bug that Quorate once had with the databases that arrive with snapshots. */
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../judge.js';
+import { rule } from '../checker.js';
 import type { Scenario } from '../scenario.js';
 
 const snapFolder = '/data/member/snap';

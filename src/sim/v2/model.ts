@@ -9,7 +9,7 @@ import { fromBinary, isFieldSet } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { requestField } from '../../apply/request-field.js';
 import type { MemberId } from '../../base/ids.js';
-import { MembershipBook } from '../../cluster/book.js';
+import { MembershipBook } from '../../cluster/store.js';
 import { type Request, RequestSchema } from '../../gen/etcdserverpb/etcdserver_pb.js';
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import { memberDefaults } from '../../member/options.js';

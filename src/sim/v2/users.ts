@@ -10,11 +10,11 @@
  */
 import { text, utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
+import { ask } from '../../http/fixtures/value-exchange.js';
 import type { HttpResponse } from '../../http/message.js';
-import { ask } from '../../http/value-exchange.js';
+import { rule, same } from '../checker.js';
 import type { SimCluster } from '../cluster.js';
 import { type SimHost, startedWallMs } from '../host.js';
-import { rule, same } from '../judge.js';
 import { stateText, type V2Model } from './model.js';
 import { changed, type PlainWrite } from './plain-nodes.js';
 import { errorOf, eventOf, listingText } from './responses.js';

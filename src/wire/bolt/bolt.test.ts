@@ -3,8 +3,8 @@
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, compareBytes, concatBytes, text, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
 import type { DatabaseSource } from '../database-source.js';
 import { BoltFile } from './bolt-file.js';
 import { BoltPlan, BoltWriter } from './bolt-writer.js';

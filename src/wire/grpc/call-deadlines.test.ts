@@ -1,7 +1,7 @@
 // Proves: each call is reported once its own deadline has passed and never before, whichever other calls start and end.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../../base/seeds.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { CallDeadlines, type TimedCall } from './call-deadlines.js';
 import { MessageStream } from './intake.js';
 

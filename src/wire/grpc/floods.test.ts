@@ -2,9 +2,9 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { nothingKept, RawClient } from '../../testing/raw-client.js';
+import { nothingKept, RawClient } from '../../server/fixtures/raw-client.js';
+import { rawFrame, settingBytes, uint32Bytes } from '../fixtures/raw-frames.js';
 import { errorCode, flag, frameType, preface, settingId } from '../http2/protocol.js';
-import { rawFrame, settingBytes, uint32Bytes } from '../http2/raw-frames.js';
 import { createGrpcServer, type GrpcServerOptions } from './server.js';
 import type { Call, Method, Services } from './service.js';
 

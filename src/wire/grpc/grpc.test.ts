@@ -2,10 +2,10 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, utf8 } from '../../base/bytes.js';
-import { bound, chat, head, lines, Record, setUp, unary } from '../../testing/echo-service.js';
-import { RawClient } from '../../testing/raw-client.js';
+import { bound, chat, head, lines, Record, setUp, unary } from '../../server/fixtures/echo-service.js';
+import { RawClient } from '../../server/fixtures/raw-client.js';
+import { rawFrame } from '../fixtures/raw-frames.js';
 import { errorCode, flag, frameType } from '../http2/protocol.js';
-import { rawFrame } from '../http2/raw-frames.js';
 import { CallHead, type ClientCall } from './client-call.js';
 import { type Call, grpcCode } from './service.js';
 

@@ -2,10 +2,10 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bytes } from '../../base/bytes.js';
-import { Pipe } from '../../testing/pipe.js';
-import { RawClient } from '../../testing/raw-client.js';
+import { Pipe } from '../../server/fixtures/pipe.js';
+import { RawClient } from '../../server/fixtures/raw-client.js';
+import { rawFrame, uint32Bytes } from '../fixtures/raw-frames.js';
 import { errorCode, flag, frameType } from '../http2/protocol.js';
-import { rawFrame, uint32Bytes } from '../http2/raw-frames.js';
 import { CallHead, type ClientCall } from './client-call.js';
 import { createGrpcServer } from './server.js';
 import type { Method, Services } from './service.js';

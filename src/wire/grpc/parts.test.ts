@@ -2,8 +2,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { forSeeds } from '../../base/seeds.js';
-import { Pipe } from '../../testing/pipe.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
+import { Pipe } from '../../server/fixtures/pipe.js';
 import { CallHead, type ClientCall, type ClientEvents } from './client-call.js';
 import { createGrpcServer } from './server.js';
 import { type Call, grpcCode, type Method } from './service.js';

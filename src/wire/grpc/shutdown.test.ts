@@ -2,10 +2,10 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
-import { chat, head, Record, setUp, unary, watch } from '../../testing/echo-service.js';
-import { RawClient } from '../../testing/raw-client.js';
+import { chat, head, Record, setUp, unary, watch } from '../../server/fixtures/echo-service.js';
+import { RawClient } from '../../server/fixtures/raw-client.js';
+import { uint32Bytes } from '../fixtures/raw-frames.js';
 import { errorCode, frameType } from '../http2/protocol.js';
-import { uint32Bytes } from '../http2/raw-frames.js';
 import { grpcCode } from './service.js';
 
 test('a graceful shutdown serves calls in flight and refuses new ones', () => {

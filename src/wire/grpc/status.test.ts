@@ -1,7 +1,7 @@
 // Proves: status texts and timeouts survive encoding and decoding, and malformed ones fail as in grpc-go.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forSeeds } from '../../base/seeds.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { decodeStatusText, encodeStatusText, encodeTimeout, parseTimeout, quote } from './status.js';
 
 test('any text survives, and only printable ASCII is on the wire', () => {

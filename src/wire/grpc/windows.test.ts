@@ -2,8 +2,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
-import { forSeeds } from '../../base/seeds.js';
-import { chat, head, Record, setUp, unary } from '../../testing/echo-service.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
+import { chat, head, Record, setUp, unary } from '../../server/fixtures/echo-service.js';
 import type { Call } from './service.js';
 
 test('a paused call receives no messages, and the server holds no more than its window', () => {

@@ -2,15 +2,15 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, text, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
+import { rawFrame, readFrames, settingBytes, uint32Bytes } from '../fixtures/raw-frames.js';
 import { Connection } from './connection.js';
 import type { HeaderBlock } from './hpack-decoder.js';
 import { HpackEncoder } from './hpack-encoder.js';
 import { connectionDefaults } from './limits.js';
 import { ChunkPool } from './output.js';
 import { errorCode, flag, frameType, preface, readUint32, settingId } from './protocol.js';
-import { rawFrame, readFrames, settingBytes, uint32Bytes } from './raw-frames.js';
 import { Stream } from './stream.js';
 import type { StreamEvents } from './stream-events.js';
 

@@ -2,8 +2,8 @@
 import { deepEqual, equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
 import { staticCount } from './header-field.js';
 import { HpackDecoder } from './hpack-decoder.js';
 import { type Header, HpackEncoder, RepeatedBlock } from './hpack-encoder.js';

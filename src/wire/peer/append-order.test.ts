@@ -1,8 +1,8 @@
 // Proves: appends that arrive in reverse within a turn, as from etcd 3.7, are delivered in order, each exactly once.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { type MemberId, noMember } from '../../base/ids.js';
-import { forSeeds } from '../../base/seeds.js';
 import { type Message, messageType } from '../raftpb/types.js';
 import { AppendOrder } from './append-order.js';
 

@@ -2,8 +2,8 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
 import { ResponseReader } from './response-reader.js';
 
 function read(random: Random, bytes: Bytes) {

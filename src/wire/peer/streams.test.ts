@@ -3,9 +3,9 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Bytes } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
-import { forSeeds } from '../../base/seeds.js';
 import { Writer } from '../proto/writer.js';
 import { decodeMessage, entrySize, messageSize, writeEntry, writeMessage } from '../raftpb/codec.js';
 import { type Entry, type EntryType, type Message, type MessageType, messageType } from '../raftpb/types.js';

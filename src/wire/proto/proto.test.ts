@@ -3,7 +3,7 @@ import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { concatBytes, utf8 } from '../../base/bytes.js';
-import { forSeeds } from '../../base/seeds.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import { decodeFailure, streamRefusal, unaryRefusal } from './failure.js';
 import { highOf, int64Of, lowOf, signedOf, unsignedOf } from './int64.js';
 import { Reader } from './reader.js';

@@ -3,13 +3,13 @@ import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type DescField, fromBinary, type Message, toBinary } from '@bufbuild/protobuf';
 import { reflect } from '@bufbuild/protobuf/reflect';
+import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Table } from '../../base/message-table.js';
-import { forSeeds } from '../../base/seeds.js';
 import * as api from '../../gen/api.js';
 import { file_authpb_auth } from '../../gen/authpb/auth_pb.js';
 import { file_etcdserverpb_rpc } from '../../gen/etcdserverpb/rpc_pb.js';
 import { file_mvccpb_kv } from '../../gen/mvccpb/kv_pb.js';
-import { randomMessage } from '../../testing/random-message.js';
+import { randomMessage } from '../../server/fixtures/random-message.js';
 import { decode, encode, Undecodable } from './table-codec.js';
 
 const isTable = (value: unknown): value is Table<unknown> =>

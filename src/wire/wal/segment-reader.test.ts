@@ -1,4 +1,4 @@
-// Proves: logs written by etcd 3.7.1 (`testdata`, see interop/wal/run.js) are read as etcd reads them, and the reader
+// Proves: logs written by etcd 3.7.1 (`testdata`, see tests/differential/wal/run.js) are read as etcd reads them, and the reader
 // distinguishes the ways in which a segment can end: clean, torn and damaged.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';

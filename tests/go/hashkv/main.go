@@ -1,6 +1,6 @@
 // Replays histories of operations on etcd's own store and records the results of HashKV.
 //
-// \tnode interop/hashkv/histories.js | go run -C tests/go ./hashkv > interop/hashkv/vectors.json
+// \tnode tests/differential/hashkv/histories.js | go run -C tests/go ./hashkv > tests/differential/hashkv/vectors.json
 //
 // The test src/mvcc/hash.test.ts compares Quorate with the result and needs no Go.
 package main

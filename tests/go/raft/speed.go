@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// speed runs the schedule of tools/raft-speed.js on Go's library: one process, no disk, storage driven by messages.
+// speed runs the schedule of bench/micro/raft.js on Go's library: one process, no disk, storage driven by messages.
 func speed() {
 	runtime.GOMAXPROCS(1)
 	for _, c := range [][2]int{{1, 1}, {1, 100}, {1, 2000}, {3, 1}, {3, 100}, {3, 2000}} {

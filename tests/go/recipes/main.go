@@ -1,5 +1,5 @@
 // Command go takes turns with other programs at the recipes of etcd's Go packages, until the key "over" exists, and
-// checks that it is alone when it should be. Others do the same with our recipes: see interop/recipes/worker.js.
+// checks that it is alone when it should be. Others do the same with our recipes: see tests/e2e/recipes/worker.js.
 package main
 
 import (

@@ -1,6 +1,6 @@
 // Replays transactions and ranges on etcd's own apply code and records the encoded responses.
 //
-// \tnode interop/txn/histories.js | go run -C tests/go ./txn > interop/txn/vectors.json
+// \tnode tests/differential/txn/histories.js | go run -C tests/go ./txn > tests/differential/txn/vectors.json
 //
 // The test src/apply/twin.test.ts compares Quorate with the result and needs no Go.
 package main

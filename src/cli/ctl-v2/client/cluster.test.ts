@@ -6,7 +6,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../../base/logger.js';
-import { SecureDialing } from '../../../net/secure-dialing.js';
+import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { type Asking, Cluster } from './cluster.js';
 import { ClusterUnavailable, Unanswered } from './errors.js';
 

@@ -4,8 +4,8 @@ import { anyOf } from '../../../base/any-of.js';
 import { responseTo } from '../../../net/ask.js';
 import { HttpRoute } from '../../../net/http-route.js';
 import { peerPlace } from '../../../net/peers/peer-url.js';
-import type { SecureDialing } from '../../../net/secure-dialing.js';
-import { dialErrorText } from '../../../net/tls-errors.js';
+import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
+import { dialErrorText } from '../../../net/tls/tls-errors.js';
 import { Unanswered } from './errors.js';
 
 export interface Asked {

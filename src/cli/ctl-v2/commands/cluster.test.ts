@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, before, test } from 'node:test';
-import { outcomeOf } from '../../outcome.js';
+import { outcomeOf } from '../../fixtures/outcome.js';
 import { run as runCtl } from '../quoratectl-v2.js';
 
 const unreachable = 'http://127.0.0.1:1';

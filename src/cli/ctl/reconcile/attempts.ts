@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../../base/fault.js';
 import { EtcdError } from '../../../client/errors.js';
 import { Etcd } from '../../../client/etcd.js';
-import { readPassword } from '../../../host/password-file.js';
+import { readPassword } from '../../../host/credentials/password-file.js';
 import { openChannel } from '../connect.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';

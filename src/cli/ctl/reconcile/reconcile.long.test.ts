@@ -1,13 +1,13 @@
 // Proves: `reconcile users` makes the listed roles and users exactly as the file says, changes nothing the second time,
-// and refuses a wrong file before it changes anything. tests/helm runs `reconcile members` under an API server.
+// and refuses a wrong file before it changes anything. tests/e2e/helm runs `reconcile members` under an API server.
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { connect } from '../../../client/connect.js';
-import { startTestedMember } from '../../../host/tested-member.js';
-import { outcomeOf } from '../../outcome.js';
+import { startTestedMember } from '../../../host/fixtures/member.js';
+import { outcomeOf } from '../../fixtures/outcome.js';
 import { run } from '../quoratectl.js';
 import { ordinalOf } from './members.js';
 

@@ -9,7 +9,7 @@ import { bumpBeyond, bumpStep, defaultBump } from '../../../backup/restore/revis
 import { printBytes, quote } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
 import { isVacant } from '../../../disk/new-directory.js';
-import { restoreDirectory, restoredClusterId } from '../../../disk/restore-directory.js';
+import { restoreDirectory, restoredClusterId } from '../../../disk/offline/restore-directory.js';
 import { saveSnapshotFile } from '../../../disk/snapshot-file.js';
 import { pointFlags } from '../../backup-flags.js';
 import { withPoint, withScratch } from '../../backup-reading.js';

@@ -2,7 +2,7 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../../base/bytes.js';
-import { forSeeds } from '../../../base/seeds.js';
+import { forSeeds } from '../../../base/fixtures/seeds.js';
 import { Span } from '../span.js';
 import { type Entry, RangeCache } from './range-cache.js';
 

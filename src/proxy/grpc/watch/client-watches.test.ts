@@ -8,7 +8,7 @@ import type { Init } from '../../../base/message-table.js';
 import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
 import { WatchRequest, WatchResponse } from '../../../gen/api.js';
 import { WatchRequestSchema, WatchResponseSchema } from '../../../gen/etcdserverpb/rpc_pb.js';
-import { RecordingCall } from '../../../testing/recording-call.js';
+import { RecordingCall } from '../../../server/fixtures/recording-call.js';
 import { decode, encode } from '../../../wire/proto/table-codec.js';
 import { JoiningWatchMethod } from './watch-method.js';
 

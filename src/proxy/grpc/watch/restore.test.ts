@@ -7,7 +7,7 @@ import type { Init } from '../../../base/message-table.js';
 import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { WatchRequest, WatchResponse } from '../../../gen/api.js';
-import { RecordingCall } from '../../../testing/recording-call.js';
+import { RecordingCall } from '../../../server/fixtures/recording-call.js';
 import { errors } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
 import { decode, encode } from '../../../wire/proto/table-codec.js';

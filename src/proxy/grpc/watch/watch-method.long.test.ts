@@ -7,8 +7,8 @@ import { connect } from '../../../client/connect.js';
 import type { Keys } from '../../../client/kv/keys.js';
 import type { Change } from '../../../client/watch/change.js';
 import type { WatchOptions } from '../../../client/watch/watch.js';
-import { startTestedClient } from '../../../host/tested-member.js';
-import { startTestedProxy } from '../../../host/tested-proxy.js';
+import { startTestedClient } from '../../../host/fixtures/member.js';
+import { startTestedProxy } from '../../../host/fixtures/proxy.js';
 
 const { member, etcd } = await startTestedClient();
 

@@ -278,7 +278,7 @@ func (r *run) twoOnOne(nodes []*cluster.Node) {
 	r.s.Count("second processes compared", 1)
 	r.s.Say("a second process: %q", said)
 	// Go waits forever. Quorate logs the same line, waits for ten seconds and then exits. See
-	// docs/decisions/data-directory-lock.md.
+	// docs/internals/decisions/data-directory-lock.md.
 	if said[fleet.Go] != "still running, says that it waits: true" || said[fleet.Quorate] != "1, says that it waits: true" {
 		r.s.Wrong("a second process on one data directory: %q", said)
 	}

@@ -1,5 +1,5 @@
 // Command contend takes turns at a lock and at an election with other programs, and checks that it is alone each time.
-// It uses etcd's own package for both. The other programs do the same with our client: see interop/client/contend.js.
+// It uses etcd's own package for both. The other programs do the same with our client: see tests/e2e/client/contend.js.
 package main
 
 import (

@@ -1,5 +1,5 @@
 // Command naming serves and calls a service that programs of several languages share, with etcd's own packages for
-// registration and discovery. The others do the same with our client: see interop/services/naming.js.
+// registration and discovery. The others do the same with our client: see tests/e2e/services/naming.js.
 //
 // It serves as many instances as asked for, and prints their addresses in one line. Then it calls the service through
 // gRPC's resolver. For each line of its input, a list of addresses, it prints "met" once exactly these answer.

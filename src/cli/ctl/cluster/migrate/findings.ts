@@ -83,7 +83,7 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
   if (voters <= 2 && !cluster.hasV2Data && !isOlder(version, joinedVersionMin)) {
     const text = `With ${voters === 1 ? 'one voter' : 'two voters'}, the cluster does not serve while a voter restarts.`;
-    findings.push(note(text, 'To avoid that, use live replacement: see docs/moving.md'));
+    findings.push(note(text, 'To avoid that, use live replacement: see docs/how-to/moving.md'));
   }
   return findings;
 }

@@ -1,4 +1,4 @@
-/** The steps that move one particular cluster. `docs/moving.md` explains them, and the other ways. */
+/** The steps that move one particular cluster. `docs/how-to/moving.md` explains them, and the other ways. */
 import { join } from 'node:path';
 import { shellWord } from '../../../../base/shell-word.js';
 import { apiVersion, joinedVersionMin } from '../../../../base/version.js';
@@ -50,7 +50,9 @@ function throughOneMember({ members, stopped }: Cluster): Step[] {
   return [
     [`Stop the clients, and then etcd on all members. No member may have a higher raft index than ${first}.`],
     [`On ${first}: start quorate with the same flags, and with --enable-v2 and, this once, --force-new-cluster.`],
-    [`Add ${others.join(', ')} again, one by one, with empty data directories and --enable-v2: see docs/operations.md`],
+    [
+      `Add ${others.join(', ')} again, one by one, with empty data directories and --enable-v2: see docs/how-to/operations.md`,
+    ],
   ];
 }
 

@@ -1,7 +1,7 @@
 /** Reads the files of a stopped etcd as a first start would, but writes nothing and takes no lock. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { AlarmBook } from '../../../../apply/alarm-book.js';
+import { AlarmBook } from '../../../../apply/alarm-store.js';
 import { quotaBytesOf } from '../../../../apply/quota.js';
 import { text } from '../../../../base/bytes.js';
 import { printBytes } from '../../../../base/go-text.js';
@@ -9,15 +9,15 @@ import { idToHex } from '../../../../base/ids.js';
 import { shellWord } from '../../../../base/shell-word.js';
 import { Unservable } from '../../../../base/unservable.js';
 import { apiVersion, minClusterVersion } from '../../../../base/version.js';
-import { MembershipBook } from '../../../../cluster/book.js';
+import { MembershipBook } from '../../../../cluster/store.js';
 import { shortVersion } from '../../../../cluster/version.js';
 import { DatabaseFile } from '../../../../disk/database-file.js';
 import { databaseIn, isGoDataDir } from '../../../../disk/go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../../../../disk/member-folders.js';
 import { identityOf } from '../../../../disk/member-log.js';
-import { newestSnapshot, openStoppedLog, snapshotAt } from '../../../../disk/stopped-log.js';
+import { newestSnapshot, openStoppedLog, snapshotAt } from '../../../../disk/offline/stopped-log.js';
+import { verify } from '../../../../disk/offline/verify/verify.js';
 import { freeBytesOf } from '../../../../disk/values/held-files.js';
-import { verify } from '../../../../disk/verify/verify.js';
 import { logExists } from '../../../../disk/wal.js';
 import { AlarmType } from '../../../../gen/api.js';
 import { carryV2Store } from '../../../../member/old-v2-store.js';
@@ -71,7 +71,7 @@ export async function examineMember(member: StoppedMember): Promise<Examination>
 }
 
 const damaged = (path: string, what: string) =>
-  obstacle(`${path} is damaged: ${what}.`, 'Replace the member, or restore a backup: see docs/recovery.md');
+  obstacle(`${path} is damaged: ${what}.`, 'Replace the member, or restore a backup: see docs/how-to/recovery.md');
 
 function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal): Examination {
   const { records, contentBytes } = readDatabase(databaseIn(dataDir));

@@ -1,8 +1,0 @@
-import type { Member } from '../../src/dashboard/views';
-import { nameOf } from './membership';
-
-/** A link to another member's own page. */
-export function PageOf({ member, hash = '' }: { member: Member; hash?: string }) {
-  const url = member.clientUrls.find((each) => /^https?:/.test(each));
-  return url === undefined ? null : <a href={`${url}/ui/${hash}`}>{nameOf(member)}</a>;
-}

@@ -1,0 +1,142 @@
+// Proves: the doctor finds each trouble of a cluster, names it once, and is silent about a healthy one.
+import { deepEqual, equal, match } from 'node:assert/strict';
+import { test } from 'node:test';
+import { gone, member } from '../fixtures/members.js';
+import { diagnose } from './diagnosis.js';
+import type { MemberFacts } from './member-facts.js';
+
+const equalData = (members: readonly MemberFacts[]) => ({ groups: [members], unknown: [] });
+const findingsIn = (...members: MemberFacts[]) => diagnose({ members, data: equalData(members) });
+const texts = (...members: MemberFacts[]) => findingsIn(...members).map(({ level, text }) => `${level}: ${text}`);
+
+test('three good members are healthy', () => deepEqual(texts(member(1), member(2), member(3)), []));
+
+test('a move from etcd is open while the data have an older version than all servers', () => {
+  const all = (change: object) => texts(member(1, change), member(2, change), member(3, change)).join();
+  match(all({ storageVersion: '' }), /move from etcd 3.5 is not final/);
+  match(all({ storageVersion: '3.6.0' }), /move from etcd 3.6 is not final/);
+  equal(all({ storageVersion: '3.6.0', version: '3.6.9' }), '');
+});
+
+test('a member without a client URL', () => {
+  match(texts(member(1), member(2), { ...gone(3), endpoint: '' }).join(), /m3 does not answer: /);
+});
+
+test('a member that is gone', () => {
+  deepEqual(texts(member(1), member(2), gone(3)), [
+    'risky: 2 of 3 voting members answer: if one more fails, nothing can be written.',
+    'broken: m3 does not answer at http://10.0.0.3:2379: connection refused.',
+  ]);
+  equal(
+    findingsIn(member(1), member(2), gone(3))[1]?.remedy[1],
+    'Only if its disk is lost: quoratectl member remove 3',
+  );
+  const [lost, ...others] = findingsIn(member(1, { leader: 0n }), gone(2), gone(3));
+  equal(lost?.text, '1 of 3 voting members answer, and 2 are needed: nothing can be written.');
+  equal(
+    others.flatMap(({ remedy }) => remedy).some((line) => line.includes('member remove')),
+    false,
+  );
+});
+
+test('without a leader, the remedy is a command that needs none', () => {
+  const finding = findingsIn(member(1, { leader: 0n }), gone(2), gone(3)).find(({ text }) => /^No leader/.test(text));
+  match(finding?.remedy.join() ?? '', /quoratectl member list --consistency=s$/);
+});
+
+test('a member that runs and does not serve may have the last copy of a change', () => {
+  const [, finding] = findingsIn(member(1), member(2), { ...gone(3), clusterId: 9n });
+  equal(finding?.text, 'm3 runs, but does not serve clients at http://10.0.0.3:2379.');
+  match(finding?.remedy.join() ?? '', /look at its log\..*Keep its data/);
+  equal(finding?.remedy.join().includes('remove'), false);
+});
+
+test('what will become a problem', () => {
+  deepEqual(texts(member(1), member(2), member(3, { raftIndex: 5001, raftAppliedIndex: 0 })), [
+    'risky: m3 is 5001 entries behind.',
+  ]);
+  match(texts(member(1, { dbSize: 1.9e9, dbSizeInUse: 1.8e9 }))[0] ?? '', /has 1.9 GB of 2.0 GB/);
+  match(texts(member(1, { dbSize: 1e9, dbSizeInUse: 1e8 }))[0] ?? '', /900 MB of the file of m1 are empty/);
+  match(texts(member(1), member(2, { version: '3.6.0' }), member(3))[0] ?? '', /different versions: 3.6.0, 3.7.1/);
+  match(texts(member(1), member(2))[0] ?? '', /A cluster of two/);
+  deepEqual(texts(member(1), member(2), { ...member(3), isLearner: true }), []);
+});
+
+test('a member with an expired certificate runs, and nobody is told to start it', () => {
+  const fault = 'tls: failed to verify certificate: x509: certificate has expired or is not yet valid';
+  const expired = (number: number) => ({ ...gone(number), fault, vitals: { certificates: { client: 1000 } } });
+  const findings = diagnose({ members: [member(1), expired(2), expired(3)], now: 1000 + 3 * 86_400 });
+  deepEqual(
+    findings.map(({ text }) => text.replace(fault, 'FAULT')),
+    [
+      'm2 runs, but the TLS handshake at http://10.0.0.2:2379 fails: FAULT.',
+      'm3 runs, but the TLS handshake at http://10.0.0.3:2379 fails: FAULT.',
+      'A certificate of m2, m3 expired 3 days ago. It is the one in --cert-file. New connections that depend on it are refused.',
+    ],
+  );
+});
+
+test('the quota of an etcd that does not tell it in its status comes from its metrics', () => {
+  const old = { ...member(1, { dbSize: 9e7, dbSizeInUse: 9e7, dbSizeQuota: 0 }), vitals: { quotaBytes: 1e8 } };
+  match(texts(old).join(), /has 90 MB of 100 MB/);
+});
+
+test('members that do not belong together', () => {
+  const stranger = { ...gone(3), clusterId: 8n };
+  match(texts(member(1), member(2), stranger)[1] ?? '', /m3 runs, but as a member of another cluster/);
+  const members = [member(1), member(2), member(3)];
+  const [one, two, three] = members as [MemberFacts, MemberFacts, MemberFacts];
+  const parted = (...groups: MemberFacts[][]) => diagnose({ members, data: { groups, unknown: [] } });
+  const [finding] = parted([one, three], [two]);
+  match(finding?.text ?? '', /^m2 has other data than m1, m3/);
+  deepEqual(finding?.remedy, [
+    'First look for changes that only m2 has: quoratectl get KEY --consistency=s --endpoints=http://10.0.0.2:2379',
+    'Replace it: quoratectl member remove 2',
+    'Move its data directory away, and keep it until you miss nothing. Then: quoratectl member add m2 --peer-urls=http://10.0.0.2:2380',
+    'Start it with --initial-cluster-state=existing',
+  ]);
+  match(parted([one], [two], [three])[0]?.text ?? '', /different data, .*: m1 \| m2 \| m3\.$/);
+});
+
+test('nobody is told to delete data while half of the members could be right', () => {
+  // The first one was restored on its own. The others still serve what they had.
+  const alone = { ...member(1), clusterId: 8n };
+  const findings = findingsIn(alone, member(2), member(3));
+  match(findings[1]?.text ?? '', /^m1 runs, but as a member of another cluster/);
+  equal(findings.length, 2);
+  const split = findingsIn(alone, member(2), gone(3));
+  match(split[0]?.text ?? '', /^The members belong to different clusters: m1 \| m2\./);
+  match(split[1]?.text ?? '', /^m3 does not answer/);
+  deepEqual(
+    split.flatMap(({ remedy }) => remedy).filter((line) => line.includes('data directory')),
+    [],
+  );
+  const members = [member(1), member(2), member(3), gone(4), gone(5)];
+  const [one, two, three] = members as [MemberFacts, MemberFacts, MemberFacts];
+  const parted = diagnose({ members, data: { groups: [[one, two], [three]], unknown: [] } });
+  equal(parted.filter(({ text }) => text.startsWith('The members have different data')).length, 1);
+});
+
+test('alarms come with the way out', () => {
+  const [finding] = findingsIn(member(1, { errors: ['memberID:1  alarm:NOSPACE '] }));
+  equal(finding?.text, 'The database of m1 is full: the cluster refuses writes.');
+  const commands = ['quoratectl compaction 100', 'quoratectl defrag --cluster', 'quoratectl alarm disarm'];
+  deepEqual(finding?.remedy, commands);
+  // A compaction does not help against live data.
+  const [full] = findingsIn(member(1, { errors: ['memberID:1  alarm:NOSPACE '], dbSizeInUse: 1.99e9 }));
+  match(full?.remedy[0] ?? '', /^First delete keys that nobody needs, or raise --quota-backend-bytes/);
+  match(full?.remedy[1] ?? '', /^After deletions, run quoratectl doctor again/);
+  deepEqual(full?.remedy.slice(2), commands);
+});
+
+test('data that nobody may compare is named once', () => {
+  const members = [member(1), member(2), member(3)];
+  const unknown = members.map((each) => ({ member: each, fault: 'etcdserver: permission denied' }));
+  deepEqual(diagnose({ members, data: { groups: [], unknown } }), [
+    {
+      level: 'risky',
+      text: 'The data of m1, m2, m3 could not be compared: etcdserver: permission denied.',
+      remedy: ['Ask as root: quoratectl doctor --user=root'],
+    },
+  ]);
+});

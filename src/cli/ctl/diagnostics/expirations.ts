@@ -1,0 +1,29 @@
+/** When certificates expire: those that members present in a handshake, and those of this program. */
+import type { Expirations } from '../../../diagnosis/vitals.js';
+import { securityOf } from '../connect.js';
+import { endpointUrl } from '../metrics.js';
+import type { Session } from '../session.js';
+
+const loaded = () => import('../../../net/tls/certificate-expiry.js');
+
+/** A certificate is missing if its URL has no TLS, or if the handshake does not get as far. */
+export async function presentedExpirations(
+  session: Session,
+  urls: { readonly client: string; readonly peer?: string | undefined },
+  timeoutMs: number,
+): Promise<Expirations> {
+  const at = async (url = '') =>
+    /^(https|unixs):/.test(url)
+      ? (await loaded()).presentedExpiry(url, securityOf(session).tls ?? {}, timeoutMs)
+      : undefined;
+  const [client, peer] = await Promise.all([at(urls.client && endpointUrl(session, urls.client)), at(urls.peer)]);
+  return { ...(client !== undefined && { client }), ...(peer !== undefined && { peer }) };
+}
+
+/** By the flag that names the file. */
+export async function ownCertificatesOf(session: Session): Promise<Readonly<Record<string, number>>> {
+  const { tls } = securityOf(session);
+  if (tls === undefined) return {};
+  const { cert, ca } = (await loaded()).followExpiry(tls).value;
+  return { ...(cert !== undefined && { '--cert': cert }), ...(ca !== undefined && { '--cacert': ca }) };
+}

@@ -1,0 +1,98 @@
+// Proves: the screen of `quoratectl top` fits into 80 columns, shows rates since the last look, and says what is wrong.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { gone, member } from '../fixtures/members.js';
+import { frameOf, type Moment } from './frame.js';
+import type { MemberFacts } from './member-facts.js';
+import type { Readings as Disk } from './readings.js';
+
+const moment = (atMs: number, members: readonly MemberFacts[], disks: readonly [bigint, Disk][] = []): Moment => ({
+  atMs,
+  members: members.map((each) => {
+    const readings = new Map(disks).get(each.id);
+    return { ...each, ...(readings && { readings }) };
+  }),
+  silentSinceMs: new Map([[3n, 0]]),
+});
+const textOf = (moments: readonly Moment[], width?: number) => frameOf(moments, width).map(({ text }) => text);
+
+test('a healthy cluster', () => {
+  const header = { clusterId: 9n, memberId: 1n, revision: 40, raftTerm: 3 };
+  const before = moment(
+    0,
+    [member(1, { raftAppliedIndex: 4000, header }), member(2, { header })],
+    [[1n, { syncs: 10, syncSeconds: 1, waiting: 0 }]],
+  );
+  const now = moment(2000, [member(1), member(2), member(3)], [[1n, { syncs: 20, syncSeconds: 1.008, waiting: 0 }]]);
+  deepEqual(textOf([before, now]), [
+    '3 of 3 members up   term 3   revision 100   █ 30 changes/s',
+    '',
+    'MEMBER        ROLE      BEHIND ENTRIES/S   ANSWER     DISK    DATA  FULL VERSION',
+    'm1            leader         0       500   2.0 ms   0.8 ms  900 kB    0%   3.7.1',
+    'm2            follower       0         0   2.0 ms        –  900 kB    0%   3.7.1',
+    'm3            follower       0         0   2.0 ms        –  900 kB    0%   3.7.1',
+    '',
+    'All is well.',
+  ]);
+});
+
+test('a member that is gone, and a slow disk', () => {
+  const disk = (syncs: number, syncSeconds: number, waiting = 0): [bigint, Disk][] => [
+    [2n, { syncs, syncSeconds, waiting }],
+  ];
+  const members = [member(1), member(2), gone(3)];
+  const lines = textOf([moment(0, members, disk(1, 0)), moment(12_000, members, disk(3, 0.5))]);
+  equal(lines[5], 'm3            no answer for 12 s: connection refused');
+  ok(lines.includes('Slow disk: a write to the log takes 250 ms at m2.'), lines.join('\n'));
+  const stuck = textOf([moment(0, members, disk(1, 0, 4)), moment(1000, members, disk(1, 0, 7))]);
+  ok(stuck.includes('7 writes wait at m2, and its disk completes none.'), stuck.join('\n'));
+});
+
+test('CPU, memory, free disk and backups are shown as far as each member tells them', () => {
+  const now = Date.now() / 1000;
+  const ours = { residentBytes: 9e7, memoryLimitBytes: 2e9, diskAvailableBytes: 6e10, diskSizeBytes: 1e11 };
+  const backups = { backupEnabled: 1, startedAt: now - 400, backedUpAt: now - 300 };
+  const at = (cpuSeconds: number) => [
+    { ...member(1), vitals: { cpuSeconds, ...ours, ...backups } },
+    { ...member(2), vitals: { cpuSeconds: 2 * cpuSeconds, residentBytes: 5e7 } },
+    member(3),
+  ];
+  deepEqual(textOf([moment(0, at(1)), moment(2000, at(1.5))]).slice(-6), [
+    'All is well.',
+    'Last good backup: 5 min ago. Last verified: none yet.',
+    '',
+    'MEMBER           CPU    MEMORY     LIMIT  FREE DISK',
+    'm1               25%     90 MB    2.0 GB      60 GB',
+    'm2               50%     50 MB         –          –',
+  ]);
+});
+
+test('members with the same requests and other revisions have other data', () => {
+  const at = (revision: number) => ({ header: { clusterId: 9n, memberId: 1n, revision, raftTerm: 3 } });
+  const says = (first: readonly MemberFacts[], second: readonly MemberFacts[]) =>
+    textOf([moment(0, first), moment(1000, second)], 200).join('\n');
+  const parted = [member(1, at(13)), member(2, at(13)), member(3, at(18))];
+  match(says(parted, parted), /^m3 has other data than m1, m2/m);
+  // These are only behind at the first look, or at the second.
+  const late = [member(1, { ...at(13), raftAppliedIndex: 4990 }), member(2, at(18)), member(3, at(18))];
+  match(says(late, late), /All is well/);
+  match(says(late, [member(1, at(18)), member(2, at(18)), member(3, at(20))]), /All is well/);
+});
+
+test('long lines are broken between words, and no name is too long', () => {
+  const longest = { ...member(2, { raftAppliedIndex: 1_000_000, raftIndex: 99_999_999 }), name: 'a-very-long-name' };
+  for (const width of [80, 40, 20]) {
+    const lines = textOf([moment(0, [member(1), longest, gone(3)])], width);
+    for (const line of lines) ok(line.length <= width, line);
+    match(lines.join(' ').replaceAll(/ +/g, ' '), /if one more fails, nothing can be written\./);
+  }
+});
+
+test('names, URLs and versions stay text, also in suggested commands', () => {
+  const odd = { name: 'a\x1b[2J\u202e', peerUrls: ['http://h:1;reboot'], clusterId: 8n };
+  const members = [member(1), member(2, { version: '\u009b1' }), { ...member(3), ...odd }];
+  const lines = frameOf([{ atMs: 0, members, silentSinceMs: new Map() }], 300).map(({ text }) => text);
+  equal(/[\p{Cc}\p{Bidi_Control}]/u.test(lines.join('')), false);
+  const command = String.raw`member add $'a\x1b[2J\xe2\x80\xae' --peer-urls='http://h:1;reboot'`;
+  equal(lines.filter((line) => line.endsWith(command)).length, 1);
+});

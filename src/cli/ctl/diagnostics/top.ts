@@ -1,0 +1,106 @@
+/** `quoratectl top`: the cluster live in a terminal. */
+import { performance } from 'node:perf_hooks';
+import { setTimeout } from 'node:timers/promises';
+import type { Member } from '../../../gen/api.js';
+import { raise } from '../../../host/process/signals.js';
+import type { Command } from '../../command-tree.js';
+import { interruption } from '../concurrency/interruption.js';
+import { badArguments } from '../failure.js';
+import { groups } from '../groups.js';
+import { inSession, type Session } from '../session.js';
+import { ownCertificatesOf } from './expirations.js';
+import { frameOf, type Moment, painted } from './frame.js';
+import { Measuring } from './measuring.js';
+import { factsOf, findMembers, followMembers } from './member-facts.js';
+
+const intervalMs = 1_000;
+const momentsMax = 60;
+const enter = '\x1b[?1049h\x1b[?25l';
+const leave = '\x1b[?25h\x1b[?1049l';
+const home = '\x1b[H';
+const clearRest = '\x1b[K';
+const clearBelow = '\x1b[J';
+
+export const topCommand: Command = {
+  use: 'top',
+  short: 'Shows the cluster live: leader, lag, rates, latencies',
+  long: `Shows the cluster live: who leads, how far each member is behind, how much is written, how quickly members answer.
+
+'q' or Ctrl-C ends it. Without a terminal, it prints the state once.`,
+  group: groups.maintenance,
+  isOwn: true,
+  flags: [],
+  run: inSession(async (session) => {
+    if (session.args.length > 0) throw badArguments('top takes no arguments');
+    const view = new View(session, await findMembers(session, intervalMs));
+    await view.look();
+    if (process.stdout.isTTY) return live(session, view);
+    await pause(interruption());
+    await view.look();
+    session.print(painted(frameOf(view.moments)).map((line) => `${line}\n`));
+  }),
+};
+
+/** Looks at the members again and again. It never waits for one that does not answer. */
+class View {
+  readonly #session: Session;
+  #members: readonly Member[];
+  readonly #measuring: Measuring;
+  #ownCertificates: Moment['ownCertificates'];
+  readonly #heardMs = new Map<bigint, number>();
+  /** The last minute. */
+  readonly moments: Moment[] = [];
+
+  constructor(session: Session, members: readonly Member[]) {
+    this.#session = session;
+    this.#members = members;
+    this.#measuring = new Measuring(session, intervalMs);
+  }
+
+  async look(): Promise<void> {
+    const asked = this.#members;
+    void this.#follow();
+    const members = await this.#measuring.all(await factsOf(this.#session, asked, intervalMs));
+    this.#ownCertificates ??= await ownCertificatesOf(this.#session);
+    const atMs = performance.now();
+    for (const { id, status } of members)
+      if (status !== undefined || !this.#heardMs.has(id)) this.#heardMs.set(id, atMs);
+    this.moments.push({ atMs, members, ownCertificates: this.#ownCertificates, silentSinceMs: new Map(this.#heardMs) });
+    if (this.moments.length > momentsMax) this.moments.shift();
+  }
+
+  /** Members come and go. While nobody tells, those that are known are asked. */
+  async #follow(): Promise<void> {
+    const known = this.#members;
+    this.#members = await followMembers(this.#session, known, intervalMs).catch(() => known);
+  }
+}
+
+async function live(session: Session, view: View): Promise<void> {
+  const signal = interruption();
+  const { stdin: keys, stdout } = process;
+  if (keys.isTTY) {
+    keys.setRawMode(true).on('data', (typed: Buffer) => {
+      // In raw mode, Ctrl-C is a letter.
+      if (['q', '\u0003'].includes(typed.toString())) raise('SIGINT');
+    });
+  }
+  const draw = () => {
+    const lines = painted(frameOf(view.moments, stdout.columns || undefined)).slice(0, (stdout.rows || 24) - 1);
+    session.print([home, ...lines.map((line) => `${line}${clearRest}\n`), clearBelow]);
+  };
+  session.print(enter);
+  stdout.on('resize', draw);
+  try {
+    while (!signal.aborted) {
+      draw();
+      await Promise.all([pause(signal), view.look()]);
+    }
+  } finally {
+    stdout.off('resize', draw);
+    session.print(leave);
+    if (keys.isTTY) keys.setRawMode(false).destroy();
+  }
+}
+
+const pause = (signal: AbortSignal): Promise<void> => setTimeout(intervalMs, undefined, { signal }).catch(() => {});

@@ -1,0 +1,75 @@
+/** Says why no endpoint has answered the first question, as far as that can be found out without an answer. */
+import { faultText } from '../../../base/fault.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { certificateFindings } from '../../../diagnosis/certificates.js';
+import { failsHandshake } from '../../../diagnosis/membership.js';
+import { endpointsOf } from '../connect.js';
+import { metricsOf, repairAt } from '../metrics.js';
+import type { Session } from '../session.js';
+import { ownCertificatesOf, presentedExpirations } from './expirations.js';
+import { worded } from './wording.js';
+import { wrongEndpoint } from './wrong-endpoint.js';
+
+export async function whyUnanswered(session: Session, timeoutMs: number): Promise<string> {
+  const endpoints = await endpointsOf(session);
+  const urls = (await session.channel()).endpoints;
+  const [mistakes, repairs] = await Promise.all([
+    Promise.all(urls.map((url) => wrongEndpoint(session, url, timeoutMs))),
+    Promise.all(endpoints.map((endpoint) => repairText(session, endpoint, timeoutMs))),
+  ]);
+  const mistake = mistakes.find((text) => text !== undefined);
+  if (mistake !== undefined) return mistake;
+  const [repair] = repairs.flat();
+  if (repair !== undefined) return repair;
+  // A Go member without a leader cannot check a password. Its metrics, which need none, tell that it runs.
+  const asked = await Promise.all(
+    endpoints.map((endpoint) =>
+      metricsOf(session, endpoint, timeoutMs).then(
+        (metric) => ({ endpoint, fault: '', isLeaderless: metric('etcd_server_has_leader') === 0 }),
+        (cause) => ({ endpoint, fault: faultText(cause), isLeaderless: false }),
+      ),
+    ),
+  );
+  const leaderless = asked.filter(({ isLeaderless }) => isLeaderless).map(({ endpoint }) => endpoint);
+  if (leaderless.length > 0)
+    return `a member runs at ${leaderless.join(',')}, but has no leader, and tells nothing more without a quorum. Start the members that are missing. If their disks are lost, see docs/how-to/recovery.md`;
+  const expired = await expiredCertificates(session, endpoints, timeoutMs);
+  if (expired.length > 0) return ['no TLS handshake succeeds.', ...expired].join('\n');
+  const refusing = asked.find(failsHandshake);
+  if (refusing !== undefined) {
+    const port = /:2380\/?$/.test(refusing.endpoint)
+      ? '. Port 2380 is usually for other members, and 2379 for clients'
+      : '';
+    return `a server runs at ${refusing.endpoint}, but the TLS handshake fails: ${refusing.fault}. Check its certificate, and your --cacert, --cert and --key${port}`;
+  }
+  const serving = asked.find(({ fault }) => fault === '');
+  if (serving !== undefined)
+    return `a server at ${serving.endpoint} answers HTTP, but not the calls of a client. If that port is only for metrics or HTTP, name one of --listen-client-urls. If the member is busy, raise --command-timeout`;
+  const nobody = `nobody answers at ${session.text('endpoints')}: start a member there, or name another with --endpoints`;
+  const isHeld = asked.some(({ fault }) => /timeout|deadline|aborted/.test(fault));
+  return isHeld ? `${nobody}. A member that was restarted answers only once it has found a leader` : nobody;
+}
+
+async function repairText(session: Session, endpoint: string, timeoutMs: number): Promise<readonly string[]> {
+  const repair = await repairAt(session, endpoint, timeoutMs);
+  if (repair === undefined) return [];
+  const state = visibleText(
+    `${repair.phase}: ${repair.shortage === undefined ? repair.detail : 'its disk lacks space for that'}`,
+  );
+  return [
+    `the member at ${endpoint} is repairing its data (${state}). Name another with --endpoints to see the cluster`,
+  ];
+}
+
+/** The lines of the findings. Members are named by their endpoints, because nobody has told their names. */
+async function expiredCertificates(session: Session, endpoints: readonly string[], timeoutMs: number) {
+  const members = await Promise.all(
+    endpoints.map(async (name) => {
+      return { name, vitals: { certificates: await presentedExpirations(session, { client: name }, timeoutMs) } };
+    }),
+  );
+  return certificateFindings({ members, now: Date.now() / 1000, ownCertificates: await ownCertificatesOf(session) })
+    .filter(({ level }) => level === 'broken')
+    .map(worded)
+    .flatMap(({ text, remedy }) => [text, ...remedy.map((line) => `    ${line}`)]);
+}

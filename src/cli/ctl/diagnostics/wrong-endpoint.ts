@@ -1,0 +1,46 @@
+/** Finds out whether a member runs at an endpoint, but not as the endpoint says: with the other scheme, or for its peers. */
+import { faultText } from '../../../base/fault.js';
+import { silentLogger } from '../../../base/logger.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { clusterIn } from '../../../net/running-cluster.js';
+import { SecureDialing } from '../../../net/tls/secure-dialing.js';
+import { securityOf } from '../connect.js';
+import type { Session } from '../session.js';
+
+/** Undefined if nothing is wrong with `url` itself. The requests carry no password and no token. */
+export async function wrongEndpoint(session: Session, url: string, timeoutMs: number): Promise<string | undefined> {
+  if (!/^https?:/.test(url)) return undefined;
+  const isSecure = url.startsWith('https:');
+  const otherUrl = url.replace(/^https?/, isSecure ? 'http' : 'https');
+  const [given, other] = await Promise.all([probe(session, url, timeoutMs), probe(session, otherUrl, timeoutMs)]);
+  const clientUrls = given.clientUrls ?? other.clientUrls;
+  if (clientUrls !== undefined) {
+    const instead = clientUrls.length === 0 ? 'Name a client URL' : `Use --endpoints=${clientUrls.join(',')}`;
+    return visibleText(`${url} is the port for other members, not the one for clients. ${instead}`);
+  }
+  if (given.isSpoken || !other.isSpoken) return undefined;
+  if (isSecure) return `the server at ${url} does not use TLS. Use --endpoints=${otherUrl}`;
+  return `the server at ${url} expects TLS. Use --endpoints=${otherUrl} with --cacert, and --cert and --key if it asks for them`;
+}
+
+interface Probed {
+  /** Whether the server speaks the URL's scheme. */
+  readonly isSpoken: boolean;
+  /** Those of all members. Only a peer port tells them. */
+  readonly clientUrls?: readonly string[];
+}
+
+async function probe(session: Session, url: string, timeoutMs: number): Promise<Probed> {
+  const { get } = await import('../../../net/ask.js');
+  const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
+  try {
+    const answer = await get(url, '/members', { timeoutMs, dialing });
+    const cluster = clusterIn(answer);
+    if (cluster.ok)
+      return { isSpoken: true, clientUrls: cluster.value.members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1)) };
+    // Go's servers answer a plain request at a TLS port with this status.
+    return { isSpoken: answer.status !== 400 };
+  } catch (cause) {
+    return { isSpoken: /x509: |remote error: tls: /.test(faultText(cause)) };
+  }
+}

@@ -1,0 +1,88 @@
+/** Starts the gateway, and keeps it running until a signal. */
+import { faultText } from '../../base/fault.js';
+import type { Logger } from '../../base/logger.js';
+import { openArguments } from '../../base/open-arguments.js';
+import { openLogger } from '../../host/logging/open-logger.js';
+import { endOnFault } from '../../host/process/crash.js';
+import { notifyReady } from '../../host/process/notify-init.js';
+import { fdLimit } from '../../host/process/process-stats.js';
+import { stopOnSignals } from '../../host/process/signals.js';
+import { resolver } from '../../net/dns/resolver.js';
+import { resolvePlace } from '../../net/listen-place.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { loopText } from '../../proxy/tcp/dialer.js';
+import { OwnAddress } from '../../proxy/tcp/own-address.js';
+import type { Endpoint } from '../../proxy/tcp/remotes.js';
+import { SrvPlaces } from '../../proxy/tcp/srv-places.js';
+import { TcpGateway } from '../../proxy/tcp/tcp-gateway.js';
+import type { FlagValues, Output } from '../command-tree.js';
+import { defaultLogSettings } from '../server/log-settings.js';
+import { type GatewaySettings, readGatewaySettings } from './gateway-settings.js';
+
+/** The gateway does not start, and prints the reason to stdout as etcd does. */
+class Refusal extends Error {
+  override readonly name = 'Refusal';
+}
+
+/** Resolves to an exit code if the gateway cannot start, and once it runs. */
+export async function startGateway(flags: FlagValues, output: Output): Promise<number> {
+  const log = openLogger(defaultLogSettings);
+  endOnFault(log);
+  log.info('Running: ', { args: openArguments(process.argv.slice(1)) });
+  try {
+    const settings = readGatewaySettings(flags);
+    if (!settings.ok) throw new Refusal(settings.why);
+    await run(settings.value, log);
+    return 0;
+  } catch (cause) {
+    if (cause instanceof Refusal) output.out(`${cause.message}\n`);
+    else output.err(`${faultText(cause)}\n`);
+    return 1;
+  }
+}
+
+async function run(settings: GatewaySettings, log: Logger): Promise<void> {
+  const { domain, srvName, isInsecure, ca, retryDelayMs } = settings;
+  const dialing = new SecureDialing({ ca }, log);
+  const places = domain === '' ? undefined : new SrvPlaces({ domain, srvName, isInsecure, log });
+  if (places !== undefined) dialing.requireDomain(domain);
+  const endpoints = (await places?.look()) ?? settings.endpoints;
+  const place = await resolvePlace(settings.place).catch(() => {
+    throw new Refusal(`failed to resolve listen host: ${settings.place.host}`);
+  });
+  const own = new OwnAddress(place.host, place.port);
+  await Promise.all(endpoints.map((endpoint) => refuseLoop(endpoint, own, settings)));
+  if (endpoints.length === 0) throw new Refusal('no endpoints found');
+  const gateway = await TcpGateway.listen({
+    ...{ place, endpoints, dialing, retryDelayMs, log },
+    descriptorsMax: fdLimit(),
+  });
+  const following = places?.follow(retryDelayMs, (changed) => void gateway.use(changed));
+  stopOnSignals(log, () => {
+    clearInterval(following);
+    return gateway.close();
+  });
+  await gateway.retry();
+  notifyReady(log, process.env);
+  log.info('ready to proxy client requests', { endpoints: gateway.endpoints });
+}
+
+/** Later, addresses are compared at each connection. At the start, a mistake in the flags can still be reported. */
+async function refuseLoop(endpoint: Endpoint, own: OwnAddress, { listenAddr }: GatewaySettings): Promise<void> {
+  const found = endpoint.host === '' ? [''] : await addressesOf(endpoint.host);
+  const loop = found.find((address) => own.isAt(address, endpoint.port));
+  if (loop !== undefined) throw new Refusal(loopText(endpoint, loop, listenAddr));
+}
+
+/** A name that gets no answer must not keep the gateway from serving the other endpoints. */
+const lookupMsMax = 1000;
+
+async function addressesOf(host: string): Promise<readonly string[]> {
+  const signal = AbortSignal.timeout(lookupMsMax);
+  try {
+    return await resolver().addressesOf(host, signal);
+  } catch {
+    if (signal.aborted) return [];
+    throw new Refusal(`failed to resolve endpoint host: ${host}`);
+  }
+}

@@ -1,0 +1,237 @@
+/**
+ * Converts the data directory of a Go etcd in place, at a member's first start on it. The log stays where it is.
+ *
+ *     1. member/snap/values.new    filled from the database
+ *     2. member/etcd-original      a data directory with etcd's files as they are now
+ *     3. member/snap/values        the result of step 1, by a rename
+ *     4. member/snap/db            replaced, so that a Go etcd does not start any more
+ *
+ * Rule: until step 4, etcd's own files are unchanged and no client was served. Either program can start after a kill at
+ * any point. Ours then begins again, because etcd may have run in between.
+ */
+import { existsSync, linkSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { uint64Of } from '../../base/bytes.js';
+import { isBug } from '../../base/check.js';
+import { faultText } from '../../base/fault.js';
+import { printBytes, printDuration } from '../../base/go-text.js';
+import type { Logger } from '../../base/logger.js';
+import { Unservable } from '../../base/unservable.js';
+import { MembershipBook } from '../../cluster/store.js';
+import { loadMembers } from '../../member/recorded-members.js';
+import { replayMembers } from '../../member/trusted-members.js';
+import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
+import { BoltFile } from '../../wire/bolt/bolt-file.js';
+import { BoltFault } from '../../wire/bolt/format.js';
+import type { OpenWal } from '../../wire/wal/open.js';
+import { snapDbName } from '../../wire/wal/snap-file.js';
+import { DamagedFile } from '../damage.js';
+import { DatabaseFile } from '../database-file.js';
+import { NodeDisk } from '../disk.js';
+import { databaseIn, keepGoOut } from '../go-data-dir.js';
+import { makeDurableFolders } from '../make-folders.js';
+import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
+import { identityOf, recoveredOf } from '../member-log.js';
+import { renameNow, syncFolderNow } from '../platform.js';
+import { copyDurably } from '../unfinished-file.js';
+import { freeBytesOf } from '../values/held-files.js';
+import { folderInUse, settleReplacement } from '../values/replacement.js';
+import { checkCatalog } from '../values/stopped-catalog.js';
+import { openStoredValues, type StoredValues } from '../values/stored-values.js';
+import { logExists } from '../wal.js';
+import { checkV2Data, importGoState, importV2Data, type V2Wishes } from './go-state.js';
+import { metaRecord } from './rewritten-database.js';
+import { newestSnapshot, openStoppedLog } from './stopped-log.js';
+import { onFatal, untilFailure, writeFailure } from './tool-failure.js';
+
+interface Conversion extends V2Wishes {
+  readonly dataDir: string;
+  /** The folder of the log. */
+  readonly walDir: string;
+  readonly log: Logger;
+}
+
+/** Operators delete this folder when they no longer need it. */
+export const originalOf = (dataDir: string): string => join(dataDir, 'member', 'etcd-original');
+
+const progressEveryMs = 2000;
+/** The member needs room for its first writes, too. */
+const spareBytes = 8 << 20;
+
+/** Call this if the locked directory has etcd's database. If it rejects, etcd can use the directory as before. */
+export async function leaveEtcd(conversion: Conversion): Promise<void> {
+  const { dataDir, walDir } = conversion;
+  // Builds of formats 1 and 2 served a young directory of etcd from its log, and left its database behind.
+  const applied = checkCatalog(folderInUse(valuesFolderOf(dataDir)));
+  const ofEtcd = appliedInDatabase(dataDir);
+  // etcd creates its database before its log, and may have been killed in between.
+  if (applied > ofEtcd || (ofEtcd === 0 && !logExists(walDir))) keepGoOut(dataDir);
+  else await convertInPlace(conversion);
+}
+
+export function appliedInDatabase(dataDir: string): number {
+  try {
+    const recorded = metaRecord(databaseIn(dataDir), appliedKey);
+    return recorded === undefined ? 0 : uint64Of(recorded);
+  } catch (cause) {
+    throw cause instanceof BoltFault ? new DamagedFile(databaseIn(dataDir), faultText(cause), { cause }) : cause;
+  }
+}
+
+async function convertInPlace(conversion: Conversion): Promise<void> {
+  const { dataDir, walDir, log } = conversion;
+  const beganMs = performance.now();
+  const wal = openLog(conversion);
+  // A Go etcd with this log may run in another container. It also cannot start while this is open.
+  const lock = new NodeDisk({ locksFiles: true }).open(join(walDir, lastSegmentOf(wal)));
+  const [values, original] = [valuesFolderOf(dataDir), originalOf(dataDir)];
+  const [newValues, newOriginal] = [`${values}.new`, `${original}.new`];
+  try {
+    const hasV2 = checkV2Data(dataDir, recoveredOf(wal), conversion);
+    for (const left of [newValues, newOriginal]) rmSync(left, { recursive: true, force: true });
+    checkRoom(conversion, wal);
+    log.info('converting the data directory of etcd', { 'data-dir': dataDir });
+    await untilFailure(() => fill(newValues, conversion, { wal, hasV2 }));
+    copyOriginal(newOriginal, conversion, wal);
+    settleReplacement(values);
+    replaceFolder(newOriginal, original);
+    replaceFolder(newValues, values);
+    keepGoOut(dataDir);
+  } catch (cause) {
+    for (const left of [newValues, newOriginal]) rmSync(left, { recursive: true, force: true });
+    if (cause instanceof BoltFault) throw new DamagedFile(databaseIn(dataDir), faultText(cause), { cause });
+    throw (isBug(cause) ? undefined : writeFailure(dataDir, cause)) ?? cause;
+  } finally {
+    lock.close();
+  }
+  log.info('converted the data directory of etcd', { took: printDuration(performance.now() - beganMs) });
+}
+
+function openLog({ dataDir, walDir }: Conversion): OpenWal {
+  if (!logExists(walDir)) {
+    throw new Unservable(
+      `the data directory has the database of an etcd, but there is no log in ${walDir}`,
+      `start with the --wal-dir that etcd had; if there is only the database, run quorateutl snapshot restore ${databaseIn(dataDir)} --skip-hash-check`,
+    );
+  }
+  const wal = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)));
+  if (typeof wal === 'string') throw new DamagedFile(walDir, wal);
+  return wal;
+}
+
+const lastSegmentOf = ({ tail }: OpenWal): string => tail.segments.at(-1)?.name ?? '';
+
+/** The values take about as much as the entries of the database. Of the original, only what changes has to be copied. */
+function checkRoom({ dataDir, walDir }: Conversion, wal: OpenWal): void {
+  const isOnOtherDisk = statSync(walDir).dev !== statSync(dataDir).dev;
+  const copied = isOnOtherDisk ? wal.tail.segments.map(({ name }) => name) : [lastSegmentOf(wal)];
+  const logBytes = copied.reduce((bytes, name) => bytes + statSync(join(walDir, name)).size, 0);
+  const free = freeBytesOf(dataDir);
+  // Most databases fit with their free pages, and need not be read for this.
+  if (free >= statSync(databaseIn(dataDir)).size + logBytes + spareBytes) return;
+  const needed = contentBytesOf(databaseIn(dataDir)) + logBytes + spareBytes;
+  if (free >= needed) return;
+  throw new Unservable(
+    `converting the data directory of etcd needs ${printBytes(needed)} of free space, but ${dataDir} has ${printBytes(free)}; nothing was changed`,
+    `make room, or convert onto another disk with quorateutl adopt ${dataDir} --data-dir NEW`,
+  );
+}
+
+function contentBytesOf(path: string): number {
+  const source = new DatabaseFile(path);
+  try {
+    let bytes = 0;
+    for (const buckets = new BoltFile(source).buckets(); buckets.next(); ) {
+      if (!buckets.isBucket) continue;
+      for (const cursor = buckets.open(); cursor.next(); ) bytes += cursor.page.valueEnd - cursor.page.keyStart;
+    }
+    return bytes;
+  } finally {
+    source.close();
+  }
+}
+
+async function fill(
+  folder: string,
+  conversion: Conversion,
+  { wal, hasV2 }: { readonly wal: OpenWal; readonly hasV2: boolean },
+): Promise<void> {
+  const { dataDir, walDir, log } = conversion;
+  let reportAtMs = performance.now() + progressEveryMs;
+  const progress = (done: number, total: number) => {
+    if (performance.now() < reportAtMs) return;
+    reportAtMs = performance.now() + progressEveryMs;
+    log.info('still converting the data directory of etcd', { done: printBytes(done), total: printBytes(total) });
+  };
+  const values = openStoredValues(folder, { onFatal });
+  try {
+    await importGoState({ dataDir, log: recoveredOf(wal) }, values, progress);
+    const applied = readRecordedNumber(values, appliedKey);
+    const { index } = wal.snapshot;
+    const last = wal.entries.at(-1)?.index ?? index;
+    if (applied > last)
+      throw new DamagedFile(walDir, `the log stops at entry ${last}, but the database has entry ${applied}`);
+    if (applied < index && !existsSync(join(snapFolderOf(dataDir), snapDbName(index))))
+      throw new DamagedFile(
+        databaseIn(dataDir),
+        `it stops at entry ${applied}, but the log begins after entry ${index}`,
+      );
+    if (conversion.forceNewCluster !== true) refuseTooOld(values, dataDir, wal);
+    if (hasV2)
+      await importV2Data({ dataDir, log: recoveredOf(wal), self: identityOf(wal).memberId }, values, conversion);
+  } finally {
+    await values.close();
+  }
+  syncFolderNow(folder);
+}
+
+/** Members of etcd 3.4 stop for good at the first entry that a later version proposes. */
+function refuseTooOld(values: StoredValues, dataDir: string, { entries }: OpenWal): void {
+  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  loadMembers(values, members);
+  const applied = readRecordedNumber(values, appliedKey);
+  replayMembers(
+    members,
+    entries.filter(({ index }) => index > applied),
+  );
+  if (members.list().length <= 1 || !/^3\.[1-4]\./.test(members.version ?? '')) return;
+  throw new Unservable(
+    `${dataDir} belongs to a cluster of version ${members.version}, whose other members would crash beside this one; nothing was changed`,
+    'upgrade the cluster to etcd 3.5 first, or stop all members and convert each with quorateutl adopt',
+  );
+}
+
+/** Files that neither program changes again are linked, so they take no more space. */
+function copyOriginal(to: string, { dataDir, walDir }: Conversion, wal: OpenWal): void {
+  const snap = snapFolderOf(dataDir);
+  const files = {
+    snap: readdirSync(snap)
+      .filter((name) => /^db$|\.snap(\.db)?$/.test(name))
+      .map((name) => join(snap, name)),
+    wal: wal.tail.segments.map(({ name }) => join(walDir, name)),
+  };
+  for (const [name, paths] of Object.entries(files)) {
+    const folder = join(to, 'member', name);
+    makeDurableFolders(folder);
+    for (const path of paths) {
+      const copy = join(folder, basename(path));
+      if (basename(path) === lastSegmentOf(wal) || !tryLink(path, copy)) copyDurably(path, copy);
+    }
+    syncFolderNow(folder);
+  }
+}
+
+function tryLink(from: string, to: string): boolean {
+  try {
+    linkSync(from, to);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function replaceFolder(from: string, to: string): void {
+  rmSync(to, { recursive: true, force: true });
+  renameNow(from, to);
+  syncFolderNow(join(to, '..'));
+}

@@ -1,0 +1,68 @@
+/** Computes `HashKV` of a file in etcd's format, or of a stopped member, without starting a member. */
+import type { Bytes } from '../../base/bytes.js';
+import { silentLogger } from '../../base/logger.js';
+import { DatabaseImport } from '../../member/snapshot/database-import.js';
+import { buckets } from '../../mvcc/buckets.js';
+import type { KvHash } from '../../mvcc/compaction-hashes.js';
+import { HashKvJob } from '../../mvcc/hash-job.js';
+import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
+import { StoreLoader } from '../../mvcc/loader.js';
+import { MemoryValues } from '../../mvcc/memory-values.js';
+import { Store } from '../../mvcc/store.js';
+import type { ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
+import { BoltFile } from '../../wire/bolt/bolt-file.js';
+import type { DatabaseSource } from '../../wire/database-source.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
+import { DatabaseFile } from '../database-file.js';
+
+/** Reads the revisions from the file each time. The few other records are in memory. */
+class DatabaseValues extends MemoryValues {
+  readonly #file: BoltFile;
+
+  constructor(source: DatabaseSource) {
+    super();
+    this.#file = new BoltFile(source);
+    const setRecord = (bucket: string, key: Bytes, value: Bytes) => {
+      if (bucket === buckets.meta) this.setRecord(bucket, key, value);
+    };
+    const reading = new DatabaseImport(this.#file, { append() {}, setRecord });
+    while (!reading.step(Number.POSITIVE_INFINITY));
+  }
+
+  override scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
+    let isWanted = true;
+    const append = (here: number, part: number, tombstone: boolean, value: Bytes) => {
+      if (!isWanted || here < main || (here === main && part < sub)) return;
+      isWanted = here < endMain && visit(here, part, tombstone, value);
+    };
+    const reading = new DatabaseImport(this.#file, { append, setRecord() {} });
+    while (isWanted && !reading.step(1 << 20));
+  }
+}
+
+/** Leases do not matter for the hash. */
+const leases = { has: () => true, attach() {}, detach() {} };
+
+/** Returns an error name if the revision is not available. Throws if the file is damaged. */
+export function databaseHash(path: string, revision: number): KvHash | ErrorName {
+  const source = new DatabaseFile(path);
+  try {
+    return hashOf(new DatabaseValues(source), revision);
+  } finally {
+    source.close();
+  }
+}
+
+export function hashOf(values: ValueStore, revision: number): KvHash | ErrorName {
+  const store = new Store({ index: new PagedKeyIndex(), values, leases, log: silentLogger });
+  const loader = new StoreLoader(store);
+  while (!loader.step(Number.POSITIVE_INFINITY));
+  const job = new HashKvJob(store);
+  const refusal = job.begin(revision);
+  if (refusal !== undefined) return refusal;
+  while (!job.step(Number.POSITIVE_INFINITY));
+  return job.result ?? 'compacted';
+}
+
+/** `mvcc: required revision has been compacted` */
+export const hashErrorText = (error: ErrorName): string => errors[error].text.replace(/^etcdserver: /, '');

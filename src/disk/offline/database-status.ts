@@ -1,0 +1,87 @@
+/** Computes what `snapshot status` prints. It reads and checks every page and entry of the file. */
+import { equalBytes, text } from '../../base/bytes.js';
+import { buckets, storageVersionKey } from '../../mvcc/buckets.js';
+import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
+import { KeyState } from '../../mvcc/key-index.js';
+import { RevisionKey } from '../../mvcc/revision-bytes.js';
+import { BoltFile } from '../../wire/bolt/bolt-file.js';
+import type { BoltPage } from '../../wire/bolt/bolt-page.js';
+import { BoltFault } from '../../wire/bolt/format.js';
+import { KeyValue } from '../../wire/messages/key-value.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { checksum } from '../checksum.js';
+import { DatabaseFile } from '../database-file.js';
+
+export interface DatabaseStatus {
+  /** CRC-32C of all buckets: the name, then the key and value of each entry. */
+  readonly hash: number;
+  readonly revision: number;
+  readonly totalKeys: number;
+  readonly totalBytes: number;
+  /** Empty for files from etcd before 3.6. */
+  readonly version: string;
+}
+
+/** Throws a `BoltFault` if the file is damaged or not a database. */
+export function databaseStatus(path: string): DatabaseStatus {
+  const source = new DatabaseFile(path);
+  try {
+    return statusOf(new BoltFile(source));
+  } finally {
+    source.close();
+  }
+}
+
+function statusOf(file: BoltFile): DatabaseStatus {
+  let hash = 0;
+  let revision = 0;
+  let version = '';
+  const keys = new Keys();
+  const content = file.buckets();
+  while (content.next()) {
+    const name = text(content.key());
+    hash = checksum(content.key(), 0, content.key().length, hash);
+    const cursor = content.open();
+    while (cursor.next()) {
+      const { bytes, keyStart, keyEnd, valueEnd } = cursor.page;
+      hash = checksum(bytes, keyStart, keyEnd, hash);
+      // Nested buckets are not hashed.
+      if (cursor.isBucket) continue;
+      hash = checksum(bytes, keyEnd, valueEnd, hash);
+      if (name === buckets.key) revision = keys.take(cursor.page);
+      else if (name === buckets.meta && equalBytes(cursor.key(), storageVersionKey)) version = text(cursor.value());
+    }
+  }
+  return { hash, revision, totalKeys: keys.alive, totalBytes: file.sizeBytes, version };
+}
+
+/** Counts the live keys with a member's key index, which needs no object per key. */
+class Keys {
+  readonly #index = new PagedKeyIndex();
+  readonly #state = new KeyState();
+  readonly #kv = new KeyValue();
+  readonly #revision = new RevisionKey();
+
+  get alive(): number {
+    return this.#index.liveKeys;
+  }
+
+  /** Adds an entry and returns its revision. */
+  take({ bytes, keyStart, keyEnd, valueEnd, id }: BoltPage): number {
+    const revision = this.#revision;
+    const fault = revision.read(bytes, keyStart, keyEnd);
+    if (fault !== undefined) throw new BoltFault(id, fault);
+    const kv = this.#kv;
+    if (kv.decode(bytes, keyEnd, valueEnd) !== decodeFailure.none) {
+      throw new BoltFault(id, `cannot unmarshal the value of revision ${revision.main}`);
+    }
+    const state = this.#state;
+    state.main = revision.main;
+    state.sub = revision.sub;
+    state.create = kv.createRevision;
+    state.version = kv.version;
+    state.storedBytes = valueEnd - keyEnd;
+    this.#index.restore(kv.key, state, revision.tombstone);
+    return revision.main;
+  }
+}

@@ -1,0 +1,80 @@
+/** Reads the state of a stopped Go etcd as that etcd would at its next start. `adopt` and a first start share this. */
+import { uint64Bytes } from '../../base/bytes.js';
+import type { MemberId } from '../../base/ids.js';
+import { Unservable } from '../../base/unservable.js';
+import { MembershipBook } from '../../cluster/store.js';
+import { forcedAlone } from '../../member/force-new.js';
+import { carryV2Store } from '../../member/old-v2-store.js';
+import { loadMembers } from '../../member/recorded-members.js';
+import type { RecoveredLog } from '../../member/recovered-log.js';
+import { type History, hasOldClientData, trustMembers } from '../../member/trusted-members.js';
+import { appliedKey, buckets, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { databaseIn } from '../go-data-dir.js';
+import { snapFolderOf } from '../member-folders.js';
+import { importDatabase } from '../restore-values.js';
+import { committed } from '../values/stored-values.js';
+import { snapshotAt } from './stopped-log.js';
+import type { Progress } from './verify/findings.js';
+
+function historyOf(dataDir: string, { snapshot, entries }: RecoveredLog): History {
+  return { image: snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data, entries };
+}
+
+export interface V2Wishes {
+  /** `--enable-v2`. */
+  readonly servesV2?: boolean | undefined;
+  readonly forceNewCluster?: boolean | undefined;
+}
+
+/** Returns whether there are v2 keys or users to carry over. Throws if they are not wanted, rather than drop them. */
+export function checkV2Data(dataDir: string, log: RecoveredLog, { servesV2 }: V2Wishes): boolean {
+  if (!hasOldClientData(historyOf(dataDir, log))) return false;
+  if (servesV2 === true) return true;
+  throw new Unservable(
+    `${dataDir} has keys or users of the v2 API; nothing was changed`,
+    'add --enable-v2 to keep them, or leave them behind by restoring a backup, which has none; see docs/reference/v2.md',
+  );
+}
+
+/** Adds the v2 store to values that `importGoState` has filled, and commits them. */
+export async function importV2Data(
+  { dataDir, log, self }: { readonly dataDir: string; readonly log: RecoveredLog; readonly self: MemberId },
+  values: ValueStore,
+  { forceNewCluster }: V2Wishes,
+): Promise<void> {
+  const index = readRecordedNumber(values, appliedKey);
+  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  loadMembers(values, members);
+  const { discarded, batch } = forcedAlone(log, { index, members }, self);
+  if (index < log.snapshot.index || (batch.entries.length > 0 && forceNewCluster !== true)) {
+    throw new Unservable(
+      `${dataDir} has keys or users of the v2 API, which only a member that goes on alone can keep; nothing was changed`,
+      'stop all members, start the one with the highest raft index with --force-new-cluster, and add the others again; see docs/reference/v2.md',
+    );
+  }
+  const entries = log.entries.slice(0, log.entries.length - discarded);
+  carryV2Store(values, historyOf(dataDir, { ...log, entries }), entries.at(-1)?.index ?? index);
+  await committed(values);
+}
+
+/** Fills an empty store from the database, and commits it. */
+export async function importGoState(
+  { dataDir, log }: { readonly dataDir: string; readonly log: RecoveredLog },
+  values: ValueStore,
+  progress?: Progress,
+): Promise<void> {
+  await importDatabase(databaseIn(dataDir), values, progress);
+  // The first entry only adds a member. etcd 3.4 records no index before its first v3 request.
+  const isFirstCommitted = log.snapshot.index === 0 && (log.hardState?.commit ?? 0) > 0;
+  const applied = Math.max(readRecordedNumber(values, appliedKey), isFirstCommitted ? 1 : 0);
+  // A database that was received with the snapshot replaces this one.
+  if (applied < log.snapshot.index) return;
+  const entries = log.entries.filter(({ index }) => index <= applied);
+  // A member that has applied nothing yet gets its members from the log.
+  if (applied > 0) trustMembers(values, historyOf(dataDir, { ...log, entries }));
+  values.setRecord(buckets.meta, appliedKey, uint64Bytes(applied));
+  // etcd 3.4 does not record the term, and a restore leaves that of the backup.
+  values.setRecord(buckets.meta, termKey, uint64Bytes(entries.at(-1)?.term ?? log.snapshot.term));
+  await committed(values);
+}

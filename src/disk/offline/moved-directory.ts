@@ -1,0 +1,172 @@
+/**
+ * Makes a data directory for Quorate from that of a Go etcd, and the other way round. The member stays who it is: its log
+ * is copied as it is, because both programs use the same, and its state is converted.
+ *
+ *     adopt    member/snap/db      ->  member/snap/values
+ *     export   member/snap/values  ->  member/snap/db
+ *
+ * The original is not changed. No member starts on the result before it is complete and durable.
+ */
+import { mkdirSync, readdirSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { text, utf8 } from '../../base/bytes.js';
+import { silentLogger } from '../../base/logger.js';
+import { Replay } from '../../member/replay.js';
+import { appliedKey, buckets, clusterVersionKey, readRecordedNumber, v2OpenKey } from '../../mvcc/buckets.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import type { Snapshot } from '../../wire/raftpb/types.js';
+import { type DataDirectory, makeDataDirectory } from '../../wire/wal/data-directory.js';
+import { parseSegmentName } from '../../wire/wal/format.js';
+import { type OpenWal, openWalAt } from '../../wire/wal/open.js';
+import type { WalMetadata } from '../../wire/wal/records.js';
+import { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import { WalWriter } from '../../wire/wal/writer.js';
+import { checksum } from '../checksum.js';
+import { recordFormat } from '../data-format.js';
+import { NodeDisk } from '../disk.js';
+import { isGoDataDir, keepGoOut } from '../go-data-dir.js';
+import { logFolderOf, snapFolderOf } from '../member-folders.js';
+import { identityOf, recoveredOf } from '../member-log.js';
+import { isVacant, makeDirectory } from '../new-directory.js';
+import { syncFolderNow } from '../platform.js';
+import { writeDump } from '../snapshot-file.js';
+import { copyDurably } from '../unfinished-file.js';
+import { logExists } from '../wal.js';
+import { checkV2Data, importV2Data } from './go-state.js';
+import { copyValues } from './scratch-values.js';
+import { newestSnapshot, openStoppedLog } from './stopped-log.js';
+import type { Progress } from './verify/findings.js';
+
+export interface MoveOptions {
+  readonly from: string;
+  /** The log of `from`. Empty: inside of it. */
+  readonly walDir: string;
+  /** Must not exist, or be empty. */
+  readonly to: string;
+  readonly progress: Progress;
+  /** `adopt` keeps the keys and users of the v2 API. Without it, it refuses a directory that has some. */
+  readonly servesV2?: boolean;
+}
+
+export interface Moved {
+  readonly identity: WalMetadata;
+  /** The last entry whose changes are in the values. The program that starts applies the rest of the log. */
+  readonly applied: number;
+  readonly last: number;
+  /** Such as `3.5.0`. Older servers cannot start on the result. */
+  readonly clusterVersion: string | undefined;
+  readonly hasV2Store: boolean;
+}
+
+/** Rejects with a reason in one line, and then leaves nothing behind. */
+export async function adopt(options: MoveOptions): Promise<Moved> {
+  if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not the data directory of a Go etcd`);
+  return move(options, async (log, folders, dataDir) => {
+    const hasV2 = checkV2Data(options.from, recoveredOf(log), options);
+    recordFormat(dataDir);
+    keepGoOut(dataDir);
+    const place = { dataDir: options.from, scratch: folders.values };
+    const values = await copyValues(place, recoveredOf(log), options.progress);
+    try {
+      const source = { dataDir: options.from, log: recoveredOf(log), self: identityOf(log).memberId };
+      if (hasV2) await importV2Data(source, values, {});
+      return stateOf(values);
+    } finally {
+      await values.close();
+    }
+  });
+}
+
+/** The same from Quorate to a Go etcd. */
+export async function exportDirectory(options: MoveOptions): Promise<Moved> {
+  if (isGoDataDir(options.from)) throw new Error(`${options.from} is the data directory of a Go etcd already`);
+  return move(options, async (log, folders) => {
+    const values = await copyValues({ dataDir: options.from, scratch: folders.values }, recoveredOf(log));
+    try {
+      // The entries beyond the values are in the log, which the Go etcd applies itself.
+      const state = new Replay({ identity: identityOf(log), values, recovered: recoveredOf(log), log: silentLogger });
+      const dump = state.dump();
+      await writeDump(dump, join(folders.snap, 'db'), { progress: options.progress });
+      dump.close();
+      const { index, term, confState } = dump;
+      return { ...stateOf(values), snapshot: { data: state.image(), metadata: { index, term, confState } } };
+    } finally {
+      await values.close();
+      rmSync(folders.values, { recursive: true });
+    }
+  });
+}
+
+type State = Pick<Moved, 'applied' | 'clusterVersion' | 'hasV2Store'> & {
+  /** The log of the result begins there. */
+  readonly snapshot?: Snapshot;
+};
+
+function stateOf(values: ValueStore): State {
+  const version = values.getRecord(buckets.cluster, utf8(clusterVersionKey));
+  return {
+    applied: readRecordedNumber(values, appliedKey),
+    clusterVersion: version && text(version),
+    hasV2Store: values.getRecord(buckets.v2, v2OpenKey) !== undefined,
+  };
+}
+
+type Convert = (log: OpenWal, folders: DataDirectory, dataDir: string) => Promise<State>;
+
+/** `convert` writes the state, and describes it. */
+async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<Moved> {
+  if (!isVacant(to)) throw new Error(`${to} is not empty`);
+  const directory = logFolderOf({ dataDir: from, walDir });
+  if (!logExists(directory)) throw new Error(`there is no log in ${directory}: name the member's --wal-dir`);
+  const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(from)));
+  if (typeof log === 'string') throw new Error(log);
+  const fill = async (unfinished: string): Promise<State> => {
+    const folders = makeDataDirectory(new NodeDisk(), unfinished);
+    const state = await convert(log, folders, unfinished);
+    const done = state.applied;
+    const last = lastOf(log);
+    if (done < log.snapshot.index || done > last)
+      throw new Error(
+        `the state has entries up to ${done}, but the log those after ${log.snapshot.index} up to ${last}`,
+      );
+    copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
+    copyFiles(snapFolderOf(from), folders.snap, (name) => name.endsWith('.snap'));
+    if (state.snapshot !== undefined && done > log.snapshot.index) await beginLogAt(state.snapshot, folders);
+    syncFolderNow(dirname(folders.wal));
+    return state;
+  };
+  // The member wrote its files as the owner of this folder. Others may own the one around it.
+  const state = await makeDirectory(to, fill, join(from, 'member'));
+  return { identity: identityOf(log), ...state, last: lastOf(log) };
+}
+
+/**
+ * An older etcd applies its log again from the last snapshot. It would panic at an entry that has set a later version,
+ * even if the cluster was downgraded since.
+ */
+async function beginLogAt(snapshot: Snapshot, folders: DataDirectory): Promise<void> {
+  const disk = new NodeDisk();
+  const opening = openWalAt({ disk, directory: folders.wal, checksum }, newestSnapshot(folders.snap));
+  if (!opening.ok) throw new Error(opening.refusal.text);
+  const { tail, hardState } = opening.wal;
+  const snaps = new SnapDirectory(disk, folders.snap, checksum, silentLogger);
+  await new Promise<void>((resolve, reject) =>
+    snaps.save(snapshot, (failure) => (failure ? reject(failure) : resolve())),
+  );
+  await new Promise<void>((resolve, reject) => {
+    const writer = new WalWriter(tail, { disk, checksum, persisted() {}, failed: reject });
+    const commit = Math.max(hardState.commit, snapshot.metadata.index);
+    writer.append({ entries: [], hardState: { ...hardState, commit }, snapshot, mustSync: true });
+    writer.close(resolve);
+  });
+}
+
+const lastOf = ({ entries, snapshot }: OpenWal): number => Math.max(entries.at(-1)?.index ?? 0, snapshot.index);
+
+function copyFiles(from: string, to: string, isWanted: (name: string) => boolean): void {
+  mkdirSync(to, { recursive: true, mode: 0o700 });
+  for (const name of readdirSync(from).filter(isWanted)) {
+    copyDurably(join(from, name), join(to, name));
+  }
+  syncFolderNow(to);
+}

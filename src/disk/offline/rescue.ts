@@ -1,0 +1,194 @@
+/**
+ * Saves the state of a stopped member as a snapshot file, from its files alone. It is the state that the member would
+ * reach if it could start: its values, and what its log has beyond them.
+ *
+ *     values -> working copy -> log applied to it -> snapshot file
+ *
+ * Rule: nothing is left out silently. Without `despiteDamage`, a part that cannot be read is an error. With it, each such
+ * part is reported.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import { emptyLog, type RecoveredLog } from '../../member/recovered-log.js';
+import { Replay } from '../../member/replay.js';
+import { appliedKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
+import type { KvHash } from '../../mvcc/compaction-hashes.js';
+import type { ErrorName } from '../../wire/errors.js';
+import type { OpenWal } from '../../wire/wal/open.js';
+import type { WalMetadata } from '../../wire/wal/records.js';
+import { logFolderOf, snapFolderOf } from '../member-folders.js';
+import { identityOf, recoveredOf } from '../member-log.js';
+import { isOfRestored } from '../restored-log.js';
+import { type SavedSnapshot, saveSnapshotFile } from '../snapshot-file.js';
+import { openStoredValues, type StoredValues } from '../values/stored-values.js';
+import { logExists } from '../wal.js';
+import { hashOf } from './database-hash.js';
+import { copyReadableValues, copyValues } from './scratch-values.js';
+import { newestSnapshot, openStoppedLog } from './stopped-log.js';
+import { onFatal, untilFailure } from './tool-failure.js';
+import type { Progress } from './verify/findings.js';
+
+export interface RescueOptions {
+  readonly dataDir: string;
+  /** Empty: inside the data directory. */
+  readonly walDir: string;
+  /** The snapshot file to write. */
+  readonly file: string;
+  readonly despiteDamage: boolean;
+  readonly progress: Progress;
+}
+
+export interface Rescued extends SavedSnapshot {
+  /** What could not be read, in one line each. */
+  readonly lost: readonly string[];
+  /** Entries at the end of the log that the member did not know to be committed. */
+  readonly uncommitted: number;
+}
+
+/** A snapshot does not say whose it is, so any member will do if the log is lost. */
+const anybody: WalMetadata = { memberId: 1n as MemberId, clusterId: 1n as ClusterId };
+
+/** Rejects if a part cannot be read and `despiteDamage` is not set. */
+export async function rescue(options: RescueOptions): Promise<Rescued> {
+  const scratch = `${options.file}.part.d`;
+  rmSync(scratch, { recursive: true, force: true });
+  try {
+    return await untilFailure(() => new Rescue(options, scratch).run());
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+interface Source {
+  readonly values: StoredValues;
+  readonly recovered: RecoveredLog;
+}
+
+/** The hash of a stopped member's history, with what its log has beyond its values. */
+export async function stoppedHash(dataDir: string, revision: number): Promise<KvHash | ErrorName> {
+  const scratch = mkdtempSync(join(tmpdir(), 'quorateutl-'));
+  const nothing = { walDir: '', file: '', despiteDamage: false, progress() {} };
+  try {
+    return await new Rescue({ ...nothing, dataDir }, join(scratch, 'values')).replay(async (_state, values) =>
+      hashOf(values, revision),
+    );
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+  }
+}
+
+class Rescue {
+  readonly #options: RescueOptions;
+  readonly #scratch: string;
+  readonly #snapFolder: string;
+  readonly #directory: string;
+  readonly #lost: string[] = [];
+
+  constructor(options: RescueOptions, scratch: string) {
+    this.#options = options;
+    this.#scratch = scratch;
+    this.#snapFolder = snapFolderOf(options.dataDir);
+    this.#directory = logFolderOf(options);
+  }
+
+  run(): Promise<Rescued> {
+    const { file, progress } = this.#options;
+    return this.replay(async (state, _values, last) => {
+      const saved = await saveSnapshotFile(state.dump(), file, progress);
+      const uncommitted = state.fault === undefined ? Math.max(0, last - state.applied) : 0;
+      return { ...saved, lost: this.#lost, uncommitted };
+    });
+  }
+
+  /** Passes the member's last state to `use`, with the last entry of its log. */
+  async replay<T>(use: (state: Replay, values: StoredValues, last: number) => Promise<T>): Promise<T> {
+    const { identity, log } = this.#openLog();
+    const { values, recovered } = await this.#openSource(log);
+    try {
+      const state = new Replay({ identity, values, recovered, log: silentLogger });
+      while (!state.step()) await nextTurn();
+      if (state.fault !== undefined) this.#lose(`the log from there on: ${state.fault}`);
+      return await use(state, values, recovered.entries.at(-1)?.index ?? 0);
+    } finally {
+      await values.close();
+    }
+  }
+
+  #openLog(): { readonly identity: WalMetadata; readonly log: RecoveredLog } {
+    const wal = logExists(this.#directory) ? this.#openWal() : `there is none in ${this.#directory}`;
+    if (typeof wal === 'string') {
+      this.#lose(`the log: ${wal}`);
+      return { identity: anybody, log: emptyLog };
+    }
+    return { identity: identityOf(wal), log: recoveredOf(wal) };
+  }
+
+  /** Returns the reason if nothing of the log can be read. */
+  #openWal(): OpenWal | string {
+    const newest = newestSnapshot(this.#snapFolder);
+    const whole = openStoppedLog(this.#directory, newest);
+    if (typeof whole !== 'string') return whole;
+    const untilDamage = openStoppedLog(this.#directory, newest, true);
+    if (typeof untilDamage === 'string') return whole;
+    this.#lose(`the log after entry ${untilDamage.tail.lastIndex}, because of damage: ${whole}`);
+    return untilDamage;
+  }
+
+  async #openSource(log: RecoveredLog): Promise<Source> {
+    let values: StoredValues | undefined;
+    try {
+      values = await copyValues({ dataDir: this.#options.dataDir, scratch: this.#scratch }, log);
+      // Damage is otherwise found when it is too late to read around it.
+      if (this.#options.despiteDamage) values.scan(0, 0, Number.POSITIVE_INFINITY, () => true);
+      return { values, recovered: this.#beyond(values, log) };
+    } catch (cause) {
+      await values?.close();
+      if (!this.#options.despiteDamage) throw cause;
+      rmSync(this.#scratch, { recursive: true, force: true });
+      return this.#readAround(log, cause);
+    }
+  }
+
+  /** What the log has beyond the values. It has nothing if its end is missing. */
+  #beyond(values: StoredValues, log: RecoveredLog): RecoveredLog {
+    const applied = readRecordedNumber(values, appliedKey);
+    const last = log.entries.at(-1)?.index ?? log.snapshot.index;
+    if (applied <= last) return log;
+    if (log !== emptyLog)
+      this.#lose(`the end of the log: it stops at entry ${last}, but the values have entry ${applied}`);
+    const term = readRecordedNumber(values, termKey);
+    const snapshot = { index: applied, term, confState: undefined };
+    return { snapshot, hardState: { term, vote: noMember, commit: applied }, entries: [] };
+  }
+
+  /** Without the damaged values, a log that was never shortened has everything. Otherwise, the other values have to do. */
+  async #readAround(log: RecoveredLog, cause: unknown): Promise<Source> {
+    const whole = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
+    const hasAll = typeof whole !== 'string' && whole.entries[0]?.index === 1 && !isOfRestored(this.#directory);
+    if (!hasAll || this.#lost.length > 0) {
+      const around = await this.#readableValues(log).catch(() => undefined);
+      if (around !== undefined) return around;
+    }
+    if (!hasAll) throw cause;
+    return {
+      values: openStoredValues(join(this.#scratch, 'replayed'), { onFatal }),
+      recovered: recoveredOf(whole),
+    };
+  }
+
+  /** Rejects if it is not even known which values there are. */
+  async #readableValues(log: RecoveredLog): Promise<Source> {
+    const place = { dataDir: this.#options.dataDir, scratch: this.#scratch };
+    const values = await copyReadableValues(place, (path, from, to) => this.#lose(`bytes ${from} to ${to} of ${path}`));
+    return { values, recovered: this.#beyond(values, log) };
+  }
+
+  #lose(what: string): void {
+    if (!this.#options.despiteDamage) throw new Error(`cannot read ${what}`);
+    this.#lost.push(what);
+  }
+}

@@ -1,0 +1,248 @@
+/**
+ * Creates a data directory from a snapshot file, for one of the first members of a new cluster.
+ *
+ * The log starts with one entry of term 1 per founder, followed by a snapshot. The values are those of the file as of
+ * that snapshot, except that the membership is replaced by the new one. Each founder creates its own directory from the
+ * same file, and all results agree. Source: etcd `snapshot.Restore`.
+ */
+import { rmSync, statSync } from 'node:fs';
+import { isAbsolute, join, relative, resolve, sep } from 'node:path';
+import { type Bytes, concatBytes, noBytes, uint64Bytes, utf8 } from '../../base/bytes.js';
+import { quote } from '../../base/go-text.js';
+import { type ClusterId, idToHex } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { clusterIdOf } from '../../cluster/ids.js';
+import { encodeContext, encodeMember, type Member } from '../../cluster/member.js';
+import { snapshotImage } from '../../cluster/snapshot-image.js';
+import { MembershipBook } from '../../cluster/store.js';
+import { encodeConfState } from '../../member/conf-state-record.js';
+import { appliedKey, authEnabledKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
+import { scheduleCompaction } from '../../mvcc/compaction.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { encodeConfChange } from '../../raft/conf-change-codec.js';
+import { emptyConfState } from '../../raft/memory-storage.js';
+import { Records } from '../../v2/records.js';
+import { confChangeType, type Entry, type Snapshot } from '../../wire/raftpb/types.js';
+import { makeDataDirectory } from '../../wire/wal/data-directory.js';
+import { temporaryNames } from '../../wire/wal/directory.js';
+import { segmentName } from '../../wire/wal/format.js';
+import { createWal } from '../../wire/wal/open.js';
+import { metadataBytes, type WalMetadata } from '../../wire/wal/records.js';
+import { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import { WalWriter } from '../../wire/wal/writer.js';
+import { checksum } from '../checksum.js';
+import { recordFormat } from '../data-format.js';
+import { NodeDisk } from '../disk.js';
+import { makeFolders } from '../make-folders.js';
+import { identityOf } from '../member-log.js';
+import { isVacant, makeDirectory, removeEmpty } from '../new-directory.js';
+import { handOver } from '../owner.js';
+import { importDatabase } from '../restore-values.js';
+import { digestFault, digestOf } from '../snapshot-digest.js';
+import { committed, openStoredValues } from '../values/stored-values.js';
+import { openStoppedLog } from './stopped-log.js';
+import { onFatal } from './tool-failure.js';
+
+export interface RestoreOptions {
+  readonly file: string;
+  readonly dataDir: string;
+  readonly walDir: string;
+  readonly own: Member;
+  readonly founders: readonly Member[];
+  readonly skipHashCheck: boolean;
+  /** Lets everybody in again. Users and roles are kept. */
+  readonly withoutAuth: boolean;
+  /**
+   * How far to raise the revision above the newest one in the file. Everything before the new revision is then
+   * compacted. 0 for no change.
+   */
+  readonly bumpRevision: number;
+  readonly log: Logger;
+}
+
+const term = 1;
+const firstSegment = segmentName(0, 0);
+
+/**
+ * Returns the reason if there is something in the way, or undefined if the directory was created. Rejects if the disk
+ * fails or the file is damaged.
+ */
+export async function restoreDirectory(options: RestoreOptions): Promise<string | undefined> {
+  const { file, dataDir, walDir, log } = options;
+  // The way from the data directory to the log. A log in `member` is made with it; any other is made in its place.
+  const way = relative(dataDir, walDir);
+  const [top] = isAbsolute(way) ? [] : way.split(sep);
+  const isInside = top === 'member';
+  if (!isReadableAndVacant(dataDir, isInside ? undefined : top || firstSegment))
+    return `data-dir ${quote(dataDir)} not empty or could not be read`;
+  if (!isReadableAndVacant(walDir) && !isLeftover(options)) return `wal-dir ${quote(walDir)} exists`;
+  const fields = { path: file, 'wal-dir': walDir, 'data-dir': dataDir, 'snap-dir': `${dataDir}/member/snap` };
+  log.info('restoring snapshot', fields);
+  await makeDirectory(dataDir, (path) => {
+    const identity = identityFor(options);
+    if (isInside) return make({ ...options, dataDir: path, walDir: join(path, way) }, identity);
+    return inLogFolder(walDir, () => make({ ...options, dataDir: path }, identity));
+  });
+  log.info('restored snapshot', fields);
+  return undefined;
+}
+
+/** Runs `write`, which makes a log in `walDir`. If it fails, only what was made here is removed. */
+async function inLogFolder(walDir: string, write: () => Promise<void>): Promise<void> {
+  const made = makeFolders(walDir);
+  try {
+    await write();
+    if (made === undefined) handOver(join(walDir, firstSegment));
+    else handOver(walDir, made);
+  } catch (cause) {
+    for (const name of [firstSegment, ...temporaryNames]) rmSync(join(walDir, name), { force: true });
+    if (made !== undefined) removeEmpty(resolve(walDir), resolve(made));
+    throw cause;
+  }
+}
+
+function isReadableAndVacant(path: string, allowed?: string): boolean {
+  try {
+    return isVacant(path, allowed);
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Whether the log is that of an earlier attempt, which was interrupted. A member that had used it would have added
+ * entries, or at least voted in a later term.
+ */
+function isLeftover(options: RestoreOptions): boolean {
+  if (!statSync(options.walDir).isDirectory()) return false;
+  const log = openStoppedLog(options.walDir, undefined);
+  if (typeof log === 'string' || log.tail.lastIndex > options.founders.length || log.hardState.term > term)
+    return false;
+  const [found, wanted] = [identityOf(log), identityFor(options)];
+  return found.memberId === wanted.memberId && found.clusterId === wanted.clusterId;
+}
+
+/** The id of the cluster that a restore with these options creates. This reads the whole file. */
+export const restoredClusterId = (options: RestoreOptions): ClusterId => identityFor(options).clusterId;
+
+function identityFor(options: RestoreOptions): WalMetadata {
+  const founders = options.founders.map(({ id }) => id);
+  return { memberId: options.own.id, clusterId: clusterIdOf(founders, originOf(options)) };
+}
+
+/**
+ * Describes everything that decides which data the members begin with. It becomes part of the cluster's id. So members
+ * refuse to work together if some of them have other data: those of the old cluster that kept running, or those that were
+ * restored from another file. etcd's own tool does not notice that, and such members answer differently for good.
+ */
+function originOf(options: RestoreOptions): Bytes {
+  const digest = digestOf(options.file);
+  const fault = options.skipHashCheck ? undefined : digestFault(digest);
+  if (fault !== undefined) throw new Error(fault);
+  return concatBytes([digest.computed, utf8(`${options.bumpRevision} ${options.withoutAuth}`)]);
+}
+
+async function make(options: RestoreOptions, identity: WalMetadata): Promise<void> {
+  const { dataDir, walDir, founders, log } = options;
+  const disk = new NodeDisk();
+  const folders = makeDataDirectory(disk, dataDir);
+  recordFormat(dataDir);
+  const values = openStoredValues(folders.values, { onFatal });
+  const voters = founders.map(({ id }) => id);
+  const confState = { ...emptyConfState, voters };
+  try {
+    await importDatabase(options.file, values);
+    removeMembers(values, log);
+    if (options.withoutAuth) {
+      values.setRecord(buckets.auth, authEnabledKey, Uint8Array.of(0));
+      log.info('disabled authentication');
+    }
+    if (options.bumpRevision > 0) bump(values, options.bumpRevision, log);
+    addMembers(values, founders, { clusterId: identity.clusterId, log });
+    new Records(values).settle(readRecordedNumber(values, appliedKey));
+    values.setRecord(buckets.meta, appliedKey, uint64Bytes(founders.length));
+    values.setRecord(buckets.meta, termKey, uint64Bytes(term));
+    values.setRecord(buckets.meta, confStateKey, encodeConfState(confState));
+    await committed(values);
+  } finally {
+    // Also after a failure, because Windows cannot delete open files.
+    await values.close();
+  }
+
+  const book = new MembershipBook(1);
+  for (const founder of founders) book.load(buckets.members, idToHex(founder.id), encodeMember(founder));
+  const snapshot = { data: snapshotImage(book), metadata: { index: founders.length, term, confState } };
+  const snaps = new SnapDirectory(disk, folders.snap, checksum, log);
+  await new Promise<void>((resolve, reject) =>
+    snaps.save(snapshot, (failure) => (failure === undefined ? resolve() : reject(failure))),
+  );
+  await writeLog(disk, walDir, metadataBytes(identity), founders, snapshot);
+}
+
+function removeMembers(values: ValueStore, log: Logger): void {
+  log.info('Trimming membership information from the backend...');
+  for (const bucket of [buckets.members, buckets.membersRemoved]) {
+    const keys: Bytes[] = [];
+    values.scanRecords(bucket, (key) => keys.push(key.slice()));
+    for (const key of keys) values.deleteRecord(bucket, key);
+  }
+}
+
+function addMembers(
+  values: ValueStore,
+  founders: readonly Member[],
+  { clusterId, log }: { readonly clusterId: ClusterId; readonly log: Logger },
+): void {
+  for (const founder of founders) {
+    values.setRecord(buckets.members, utf8(idToHex(founder.id)), encodeMember(founder));
+    log.info('added member', {
+      'cluster-id': idToHex(clusterId),
+      'added-peer-id': idToHex(founder.id),
+      'added-peer-peer-urls': founder.peerUrls,
+      'added-peer-is-learner': false,
+    });
+  }
+}
+
+/** Raises the revision, so that clients of the old cluster never see one of its revisions with a new meaning. */
+function bump(values: ValueStore, amount: number, log: Logger): void {
+  let latest = 0;
+  values.scan(0, 0, Number.POSITIVE_INFINITY, (main) => {
+    latest = main;
+    return true;
+  });
+  const revision = latest + amount;
+  log.info('bumping latest revision', {
+    'latest-revision': latest,
+    'bump-amount': amount,
+    'new-latest-revision': revision,
+  });
+  values.append(revision, 0, false, noBytes);
+  log.info('marking revision compacted', { revision });
+  scheduleCompaction(values, revision);
+}
+
+/** Writes the founders as committed entries, followed by the snapshot. */
+function writeLog(
+  disk: NodeDisk,
+  directory: string,
+  metadata: Bytes,
+  founders: readonly Member[],
+  snapshot: Snapshot,
+): Promise<void> {
+  const wal = createWal({ disk, directory, checksum }, metadata);
+  const entries = founders.map((member, i): Entry => {
+    const context = encodeContext({ member, isPromote: false });
+    const change = { id: 0n, type: confChangeType.addNode, nodeId: member.id, context };
+    return { term, index: i + 1, ...encodeConfChange(change) };
+  });
+  const [first] = founders;
+  return new Promise((resolve, reject) => {
+    const writer = new WalWriter(wal.tail, { disk, checksum, persisted: () => {}, failed: reject });
+    const vote = (first as Member).id;
+    const hardState = { term, vote, commit: founders.length };
+    writer.append({ entries, hardState, snapshot: undefined, mustSync: true });
+    writer.append({ entries: [], hardState: undefined, snapshot, mustSync: true });
+    writer.close(resolve);
+  });
+}

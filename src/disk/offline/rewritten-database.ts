@@ -1,0 +1,98 @@
+/**
+ * Writes a Go etcd's database again: without its free pages, and with other records in `meta` if wanted. The old file is
+ * replaced once the new one is complete and durable.
+ */
+import { type Bytes, compareBytes, text, utf8 } from '../../base/bytes.js';
+import { buckets } from '../../mvcc/buckets.js';
+import { BoltFile } from '../../wire/bolt/bolt-file.js';
+import { BoltPlan, BoltWriter } from '../../wire/bolt/bolt-writer.js';
+import { DatabaseFile } from '../database-file.js';
+import { UnfinishedFile } from '../unfinished-file.js';
+import type { Progress } from './verify/findings.js';
+
+export interface MetaChange {
+  /** Default: `meta`. */
+  readonly bucket?: string;
+  readonly key: Bytes;
+  /** Undefined to remove the record. */
+  readonly value: Bytes | undefined;
+}
+
+interface Sink {
+  begin(bucket: Bytes): void;
+  entry(key: Bytes, value: Bytes): void;
+}
+
+export function rewriteDatabase(path: string, progress: Progress, change?: MetaChange): void {
+  const result = new UnfinishedFile(path, '.tmp');
+  try {
+    copy(path, result, progress, change);
+    // The original is closed by now, because Windows cannot replace an open file.
+    result.finish();
+  } finally {
+    result.drop();
+  }
+}
+
+function copy(path: string, result: UnfinishedFile, progress: Progress, change: MetaChange | undefined): void {
+  const source = new DatabaseFile(path);
+  try {
+    const file = new BoltFile(source);
+    const plan = new BoltPlan(file.meta.pageBytes);
+    walk(file, change, {
+      begin: (bucket) => plan.begin(bucket),
+      entry: (key, value) => plan.count(key.length, value.length),
+    });
+    const layout = plan.end();
+    const writer = new BoltWriter(layout);
+    const flush = () => {
+      for (let piece = writer.take(); piece !== undefined; piece = writer.take()) {
+        result.write(piece);
+        progress(result.sizeBytes, layout.sizeBytes);
+      }
+    };
+    walk(file, change, {
+      begin: (bucket) => writer.begin(bucket),
+      entry(key, value) {
+        writer.add(key, value);
+        if (writer.readyBytes > 0) flush();
+      },
+    });
+    writer.end();
+    flush();
+  } finally {
+    source.close();
+  }
+}
+
+function walk(file: BoltFile, change: MetaChange | undefined, sink: Sink): void {
+  const content = file.buckets();
+  while (content.next()) {
+    const name = content.key().slice();
+    sink.begin(name);
+    // The change takes its place among the other keys.
+    let left = text(name) === (change?.bucket ?? buckets.meta) ? change : undefined;
+    const place = (before?: Bytes) => {
+      if (left === undefined || (before !== undefined && compareBytes(before, left.key) < 0)) return false;
+      const { key, value } = left;
+      left = undefined;
+      if (value !== undefined) sink.entry(key, value);
+      return before !== undefined && compareBytes(before, key) === 0;
+    };
+    const cursor = content.open();
+    while (cursor.next()) if (!place(cursor.key())) sink.entry(cursor.key(), cursor.value());
+    place();
+  }
+}
+
+/** Reads a record, by default one of `meta`. */
+export function metaRecord(path: string, key: Bytes, bucket: string = buckets.meta): Bytes | undefined {
+  const source = new DatabaseFile(path);
+  try {
+    const cursor = new BoltFile(source).bucket(utf8(bucket));
+    while (cursor?.next()) if (compareBytes(cursor.key(), key) === 0) return cursor.value().slice();
+    return undefined;
+  } finally {
+    source.close();
+  }
+}

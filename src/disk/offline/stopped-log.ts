@@ -1,0 +1,31 @@
+/** Opens the log of a stopped member as a start would, but changes nothing. */
+import { silentLogger } from '../../base/logger.js';
+import type { Snapshot } from '../../wire/raftpb/types.js';
+import { type OpenWal, openWalAt } from '../../wire/wal/open.js';
+import type { StartPosition } from '../../wire/wal/replay.js';
+import { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import { checksum } from '../checksum.js';
+import { UnchangedDisk } from './unchanged-disk.js';
+
+const disk = new UnchangedDisk();
+
+/** The position of the newest snapshot that has a file. */
+export function newestSnapshot(snapFolder: string): StartPosition | undefined {
+  return new SnapDirectory(disk, snapFolder, checksum, silentLogger).newest()?.metadata;
+}
+
+/** The snapshot at `index`, unless its file is lost. */
+export function snapshotAt(snapFolder: string, index: number): Snapshot | undefined {
+  return new SnapDirectory(disk, snapFolder, checksum, silentLogger).at(index);
+}
+
+/** Returns the reason if the log cannot be read. For `untilDamage`, see `OpenOptions`. */
+export function openStoppedLog(
+  directory: string,
+  newest: StartPosition | undefined,
+  untilDamage = false,
+): OpenWal | string {
+  const opening = openWalAt({ disk, directory, checksum, untilDamage }, newest);
+  // The rest is advice for somebody who has just tried to start the member.
+  return opening.ok ? opening.wal : opening.refusal.text.replace(/; .*/s, '');
+}

@@ -1,0 +1,124 @@
+/**
+ * Changes the version of the data of a stopped member, so that an older or a newer server accepts it. All supported
+ * versions store their data in the same form, so only the record of the version changes.
+ *
+ *     3.5    no record
+ *     3.6    `3.6.0`
+ *
+ * A server refuses a cluster of a newer version than its own, whatever this record says. So that is refused here too.
+ */
+import { type Bytes, text, utf8 } from '../../base/bytes.js';
+import type { Logger } from '../../base/logger.js';
+import { compareVersions, parseVersion, type Version, versionText } from '../../cluster/version.js';
+import { buckets, clusterVersionKey, storageVersionKey, termKey } from '../../mvcc/buckets.js';
+import { databaseIn, isGoDataDir } from '../go-data-dir.js';
+import { committed } from '../values/stored-values.js';
+import { metaRecord, rewriteDatabase } from './rewritten-database.js';
+import { openStopped } from './scratch-values.js';
+
+const newest: Version = { major: 3, minor: 7, patch: 0 };
+const firstRecorded: Version = { major: 3, minor: 6, patch: 0 };
+export const oldestStorage: Version = { major: 3, minor: 5, patch: 0 };
+
+export interface Migration {
+  readonly dataDir: string;
+  readonly target: Version;
+  /** Records the target even if there is no way to it. */
+  readonly force: boolean;
+  readonly log: Logger;
+}
+
+/** Returns why the version was not changed, or undefined. */
+export async function migrateStorage(migration: Migration): Promise<string | undefined> {
+  const { dataDir, target, force, log } = migration;
+  const found = await recorded(dataDir);
+  if (found === undefined) {
+    log.error('failed to detect storage version. Please make sure you are using data dir from etcd v3.5 and older');
+    return 'missing term information';
+  }
+  if (compareVersions(found, target) === 0) {
+    log.info('storage version up-to-date', { 'storage-version': `${target.major}.${target.minor}` });
+    return undefined;
+  }
+  const refusal = refusalOf(found, target, log) ?? clusterRefusal(await clusterVersionIn(dataDir), target);
+  if (refusal !== undefined && !force) return refusal;
+  if (refusal !== undefined) log.info('normal migrate failed, trying with force', { error: refusal });
+  await record(dataDir, target);
+  if (refusal === undefined) {
+    for (const step of stepsTo(found, target))
+      log.info('updated storage version', { 'new-storage-version': versionText(step) });
+  } else log.warn('forcefully set storage version', { 'storage-version': `${target.major}.${target.minor}` });
+  return undefined;
+}
+
+function refusalOf(found: Version, target: Version, log: Logger): string | undefined {
+  if (found.major !== target.major) {
+    const versions = { 'storage-version': versionText(found), 'target-storage-version': versionText(target) };
+    log.error('Changing major storage version is not supported', versions);
+    return 'cannot create migration plan: changing major storage version is not supported';
+  }
+  if (Math.max(found.minor, target.minor) <= newest.minor) return undefined;
+  // The first version on the way that is not known.
+  const unknown = found.minor > newest.minor ? found : { ...newest, minor: newest.minor + 1 };
+  return `cannot create migration plan: version "${versionText(unknown)}" is not supported`;
+}
+
+function clusterRefusal(cluster: Version | undefined, target: Version): string | undefined {
+  if (cluster === undefined || compareVersions(cluster, target) <= 0) return undefined;
+  const [from, to] = [`${cluster.major}.${cluster.minor}`, `${target.major}.${target.minor}`];
+  const first = `${cluster.major}.${cluster.minor - 1}`;
+  return `the cluster has version ${from}, so etcd ${to} would crash on this data: run "quoratectl downgrade enable ${first}" while it runs`;
+}
+
+async function clusterVersionIn(dataDir: string): Promise<Version | undefined> {
+  const key = utf8(clusterVersionKey);
+  const read = (record: Bytes | undefined) => record && parseVersion(text(record));
+  if (isGoDataDir(dataDir)) return read(metaRecord(databaseIn(dataDir), key, buckets.cluster));
+  const values = openStopped(dataDir);
+  try {
+    return read(values.getRecord(buckets.cluster, key));
+  } finally {
+    await values.close();
+  }
+}
+
+function stepsTo(found: Version, target: Version): Version[] {
+  const step = found.minor < target.minor ? 1 : -1;
+  return Array.from({ length: Math.abs(target.minor - found.minor) }, (_, i) => ({
+    ...found,
+    minor: found.minor + (i + 1) * step,
+    patch: 0,
+  }));
+}
+
+/** Undefined if the data are older than 3.5, or too young to tell. */
+async function recorded(dataDir: string): Promise<Version | undefined> {
+  if (isGoDataDir(dataDir)) {
+    const path = databaseIn(dataDir);
+    return versionIn(metaRecord(path, storageVersionKey), metaRecord(path, termKey));
+  }
+  const values = openStopped(dataDir);
+  try {
+    return versionIn(values.getRecord(buckets.meta, storageVersionKey), values.getRecord(buckets.meta, termKey));
+  } finally {
+    await values.close();
+  }
+}
+
+function versionIn(version: Bytes | undefined, term: Bytes | undefined): Version | undefined {
+  if (version !== undefined) return parseVersion(text(version));
+  return term?.some((byte) => byte !== 0) ? oldestStorage : undefined;
+}
+
+async function record(dataDir: string, target: Version): Promise<void> {
+  const value = compareVersions(target, firstRecorded) < 0 ? undefined : utf8(versionText(target));
+  if (isGoDataDir(dataDir)) {
+    rewriteDatabase(databaseIn(dataDir), () => {}, { key: storageVersionKey, value });
+    return;
+  }
+  const values = openStopped(dataDir);
+  if (value === undefined) values.deleteRecord(buckets.meta, storageVersionKey);
+  else values.setRecord(buckets.meta, storageVersionKey, value);
+  await committed(values);
+  await values.close();
+}

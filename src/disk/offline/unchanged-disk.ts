@@ -1,0 +1,41 @@
+/**
+ * A disk that is read but never written, for tools that look at a stopped member's files. A log can be opened on it as
+ * at a start: a torn end is reported as cut off, but stays in the file.
+ */
+import { statSync } from 'node:fs';
+import type { DiskFile, Done } from '../../wire/wal/disk.js';
+import { NodeDisk } from '../disk.js';
+
+export class UnchangedDisk extends NodeDisk {
+  override open(path: string): DiskFile {
+    const sizeBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+    const soon = (done: Done) => this.soon(() => done(undefined));
+    return {
+      path,
+      sizeBytes,
+      write: (_bytes, _length, _offset, done) => soon(done),
+      truncate: (_sizeBytes, done) => soon(done),
+      writeNow() {},
+      truncateNow() {},
+      syncNow() {},
+      close() {},
+    };
+  }
+
+  override makeDirectoryNow(): void {}
+  override renameNow(): void {}
+  override removeNow(): void {}
+  override syncDirectoryNow(): void {}
+
+  override rename(_from: string, _to: string, done: Done): void {
+    this.soon(() => done(undefined));
+  }
+
+  override remove(_path: string, done: Done): void {
+    this.soon(() => done(undefined));
+  }
+
+  override syncDirectory(_path: string, done: Done): void {
+    this.soon(() => done(undefined));
+  }
+}

@@ -1,0 +1,189 @@
+/**
+ * Checks the log of a stopped member. Each segment is read by itself, so that damage in one does not hide that of the
+ * next. Then the log is opened as at a start, without changing it.
+ */
+import { join } from 'node:path';
+import { idToHex } from '../../../base/ids.js';
+import { decodeEntry, decodeHardState } from '../../../wire/raftpb/codec.js';
+import type { Snapshot } from '../../../wire/raftpb/types.js';
+import { listSegments, type Segment } from '../../../wire/wal/directory.js';
+import {
+  segmentBytes as defaultSegmentBytes,
+  frameHeaderBytes,
+  recordType,
+  segmentName,
+} from '../../../wire/wal/format.js';
+import type { OpenWal } from '../../../wire/wal/open.js';
+import { decodeMetadata, decodePosition } from '../../../wire/wal/records.js';
+import { lastWritten, SegmentReader } from '../../../wire/wal/segment-reader.js';
+import { checksum } from '../../checksum.js';
+import { openStoppedLog } from '../stopped-log.js';
+import { UnchangedDisk } from '../unchanged-disk.js';
+import type { Findings } from './findings.js';
+
+const disk = new UnchangedDisk();
+
+export interface LogPlace {
+  readonly directory: string;
+  /** The newest snapshot that has a file. */
+  readonly newest: Snapshot | undefined;
+  /** The least length of a log file. */
+  readonly segmentBytes: number | undefined;
+}
+
+/** Returns the log as a start would read it, or undefined if it cannot start from it. */
+export function verifyLog(
+  { directory, newest, segmentBytes = defaultSegmentBytes }: LogPlace,
+  findings: Findings,
+): OpenWal | undefined {
+  const { segments } = listSegments(disk.list(directory) ?? []);
+  if (segments.length === 0) {
+    findings.damage('log', directory, 'there is no log (if the member had a --wal-dir, name it here too)');
+    return undefined;
+  }
+  const before = findings.all.length;
+  verifySegments({ directory, segmentBytes }, segments, findings);
+  const log = openStoppedLog(directory, newest?.metadata);
+  if (typeof log !== 'string') return log;
+  // What was found in a single segment says more than why the whole cannot be opened.
+  if (findings.all.slice(before).every(({ severity }) => severity === 'harmless'))
+    findings.damage('log', directory, log);
+  return undefined;
+}
+
+function verifySegments(
+  { directory, segmentBytes }: { readonly directory: string; readonly segmentBytes: number },
+  segments: readonly Segment[],
+  findings: Findings,
+): void {
+  const reader = new SegmentReader(checksum);
+  /** The checksum at the end of the segment before, if that could be read to its end. */
+  let sum: number | undefined;
+  const sequence = new Sequence();
+  for (const [i, segment] of segments.entries()) {
+    const path = join(directory, segment.name);
+    const previous = segments[i - 1];
+    if (previous !== undefined && previous.sequence + 1 !== segment.sequence) {
+      sum = undefined;
+      const missing = segmentName(previous.sequence + 1, 0).slice(0, 16);
+      findings.damage('log', path, `the log file before it is missing: ${missing}-*.wal`);
+    }
+    const file = disk.read(path, reader.bytes);
+    reader.sum = 0;
+    reader.open(file.bytes, file.length, i === segments.length - 1);
+    const ends = new SegmentCheck({ reader, sequence, segmentBytes }, path, findings).run(sum);
+    sum = ends ? reader.sum : undefined;
+    if (!ends) sequence.last = undefined;
+    findings.read(file.length);
+  }
+}
+
+/** Whether entries follow each other. A record's checksum does not cover its type, so one may pass for another. */
+export class Sequence {
+  /** Undefined before the first entry, and after a part of the log that could not be read. */
+  last: number | undefined;
+  #commit = 0;
+  #snapshot = 0;
+
+  fault({ type, bytes, dataStart, dataEnd }: SegmentReader): string | undefined {
+    if (type === recordType.entry) {
+      const entry = decodeEntry(bytes, dataStart, dataEnd);
+      if (typeof entry === 'number') return 'an entry is not well formed';
+      const { last } = this;
+      this.last = entry.index;
+      const follows = last === undefined || entry.index <= last + 1 || entry.index === this.#snapshot + 1;
+      return follows ? undefined : `entry ${entry.index} follows entry ${last}`;
+    }
+    if (type === recordType.state) {
+      const state = decodeHardState(bytes, dataStart, dataEnd);
+      if (typeof state === 'number') return 'a hard state is not well formed';
+      this.#commit = state.commit;
+    }
+    if (type === recordType.snapshot) {
+      const position = decodePosition(bytes, dataStart, dataEnd);
+      if (position === undefined) return 'the position of a snapshot is not well formed';
+      this.#snapshot = position.index;
+    }
+    return undefined;
+  }
+
+  /** Called after the last record. */
+  endFault(): string | undefined {
+    if (this.last === undefined || this.#commit <= Math.max(this.last, this.#snapshot)) return undefined;
+    return `entries up to ${this.#commit} were committed, but the last one is ${this.last}`;
+  }
+}
+
+/** What is wrong with the record that was just read, although it has the right checksum. */
+export function recordFault(reader: SegmentReader, sequence: Sequence): string | undefined {
+  const { bytes, type, dataStart, dataEnd, offset } = reader;
+  if (type === recordType.metadata && decodeMetadata(bytes.slice(dataStart, dataEnd)) === undefined) {
+    return 'it does not say whose log it is';
+  }
+  if (type === 0 || type > recordType.snapshot) return `a record of unknown type ${type}`;
+  // The checksum does not cover the padding either.
+  if (lastWritten(bytes, dataEnd, offset) !== dataEnd) return 'the padding of a record is not zero';
+  return sequence.fault(reader);
+}
+
+interface SegmentParts {
+  readonly reader: SegmentReader;
+  readonly sequence: Sequence;
+  readonly segmentBytes: number;
+}
+
+class SegmentCheck {
+  readonly #reader: SegmentReader;
+  readonly #sequence: Sequence;
+  readonly #segmentBytes: number;
+  readonly #path: string;
+  readonly #findings: Findings;
+
+  constructor(parts: SegmentParts, path: string, findings: Findings) {
+    this.#reader = parts.reader;
+    this.#sequence = parts.sequence;
+    this.#segmentBytes = parts.segmentBytes;
+    this.#path = path;
+    this.#findings = findings;
+  }
+
+  /** `sumBefore` is the checksum with which the segment must begin. Returns false if it is damaged. */
+  run(sumBefore: number | undefined): boolean {
+    const reader = this.#reader;
+    for (let at = 0, isFirst = true; reader.next(); at = reader.offset, isFirst = false) {
+      if (isFirst && reader.type === recordType.crc && sumBefore !== undefined && reader.sum !== sumBefore) {
+        return this.#damaged(at, 'it does not continue the log file before it, whose end is missing');
+      }
+      const fault = recordFault(reader, this.#sequence);
+      if (fault !== undefined) return this.#damaged(at, fault);
+    }
+    const { end } = reader;
+    if (end === undefined) return true;
+    if (end.kind === 'damaged') return this.#damaged(end.offset, end.what);
+    if (end.kind === 'torn') {
+      const what = `bytes ${end.offset} to ${end.writtenTo}: a write that never ended, and was never acknowledged`;
+      this.#findings.harmless('log', this.#path, what);
+    }
+    const fault = reader.last ? this.#sequence.endFault() : undefined;
+    if (fault !== undefined) return this.#damaged(reader.offset, fault);
+    // Log files are made at their full length.
+    if (reader.last && reader.length + frameHeaderBytes < this.#segmentBytes) {
+      return this.#damaged(
+        reader.length,
+        `the end of the file is missing: it had ${this.#segmentBytes} bytes at least`,
+      );
+    }
+    return true;
+  }
+
+  #damaged(offset: number, what: string): false {
+    this.#findings.damage('log', this.#path, `at byte ${offset}: ${what}`);
+    return false;
+  }
+}
+
+/** `8e9e05c52164694d of cluster cdf818194e3a8c32` */
+export function ownerOf({ tail }: OpenWal): string {
+  const identity = decodeMetadata(tail.metadata);
+  return identity === undefined ? 'unknown' : `${idToHex(identity.memberId)} of cluster ${idToHex(identity.clusterId)}`;
+}

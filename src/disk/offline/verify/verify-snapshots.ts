@@ -1,0 +1,73 @@
+/** Checks the `.snap` files of a stopped member, and the databases that it has received and not yet taken in. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { faultText } from '../../../base/fault.js';
+import { DatabaseJudge } from '../../../member/snapshot/database-checker.js';
+import { DatabaseImport } from '../../../member/snapshot/database-import.js';
+import { BoltFile } from '../../../wire/bolt/bolt-file.js';
+import type { Snapshot } from '../../../wire/raftpb/types.js';
+import { decodeSnapFile, parseSnapDbName, snapName } from '../../../wire/wal/snap-file.js';
+import { checksum } from '../../checksum.js';
+import { DatabaseFile } from '../../database-file.js';
+import { UnchangedDisk } from '../unchanged-disk.js';
+import type { Findings, Part } from './findings.js';
+
+const disk = new UnchangedDisk();
+const sliceBytes = 4 << 20;
+
+/** Returns the newest snapshot that can be read. */
+export function verifySnapshots(folder: string, findings: Findings): Snapshot | undefined {
+  let newest: Snapshot | undefined;
+  for (const name of [...(disk.list(folder) ?? [])].sort()) {
+    const path = join(folder, name);
+    const index = parseSnapDbName(name);
+    if (index !== undefined) verifyDatabase(path, index, 'snapshots', findings);
+    if (!name.endsWith('.snap')) continue;
+    const { bytes, length } = disk.read(path);
+    findings.read(length);
+    const read = decodeSnapFile(bytes, length, checksum);
+    const fault = read.ok ? nameFault(read.snapshot, name) : read.text;
+    // The log says the same, so a start does without the file.
+    if (fault !== undefined)
+      findings.harmless('snapshots', path, `${fault}; the next start renames it to ${name}.broken`);
+    else if (read.ok) newest = read.snapshot;
+  }
+  return newest;
+}
+
+function nameFault({ metadata }: Snapshot, name: string): string | undefined {
+  const right = snapName(metadata.term, metadata.index);
+  return name === right ? undefined : `it is the snapshot ${right}`;
+}
+
+/** The log records a snapshot once its file is there. Old files are removed, but a newer one is then left. */
+export function verifyRecorded(
+  folder: string,
+  recorded: number,
+  newest: Snapshot | undefined,
+  findings: Findings,
+): void {
+  if (recorded === 0 || (newest?.metadata.index ?? 0) >= recorded) return;
+  findings.harmless(
+    'snapshots',
+    folder,
+    `the file of the snapshot at entry ${recorded} is missing; the log has what a start needs of it`,
+  );
+}
+
+/** Reads a whole database in etcd's format. `index` is the highest applied index that it may have. */
+export function verifyDatabase(path: string, index: number, part: Part, findings: Findings): void {
+  if (!existsSync(path)) return findings.damage(part, path, 'the file is missing');
+  const source = new DatabaseFile(path);
+  try {
+    const judge = new DatabaseJudge(index);
+    const reading = new DatabaseImport(new BoltFile(source), judge);
+    while (!reading.step(sliceBytes) && judge.fault === undefined) findings.read(0);
+    if (judge.fault !== undefined) findings.damage(part, path, judge.fault);
+  } catch (cause) {
+    findings.damage(part, path, faultText(cause));
+  } finally {
+    findings.read(source.sizeBytes);
+    source.close();
+  }
+}

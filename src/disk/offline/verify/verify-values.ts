@@ -1,0 +1,164 @@
+/** Checks the value store of a stopped member: its catalog, then every block of every value file. */
+import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { type Bytes, equalBytes, uint64Of } from '../../../base/bytes.js';
+import { faultText } from '../../../base/fault.js';
+import { DatabaseJudge } from '../../../member/snapshot/database-checker.js';
+import { appliedKey, buckets, savedIndexKey } from '../../../mvcc/buckets.js';
+import { checksum } from '../../checksum.js';
+import { DamagedFile } from '../../damage.js';
+import { catalogIn } from '../../values/catalog.js';
+import { type ListedBlock, listedBlocks } from '../../values/listed-blocks.js';
+import { type ListedFile, StoppedCatalog } from '../../values/stopped-catalog.js';
+import { valueFileName } from '../../values/value-file.js';
+import type { Findings } from './findings.js';
+
+export interface ValuesFacts {
+  readonly applied: number;
+  readonly revisions: number;
+  /** The newest revision. */
+  readonly revision: number;
+}
+
+/** Reads at least this much at once. */
+const readBytes = 1 << 20;
+const anyIndex = Number.MAX_SAFE_INTEGER;
+
+/** Returns undefined if the catalog cannot be read. Nothing else can be understood without it. */
+export function verifyValues(folder: string, findings: Findings): ValuesFacts | undefined {
+  const path = catalogIn(folder);
+  if (!existsSync(path)) {
+    findings.damage('values', path, 'the file is missing');
+    return undefined;
+  }
+  try {
+    const catalog = new StoppedCatalog(path);
+    findings.read(catalog.sizeBytes);
+    try {
+      return verifyStore(folder, catalog, findings);
+    } finally {
+      catalog.close();
+    }
+  } catch (cause) {
+    findings.damage('values', path, cause instanceof DamagedFile ? cause.what : faultText(cause));
+    return undefined;
+  }
+}
+
+function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings): ValuesFacts {
+  const path = catalogIn(folder);
+  const judge = new DatabaseJudge(anyIndex);
+  let applied = 0;
+  let savedSum: Bytes | undefined;
+  const files = catalog.prove((bucket, key, value) => {
+    if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
+    if (bucket !== buckets.local) judge.setRecord(bucket, key, value);
+    else if (equalBytes(key, savedIndexKey)) savedSum = value;
+  });
+  if (judge.fault !== undefined) findings.damage('values', path, judge.fault);
+  const stale = judge.membershipFault;
+  if (stale !== undefined) findings.harmless('values', path, `${stale}; the next start repairs that`);
+  let revisions = 0;
+  let revision = 1;
+  for (const file of files) {
+    const check = new ValueFileCheck(folder, file, findings);
+    check.run();
+    revisions += check.rows - file.dropped.length;
+    revision = Math.max(revision, check.lastMain);
+  }
+  if (savedSum !== undefined) verifySavedIndex(join(folder, '..', 'index'), savedSum, findings);
+  return { applied, revisions, revision };
+}
+
+class ValueFileCheck {
+  readonly #file: ListedFile;
+  readonly #path: string;
+  readonly #findings: Findings;
+  readonly #judge = new DatabaseJudge(anyIndex);
+  rows = 0;
+  lastMain = 0;
+  #lastSub = -1;
+  /** Damaged blocks that follow each other. They are reported together. */
+  #damaged: { readonly from: number; readonly to: number } | undefined;
+
+  constructor(folder: string, file: ListedFile, findings: Findings) {
+    this.#file = file;
+    this.#path = join(folder, valueFileName(file.number));
+    this.#findings = findings;
+  }
+
+  run(): void {
+    const { index, length, rows, dropLists, dropListsFound, dropped } = this.#file;
+    if (!existsSync(this.#path)) return this.#fault(`the file is missing, with ${length} bytes of values`);
+    if (index.count === 0 && length > 0) this.#fault('the catalog does not know its blocks');
+    for (const block of listedBlocks(this.#path, this.#file)) this.#check(block);
+    this.#reportDamaged();
+    if (dropLists !== dropListsFound)
+      this.#fault(`the catalog has ${dropListsFound} of ${dropLists} lists of its dropped revisions`);
+    if (dropped.some((row) => row >= rows)) this.#fault('the catalog lists dropped revisions that it never had');
+  }
+
+  #check({ offset, end, rowsBefore, block }: ListedBlock): void {
+    this.#findings.read(end - offset);
+    if (block === undefined) {
+      if (this.#damaged?.to !== offset) this.#reportDamaged();
+      this.#damaged = { from: this.#damaged?.from ?? offset, to: end };
+      return;
+    }
+    let fault: string | undefined;
+    for (; block.hasRow; block.next()) {
+      const { main, sub } = block;
+      if (main < this.lastMain || (main === this.lastMain && sub <= this.#lastSub))
+        fault ??= `revision ${main} follows revision ${this.lastMain}`;
+      this.#judge.append(main, sub, block.isTombstone, block.value());
+      this.lastMain = main;
+      this.#lastSub = sub;
+    }
+    fault ??= this.#judge.fault;
+    this.#judge.fault = undefined;
+    if (fault !== undefined) this.#fault(`at byte ${offset}: ${fault}`);
+    this.rows = rowsBefore + block.position;
+  }
+
+  #reportDamaged(): void {
+    const damaged = this.#damaged;
+    this.#damaged = undefined;
+    if (damaged === undefined) return;
+    const { from, to } = damaged;
+    const { size } = statSync(this.#path);
+    this.#fault(size < to ? `bytes ${size} to ${this.#file.length} are missing` : `bytes ${from} to ${to} are damaged`);
+  }
+
+  #fault(what: string): void {
+    this.#findings.damage('values', this.#path, what);
+  }
+}
+
+/** The saved index ends with its checksum, which the catalog has too. It is only a copy. */
+function verifySavedIndex(path: string, sum: Bytes, findings: Findings): void {
+  const fault = savedIndexFault(path, sum);
+  if (fault !== undefined)
+    findings.harmless('values', path, `${fault}; the next start makes the index anew from the values`);
+}
+
+function savedIndexFault(path: string, sum: Bytes): string | undefined {
+  if (!existsSync(path)) return 'the saved index is missing';
+  const descriptor = openSync(path, 'r');
+  try {
+    const end = fstatSync(descriptor).size - sum.length;
+    const bytes = new Uint8Array(readBytes);
+    let found = 0;
+    for (let at = 0; at < end; ) {
+      const read = readSync(descriptor, bytes, 0, Math.min(bytes.length, end - at), at);
+      if (read === 0) break;
+      found = checksum(bytes, 0, read, found);
+      at += read;
+    }
+    const stored = new Uint8Array(sum.length);
+    readSync(descriptor, stored, 0, stored.length, Math.max(0, end));
+    const isWhole = new Uint32Array(stored.buffer)[0] === found;
+    return isWhole && stored.every((byte, i) => byte === sum[i]) ? undefined : 'the saved index is damaged';
+  } finally {
+    closeSync(descriptor);
+  }
+}

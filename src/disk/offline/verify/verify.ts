@@ -1,0 +1,89 @@
+/**
+ * Checks all files of a stopped member, of ours or of a Go etcd, and changes none. See `findings.ts` for what is damage.
+ */
+import { existsSync, readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { snapDbName } from '../../../wire/wal/snap-file.js';
+import { databaseIn, isGoDataDir } from '../../go-data-dir.js';
+import { logFolderOf, snapFolderOf } from '../../member-folders.js';
+import { folderInUse } from '../../values/replacement.js';
+import { type Finding, Findings, type Progress } from './findings.js';
+import { ownerOf, verifyLog } from './verify-log.js';
+import { verifyDatabase, verifyRecorded, verifySnapshots } from './verify-snapshots.js';
+import { type ValuesFacts, verifyValues } from './verify-values.js';
+
+export interface VerifyOptions {
+  readonly dataDir: string;
+  /** Empty: inside the data directory. */
+  readonly walDir: string;
+  readonly progress: Progress;
+  /** Tests use smaller segments. */
+  readonly segmentBytes?: number;
+}
+
+export interface Verdict {
+  readonly findings: readonly Finding[];
+  /** The member that the files belong to, unless the log cannot be read. */
+  readonly owner: string | undefined;
+  readonly firstEntry: number | undefined;
+  readonly lastEntry: number | undefined;
+  /** Undefined if the values cannot be read, or are those of a Go etcd. */
+  readonly values: ValuesFacts | undefined;
+  readonly isGo: boolean;
+}
+
+export function verify(options: VerifyOptions): Verdict {
+  const { dataDir, progress, segmentBytes } = options;
+  const findings = new Findings(progress);
+  const snap = snapFolderOf(dataDir);
+  const wal = logFolderOf(options);
+  const isGo = isGoDataDir(dataDir);
+  findings.totalBytes = sizeOf(snap) + sizeOf(wal);
+  const newest = verifySnapshots(snap, findings);
+  const log = verifyLog({ directory: wal, newest, segmentBytes }, findings);
+  const recorded = log?.snapshots.findLast(({ index }) => index <= log.hardState.commit);
+  if (recorded !== undefined) verifyRecorded(snap, recorded.index, newest, findings);
+  const last = log === undefined ? undefined : Math.max(log.entries.at(-1)?.index ?? 0, log.snapshot.index);
+  if (isGo) verifyDatabase(databaseIn(dataDir), last ?? Number.MAX_SAFE_INTEGER, 'database', findings);
+  const values = isGo ? undefined : verifyValues(folderInUse(join(snap, 'values')), findings);
+  if (log !== undefined && last !== undefined && values !== undefined) {
+    comparePositions({ first: log.snapshot.index, last, applied: values.applied }, { snap, wal }, findings);
+  }
+  const owner = log === undefined ? undefined : ownerOf(log);
+  return { findings: findings.all, owner, firstEntry: log?.entries[0]?.index, lastEntry: last, values, isGo };
+}
+
+interface Positions {
+  /** The log has the entries after `first`, up to `last`. */
+  readonly first: number;
+  readonly last: number;
+  /** The values have those up to this one. */
+  readonly applied: number;
+}
+
+/** Log and values must meet. */
+function comparePositions(
+  { first, last, applied }: Positions,
+  { snap, wal }: { readonly snap: string; readonly wal: string },
+  findings: Findings,
+): void {
+  if (applied > last)
+    findings.damage('log', wal, `its end is missing: it stops at entry ${last}, but the values have entry ${applied}`);
+  // A received database that was not taken in yet has the entries between.
+  if (applied < first && !existsSync(join(snap, snapDbName(first))))
+    findings.damage(
+      'values',
+      join(snap, 'values'),
+      `they stop at entry ${applied}, but the log begins after entry ${first}`,
+    );
+}
+
+/** The size of all files below a folder. */
+function sizeOf(folder: string): number {
+  if (!existsSync(folder)) return 0;
+  const entries = readdirSync(folder, { withFileTypes: true });
+  return entries.reduce((bytes, entry) => {
+    const path = join(folder, entry.name);
+    return bytes + (entry.isDirectory() ? sizeOf(path) : statSync(path).size);
+  }, 0);
+}

@@ -1,0 +1,101 @@
+/** Asks the other members until their answers tell what a member without data may do. It never gives up. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Logger } from '../../base/logger.js';
+import {
+  entryOf,
+  type FirstStart,
+  hasRun,
+  judgeFirstStart,
+  type PeerState,
+  sharesUrl,
+  type Verdict,
+} from '../../cluster/first-start.js';
+import type { Member } from '../../cluster/member.js';
+import type { AskOptions } from '../../net/ask.js';
+import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { currentStateOf, stateOf } from './peer-states.js';
+
+/** An absent member delays the others by one round. Its request goes on, so a slow answer counts in a later round. */
+const roundMs = 2000;
+/** Requests get longer as the wait goes on, to allow for a slow name server. */
+const timeoutMsMax = 30_000;
+const pauseMsFirst = 25;
+const pauseMsMax = 250;
+const firstReportMs = 5000;
+const reportMs = 30_000;
+
+export interface Asking {
+  readonly dialing: SecureDialing;
+  readonly log: Logger;
+}
+
+export async function awaitVerdict(start: FirstStart, asking: Asking): Promise<Exclude<Verdict, { kind: 'wait' }>> {
+  const survey = new Survey(start);
+  const beganMs = performance.now();
+  let reportAtMs = firstReportMs;
+  for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+    const timeoutMs = Math.round(Math.min(roundMs + 2 * (performance.now() - beganMs), timeoutMsMax));
+    const verdict = await survey.round({ timeoutMs, dialing: asking.dialing });
+    if (verdict.kind !== 'wait') return verdict;
+    if (performance.now() - beganMs >= reportAtMs) {
+      reportAtMs = performance.now() - beganMs + reportMs;
+      asking.log.warn('this member has no data, and waits for the others to say whether it has run before', {
+        'waiting-for': verdict.silent.map((member) => survey.reasonFor(member)),
+        'what-to-do': 'start the other members; if most of them are lost for good, see docs/how-to/recovery.md',
+      });
+    }
+    await sleep(pauseMs);
+  }
+}
+
+/** A text is the reason why there is no answer. */
+type Answer = PeerState | string | undefined;
+
+class Survey {
+  readonly #start: FirstStart;
+  readonly #others: readonly Member[];
+  /** An answer stays valid when its member falls silent, because any earlier run of this member was before it. */
+  readonly #answers = new Map<Member, PeerState>();
+  readonly #faults = new Map<Member, string>();
+
+  constructor(start: FirstStart) {
+    this.#start = start;
+    this.#others = start.members.filter((member) => member !== start.own);
+  }
+
+  /** Judges only when all have had their time, so that a quick "no" cannot overtake a slow "yes". */
+  async round(ask: AskOptions): Promise<Verdict> {
+    await this.#askEach(this.#others, (member) => stateOf(member, ask));
+    const verdict = judgeFirstStart(this.#start, this.#answers);
+    if (verdict.kind !== 'wait') return verdict;
+    const running = this.#others.filter((member) => this.#answers.get(member)?.kind === 'running');
+    await this.#askEach(running, (member) => currentStateOf(member, ask));
+    return judgeFirstStart(this.#start, this.#answers);
+  }
+
+  reasonFor(member: Member): string {
+    const hasOtherList = this.#answers.get(member)?.kind === 'empty';
+    const asked = this.#others.find((other) => sharesUrl(other, member));
+    const fault = asked === undefined ? 'it is not in --initial-cluster' : (this.#faults.get(asked) ?? 'no answer');
+    const why = hasOtherList ? 'it has another initial cluster, token or state' : fault;
+    return `${member.name} (${member.peerUrls.join(', ')}): ${why}`;
+  }
+
+  async #askEach(members: readonly Member[], ask: (member: Member) => Promise<Answer>): Promise<void> {
+    const answered = Promise.all(members.map(async (member) => this.#note(member, await ask(member))));
+    await Promise.race([answered, sleep(roundMs, undefined, { ref: false })]);
+  }
+
+  #note(member: Member, answer: Answer): void {
+    if (typeof answer === 'string') this.#faults.set(member, answer);
+    // Answers may arrive out of order, and one that says more must not be lost.
+    else if (answer !== undefined && this.#weightOf(answer) >= this.#weightOf(this.#answers.get(member)))
+      this.#answers.set(member, answer);
+  }
+
+  #weightOf(state: PeerState | undefined): number {
+    if (state?.kind !== 'running') return 0;
+    const own = entryOf(this.#start.own, state.cluster.members, this.#start.replaces);
+    return own !== undefined && hasRun(own) ? 3 : state.isCurrent ? 2 : 1;
+  }
+}

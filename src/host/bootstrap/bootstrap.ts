@@ -1,0 +1,212 @@
+/**
+ * Finds out who this member is when it starts without data: a founder of a new cluster, a member that was added to a
+ * running cluster, which tells its id, or one that has lost its data. A member with a log does not need this.
+ */
+
+import { faultText } from '../../base/fault.js';
+import type { Parsed } from '../../base/go-text.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import { parseJson } from '../../base/json.js';
+import type { Logger } from '../../base/logger.js';
+import { apiVersion } from '../../base/version.js';
+import { foundedBy, hasRun } from '../../cluster/first-start.js';
+import { bootstrapMembers, joiningMembers, type Local, type Named } from '../../cluster/initial.js';
+import { type Incompatibility, incompatibility, memberAmong } from '../../cluster/joining.js';
+import type { Member } from '../../cluster/member.js';
+import { type Resolve, unresolved } from '../../cluster/same-urls.js';
+import { membershipTexts } from '../../cluster/texts.js';
+import { shortVersion } from '../../cluster/version.js';
+import type { Identity } from '../../disk/storage.js';
+import { type AskOptions, get } from '../../net/ask.js';
+import { resolverFor } from '../../net/resolve-urls.js';
+import { askForMembers, membersTimeoutMs } from '../../net/running-cluster.js';
+import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { awaitVerdict } from './await-verdict.js';
+import { type Discovery, discover } from './discovery/discovery.js';
+import { answerAsEmpty, type EarlyPorts, stateOf } from './peer-states.js';
+import type { Entered, Replacement } from './replacement/replacement.js';
+
+/** What the host contributes to `BootstrapOptions`. */
+export interface BootstrapContext {
+  /** For members with `https` URLs. */
+  readonly dialing: SecureDialing;
+  readonly ports: EarlyPorts;
+  /** The member for which an earlier start has created a log that is still empty. */
+  readonly logged: Identity | undefined;
+  /** Without it, a member that has lost its data is refused. */
+  readonly replacement?: Replacement;
+}
+
+export interface BootstrapOptions extends Local, BootstrapContext {
+  /** Finds the initial cluster. `initialCluster` is then ignored. */
+  readonly discovery?: Discovery | undefined;
+  readonly state: 'new' | 'existing';
+  readonly learnersMax: number;
+  /** Timeout for the members of a running cluster to report their versions. */
+  readonly requestTimeoutMs: number;
+  readonly log: Logger;
+}
+
+export interface Bootstrap {
+  readonly identity: Identity;
+  /**
+   * The members that a new cluster's log begins with. Empty if the cluster is running, because its leader sends the
+   * log.
+   */
+  readonly founders: readonly Member[];
+  /** Members to contact until the log says who the members are. */
+  readonly members: readonly Member[];
+}
+
+/** Rejects with etcd's text if this member cannot start. */
+export async function bootstrapCluster(options: BootstrapOptions): Promise<Bootstrap> {
+  const { discovery } = options;
+  const named = discovery === undefined ? options : { ...options, ...(await discover(discovery, options)) };
+  return named.state === 'new' || named.replacement !== undefined ? findPlace(named) : joinCluster(named);
+}
+
+/** Waits until the others have said whether this member is new. */
+async function findPlace(options: BootstrapOptions): Promise<Bootstrap> {
+  const { advertisePeerUrls, log, dialing, ports, replacement, logged } = options;
+  const named = await withNames(
+    (resolve) => bootstrapMembers(options, resolve),
+    () => [...advertisePeerUrls, ...ownUrls(options)],
+    log,
+  );
+  const { own, members } = named;
+  const clusterId = foundedBy(named);
+  const mayFound = options.state === 'new';
+  if (!mayFound && members.length === 1) throw new Error('--initial-cluster names no other member to join');
+  let isReplacing = false;
+  if (members.length > 1) answerAsEmpty(ports, mayFound ? clusterId : undefined, () => isReplacing);
+  const verdict = await awaitVerdict({ ...named, mayFound, replaces: replacement !== undefined }, options);
+  if (verdict.kind === 'found') return { identity: { memberId: own.id, clusterId }, founders: members, members };
+  if (verdict.kind === 'join') return joinAs(verdict, options);
+  const { cluster } = verdict;
+  if (replacement === undefined) throw bootstrappedBefore(verdict.kind === 'lost' ? verdict.own : own, log);
+  isReplacing = true;
+  if (verdict.kind === 'lost')
+    log.warn('this member has lost its data, and replaces itself', { 'lost-member-id': idToHex(verdict.own.id) });
+  else log.info('this member has no data, and joins its running cluster', { 'cluster-id': idToHex(cluster.id) });
+  const ask = { timeoutMs: options.requestTimeoutMs, dialing };
+  // This comes before any change, so that the old member is not removed for one that cannot run in the cluster.
+  const others = cluster.members.filter((member) => verdict.kind !== 'lost' || member !== verdict.own);
+  const why = await incompatibilityWith(others, ask, log);
+  if (why !== undefined && why.bound !== 'unknown') throw new Error(incompatible);
+  const entering = { own, cluster, loggedId: logged?.memberId, stateOf: (member: Member) => stateOf(member, ask) };
+  return bootstrapOf(await replacement.enter({ ...entering, learnersMax: options.learnersMax }));
+}
+
+function bootstrappedBefore({ id }: Member, log: Logger): Error {
+  log.info('this member has run before, but its data is gone', {
+    'what-to-do': 'check --data-dir; if the data is lost, start with --replace-lost-member',
+  });
+  return new Error(`member ${idToHex(id)} has already been bootstrapped`);
+}
+
+async function joinCluster(options: BootstrapOptions): Promise<Bootstrap> {
+  const { log, dialing, logged } = options;
+  const named = valueIn(joiningMembers(options));
+  const asked = await askForMembers(urlsOfOthers(named), { timeoutMs: membersTimeoutMs, dialing }, log);
+  if (!asked.ok) throw new Error(`cannot fetch cluster info from peer urls: ${asked.why}`);
+  const cluster = asked.value;
+  const own = await withNames(
+    (resolve) => memberAmong(named, cluster, resolve),
+    () => [...cluster.members, ...named.members].flatMap(({ peerUrls }) => peerUrls),
+    log,
+  );
+  // etcd does not look here. A member whose log is there but empty was stopped before it had promised anything.
+  if (hasRun(own) && logged?.memberId !== own.id) throw bootstrappedBefore(own, log);
+  return joinAs({ cluster, own }, options);
+}
+
+const incompatible = 'incompatible with current running cluster';
+
+async function joinAs({ cluster, own }: Entered, options: BootstrapOptions): Promise<Bootstrap> {
+  const { log, learnersMax, requestTimeoutMs, dialing, replacement } = options;
+  const others = cluster.members.filter(({ id }) => id !== own.id);
+  const why = await incompatibilityWith(others, { timeoutMs: requestTimeoutMs, dialing }, log);
+  // A cluster that still waits for this member has not decided its version.
+  if (why !== undefined && (why.bound !== 'unknown' || replacement === undefined)) throw new Error(incompatible);
+  if (cluster.members.filter(({ isLearner }) => isLearner).length > learnersMax) {
+    throw new Error(membershipTexts.tooManyLearners);
+  }
+  return bootstrapOf({ cluster, own });
+}
+
+function bootstrapOf({ cluster, own }: Entered): Bootstrap {
+  return { identity: { memberId: own.id, clusterId: cluster.id }, founders: [], members: cluster.members };
+}
+
+/** Tries first without resolving host names, because most clusters use the same names everywhere. */
+async function withNames<T>(
+  read: (resolve: Resolve) => Parsed<T>,
+  urls: () => readonly string[],
+  log: Logger,
+): Promise<T> {
+  const plain = read(unresolved);
+  return plain.ok
+    ? plain.value
+    : valueIn(read(await resolverFor(urls(), { log, isEnough: (resolve) => read(resolve).ok })));
+}
+
+function valueIn<T>(read: Parsed<T>): T {
+  if (!read.ok) throw new Error(read.why);
+  return read.value;
+}
+
+function ownUrls(options: BootstrapOptions): readonly string[] {
+  const named = joiningMembers(options);
+  return named.ok ? named.value.own.peerUrls : [];
+}
+
+function urlsOfOthers({ own, members }: Named): readonly string[] {
+  return members
+    .filter((member) => member !== own)
+    .flatMap(({ peerUrls }) => peerUrls)
+    .sort();
+}
+
+async function incompatibilityWith(others: readonly Member[], ask: AskOptions, log: Logger) {
+  const seen = await Promise.all(
+    others.map(async (member) => {
+      const answer = parseJson((await askMember(member, '/version', ask, log)) ?? '');
+      const isTable = typeof answer === 'object' && answer !== null && 'etcdcluster' in answer;
+      const clusterVersion = isTable && typeof answer.etcdcluster === 'string' ? answer.etcdcluster : undefined;
+      return { id: member.id, clusterVersion };
+    }),
+  );
+  let downgrading: string | undefined;
+  for (const member of others) downgrading ??= await askMember(member, '/downgrade/enabled', ask, log);
+  const why = incompatibility(seen, downgrading?.trim() === 'true');
+  if (why !== undefined) logIncompatible(why, log);
+  return why;
+}
+
+function logIncompatible(why: Incompatibility, log: Logger): void {
+  if (why.bound === 'unknown') return;
+  log.warn(`cluster version of remote member is not compatible; too ${why.bound}`, {
+    'remote-member-id': idToHex(why.id),
+    'remote-member-cluster-version': why.clusterVersion,
+    'local-server-version': shortVersion(apiVersion),
+  });
+}
+
+/** Asks the member's URLs one after the other, and returns the first body with status 200. */
+async function askMember(
+  { id, peerUrls }: { readonly id: MemberId; readonly peerUrls: readonly string[] },
+  path: string,
+  ask: AskOptions,
+  log: Logger,
+): Promise<string | undefined> {
+  for (const url of peerUrls) {
+    try {
+      const { status, body } = await get(url, path, ask);
+      if (status === 200) return body;
+    } catch (cause) {
+      const fields = { address: url + path, 'remote-member-id': idToHex(id), error: faultText(cause) };
+      log.warn('failed to reach the peer URL', fields);
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,37 @@
+/**
+ * Notices the data directory of another member. Started on a copy, a member believes to be the one that it was copied
+ * from, and never gets along with the others. Their refusals alone do not tell why.
+ */
+import { idToHex } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import { MembershipBook } from '../../cluster/store.js';
+import type { Storage } from '../../disk/storage.js';
+import { loadMembers } from '../../member/recorded-members.js';
+
+export interface Configured {
+  readonly name: string;
+  readonly advertisePeerUrls: readonly string[];
+}
+
+/** A member may get another name or another URL, but hardly both at once. */
+export function warnOfCopy(
+  { identity, values }: Pick<Storage, 'identity' | 'values'>,
+  { name, advertisePeerUrls }: Configured,
+  log: Logger,
+): void {
+  const book = new MembershipBook(Number.POSITIVE_INFINITY);
+  loadMembers(values, book);
+  const owner = book.member(identity.memberId);
+  if (owner === undefined || owner.name === '' || owner.name === name) return;
+  if (owner.peerUrls.some((url) => advertisePeerUrls.includes(url))) return;
+  // The backup of a single server is often restored without a name, which then comes with the first start.
+  if (book.list().length === 1 && owner.clientUrls.length === 0) return;
+  log.warn('this data directory is that of another member; was it copied?', {
+    'member-id': idToHex(identity.memberId),
+    'member-name': owner.name,
+    'member-peer-urls': owner.peerUrls,
+    'configured-name': name,
+    'configured-peer-urls': advertisePeerUrls,
+    'what-to-do': 'start this member on its own directory, or add it to the cluster and start it on an empty one',
+  });
+}

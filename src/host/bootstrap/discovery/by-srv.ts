@@ -1,0 +1,132 @@
+/**
+ * Finds the members of a cluster in DNS, through the services `etcd-server-ssl` and `etcd-server` of a domain.
+ *
+ * The records name hosts, not members. This member recognizes itself by the addresses of its peer URLs. The others get
+ * numbers as names until they have published their own. The errors are etcd's.
+ */
+import { faultText } from '../../../base/fault.js';
+import { type Parsed, parsed, quote, refused } from '../../../base/go-text.js';
+import { parseIp } from '../../../base/ip.js';
+import type { Logger } from '../../../base/logger.js';
+import { LookupError } from '../../../net/dns/queries.js';
+import { resolver } from '../../../net/dns/resolver.js';
+import { listenPlace } from '../../../net/listen-place.js';
+import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../../../net/srv-records.js';
+
+export interface SrvDiscovery {
+  /** The domain that has the records. */
+  readonly srv: string;
+  /** Appended to the names of the services, for a domain with several clusters. */
+  readonly srvName?: string | undefined;
+}
+
+export interface OwnMember {
+  readonly name: string;
+  readonly advertisePeerUrls: readonly string[];
+}
+
+export interface Lookups {
+  /** Default: the name servers of the system. */
+  readonly dns?: SrvResolver;
+  readonly addressOf: (host: string) => Promise<string>;
+}
+
+const systemLookups: Lookups = {
+  addressOf: (host) => resolver().addressOf(host),
+};
+
+/** Resolves to the members as `name=url,name=url`. Rejects if there are none, or if this one is not among them. */
+export async function membersBySrv(
+  { srv, srvName = '' }: SrvDiscovery,
+  own: OwnMember,
+  log: Logger,
+  lookups = systemLookups,
+): Promise<string> {
+  const search = new SrvSearch(own.name, await ownPlaces(own, lookups), lookups);
+  const faults: string[] = [];
+  for (const scheme of srvSchemes) {
+    const service = srvService('etcd-server', scheme, srvName);
+    const error = await search.add(service, scheme, srv);
+    if (error !== undefined) faults.push(error);
+    log.info(`get cluster for ${srvService('etcd-server', scheme, '')} SRV`, {
+      'service-scheme': scheme,
+      'service-name': service,
+      'server-name': own.name,
+      'discovery-srv': srv,
+      'advertise-peer-urls': own.advertisePeerUrls,
+      'found-cluster': [...search.members],
+      error,
+    });
+  }
+  const error = faults.join('\n');
+  if (error !== '') log.warn('failed to resolve during SRV discovery', { error });
+  if (search.members.length === 0) return refuse(error);
+  for (const node of search.members) log.info('got bootstrap from DNS for etcd-server', { node });
+  if (search.members.some((member) => member.startsWith(`${own.name}=`))) return search.members.join();
+  return refuse(`cannot find local etcd member ${quote(own.name)} in SRV records`);
+}
+
+function refuse(why: string): never {
+  throw new Error(`error setting up initial cluster: ${why}`);
+}
+
+/** Returns this member's URLs by address and port. */
+async function ownPlaces({ advertisePeerUrls }: OwnMember, lookups: Lookups): Promise<ReadonlyMap<string, string>> {
+  const places = new Map<string, string>();
+  for (const url of advertisePeerUrls) {
+    const { host, port } = listenPlace(url);
+    const place = await placeOf(host, port, lookups);
+    if (!place.ok) return refuse(place.why);
+    places.set(place.value, url);
+  }
+  return places;
+}
+
+async function placeOf(host: string, port: number, { addressOf }: Lookups): Promise<Parsed<string>> {
+  try {
+    return parsed(`${parseIp(host) === undefined ? await addressOf(host) : host} ${port}`);
+  } catch (cause) {
+    return refused(cause instanceof LookupError ? cause.message : `lookup ${host}: no such host`);
+  }
+}
+
+class SrvSearch {
+  /** `name=url` */
+  readonly members: string[] = [];
+  #numbered = 0;
+
+  constructor(
+    readonly ownName: string,
+    readonly ownUrls: ReadonlyMap<string, string>,
+    readonly lookups: Lookups,
+  ) {}
+
+  /** Adds the members that offer a service. If there are none, it resolves to the reason. */
+  async add(service: string, scheme: SrvScheme, domain: string): Promise<string | undefined> {
+    const before = this.members.length;
+    let why = '';
+    try {
+      const records = await srvRecords(service, domain, this.lookups.dns);
+      // All at once, so that names without an answer do not add up.
+      const found = records.map(async ({ name, port }) => ({
+        url: `${scheme}://${name}:${port}`,
+        place: await placeOf(name, port, this.lookups),
+      }));
+      for (const { url, place } of await Promise.all(found)) {
+        const ownUrl = place.ok ? this.ownUrls.get(place.value) : undefined;
+        if (!place.ok) why = place.why;
+        else if (ownUrl === undefined) this.members.push(`${this.#nextNumber()}=${url}`);
+        else if (ownUrl.startsWith(`${scheme}:`)) this.members.push(`${this.ownName}=${url}`);
+        else why = `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${ownUrl}`;
+      }
+    } catch (cause) {
+      why = faultText(cause);
+    }
+    return this.members.length > before ? undefined : `error querying DNS SRV records for _${service} ${why}`;
+  }
+
+  #nextNumber(): string {
+    const number = String(this.#numbered++);
+    return number === this.ownName ? this.#nextNumber() : number;
+  }
+}

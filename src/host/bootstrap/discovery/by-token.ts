@@ -1,0 +1,28 @@
+/**
+ * Finds the members of a new cluster through a token in another cluster, together with all others that have the token.
+ * As in etcd, only the first login has a time limit.
+ */
+import type { Logger } from '../../../base/logger.js';
+import { registrantOf } from '../../../cluster/discovery.js';
+import type { OwnMember } from './by-srv.js';
+import { Joining, joinedCluster, type Tell } from './joining.js';
+import { type RegistryAccess, RegistryClient } from './registry-client.js';
+
+export interface TokenDiscovery extends RegistryAccess {
+  /** `quorate discovery new` makes one. It serves for a single cluster. */
+  readonly token: string;
+}
+
+/** Resolves to the members as `name=url,name=url`. Rejects with `DiscoveryFailed`. */
+export async function membersByToken(discovery: TokenDiscovery, own: OwnMember, log: Logger): Promise<string> {
+  const { token, endpoints } = discovery;
+  const fields = { 'discovery-token': token, 'discovery-endpoints': endpoints.join() };
+  const tell: Tell = (level, msg, more) => log[level](msg, { ...fields, ...more });
+  log.info('Bootstrapping cluster using v3 discovery.');
+  const join = async () => {
+    using registry = new RegistryClient(token, discovery, log);
+    await registry.login();
+    return await new Joining(registrantOf(own.name, own.advertisePeerUrls, token), registry, tell).joined();
+  };
+  return joinedCluster(join, tell);
+}

@@ -1,0 +1,45 @@
+/** Finds the members of a new cluster through a token in a store with the v2 API, as all etcd up to 3.5 can. */
+
+import type { Logger } from '../../../base/logger.js';
+import { withoutPassword } from '../../../base/open-arguments.js';
+import { isSound, registrantOf, sizeOf } from '../../../cluster/discovery.js';
+import type { OwnMember } from './by-srv.js';
+import { DiscoveryFailed, Joining, joinedCluster, type Tell, untilAnswered } from './joining.js';
+import { RegistryRefusal } from './registry.js';
+import { type UrlDiscovery, UrlRegistry } from './url-registry.js';
+
+/** Resolves to the members as `name=url,name=url`. Rejects with `DiscoveryFailed`. */
+export async function membersByUrl(discovery: UrlDiscovery, own: OwnMember, log: Logger): Promise<string> {
+  const { url } = discovery;
+  const tell: Tell = (level, msg, more) => log[level](msg, { 'discovery-url': withoutPassword(url), ...more });
+  const join = async () => {
+    const registry = new UrlRegistry(discovery, log);
+    return new Joining(registrantOf(own.name, own.advertisePeerUrls, url), registry, tell).joined();
+  };
+  return joinedCluster(join, tell);
+}
+
+/** For a proxy: resolves to the members once there are enough, without joining them. Rejects with `DiscoveryFailed`. */
+export async function clusterAtUrl(discovery: UrlDiscovery, log: Logger): Promise<string> {
+  const tell: Tell = (level, msg, more) =>
+    log[level](msg, { 'discovery-url': withoutPassword(discovery.url), ...more });
+  try {
+    const registry = new UrlRegistry(discovery, log);
+    let cluster: string | undefined;
+    while (cluster === undefined) cluster = await untilAnswered(() => wholeCluster(registry), tell);
+    return cluster;
+  } catch (cause) {
+    throw new DiscoveryFailed(cause);
+  }
+}
+
+/** If members are missing, waits for a change and resolves to undefined. */
+async function wholeCluster(registry: UrlRegistry): Promise<string | undefined> {
+  const { size: text, registrants, revision } = await registry.read();
+  const size = sizeOf(text);
+  if (!size.ok) throw new RegistryRefusal(`discovery: ${size.why}`);
+  const members = registrants.filter(isSound).slice(0, size.value);
+  if (members.length === size.value) return members.map(({ urls }) => urls).join();
+  await registry.changed(revision);
+  return undefined;
+}

@@ -1,0 +1,34 @@
+/** Finds the members of a cluster where no flag names them: through a token, or in DNS. */
+import type { Logger } from '../../../base/logger.js';
+import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
+import { membersBySrv, type OwnMember, type SrvDiscovery } from './by-srv.js';
+import { membersByToken, type TokenDiscovery } from './by-token.js';
+import { membersByUrl } from './by-url.js';
+import type { UrlDiscovery } from './url-registry.js';
+
+export type Discovery = SrvDiscovery | TokenDiscovery | UrlDiscovery;
+
+export interface DiscoveryContext extends OwnMember {
+  readonly state: 'new' | 'existing';
+  readonly log: Logger;
+  /** For connections to the members that are found. */
+  readonly dialing: SecureDialing;
+}
+
+/** What the flags `--initial-cluster` and `--initial-cluster-token` would say. */
+export interface Discovered {
+  readonly initialCluster: string;
+  readonly token?: string;
+}
+
+export async function discover(discovery: Discovery, context: DiscoveryContext): Promise<Discovered> {
+  const { state, log, dialing } = context;
+  if ('srv' in discovery) {
+    const initialCluster = await membersBySrv(discovery, context, log);
+    if (initialCluster.includes('=https:')) dialing.requireDomain(discovery.srv);
+    return { initialCluster };
+  }
+  if (state === 'existing') throw new Error('discovery URL should not be set when joining existing initial cluster');
+  if ('url' in discovery) return { initialCluster: await membersByUrl(discovery, context, log), token: discovery.url };
+  return { initialCluster: await membersByToken(discovery, context, log), token: discovery.token };
+}

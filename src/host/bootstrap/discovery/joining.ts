@@ -1,0 +1,103 @@
+/**
+ * Joins a new cluster through a registry. `cluster/discovery.ts` decides what happens, and this module does it. A
+ * registry that does not answer is asked again, for as long as it takes.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { faultText } from '../../../base/fault.js';
+import { printDuration } from '../../../base/go-text.js';
+import type { Fields } from '../../../base/logger.js';
+import { clusterIsFull, isSound, nextStep, type Registrant, retryMsOf, type Step } from '../../../cluster/discovery.js';
+import { type JoinableRegistry, RegistryRefusal } from './registry.js';
+
+/** This member cannot join. The text is etcd's. */
+export class DiscoveryFailed extends Error {
+  override readonly name = 'DiscoveryFailed';
+  /** As many members as intended have registered before this one. */
+  readonly isFull: boolean;
+
+  constructor(cause: unknown) {
+    const why = faultText(cause);
+    super(`failed to join discovery cluster (${why})`, { cause });
+    this.isFull = why === clusterIsFull;
+  }
+}
+
+export type Tell = (level: 'info' | 'warn' | 'error', msg: string, fields: Fields) => void;
+
+/** Resolves to the members that `join` has found, and logs how it went. Rejects with `DiscoveryFailed`. */
+export async function joinedCluster(join: () => Promise<string>, tell: Tell): Promise<string> {
+  try {
+    const cluster = await join();
+    tell('info', 'discovery joined cluster successfully', { cluster });
+    return cluster;
+  } catch (cause) {
+    tell('error', 'discovery failed to join cluster', { error: faultText(cause) });
+    throw new DiscoveryFailed(cause);
+  }
+}
+
+/** Tries again after each failure, unless another attempt would end in the same way. */
+export async function untilAnswered<T>(attempt: () => Promise<T>, tell: Tell): Promise<T> {
+  for (let failures = 1; ; failures++) {
+    try {
+      return await attempt();
+    } catch (cause) {
+      if (cause instanceof RegistryRefusal) throw cause;
+      const backoffMs = retryMsOf(failures);
+      tell('warn', 'retry connecting to discovery service', {
+        reason: faultText(cause),
+        backoff: printDuration(backoffMs),
+      });
+      await sleep(backoffMs);
+    }
+  }
+}
+
+export class Joining {
+  #hasRegistered = false;
+  /** The entries that have been logged. */
+  readonly #told = new Set<string>();
+
+  constructor(
+    readonly own: Registrant,
+    readonly registry: JoinableRegistry,
+    readonly tell: Tell,
+  ) {}
+
+  async joined(): Promise<string> {
+    for (;;) {
+      const step = await untilAnswered(() => this.#takeStep(), this.tell);
+      if (step.kind === 'joined') return step.initialCluster;
+      if (step.kind === 'refused') throw new Error(step.why);
+    }
+  }
+
+  async #takeStep(): Promise<Step> {
+    const registry = await this.registry.read();
+    for (const registrant of registry.registrants) this.#tellOf(registrant);
+    const step = nextStep(this.own, this.#hasRegistered, registry);
+    if (step.kind === 'register') {
+      await this.registry.register(this.own);
+      this.#hasRegistered = true;
+      this.tell('info', 'register member itself successfully', this.#fieldsOf(this.own));
+    } else if (step.kind === 'wait') {
+      const { size, found } = step;
+      this.tell('info', 'waiting for peers from discovery service', { clusterSize: size, 'found-peers': found });
+      await this.registry.changed(registry.revision);
+    }
+    return step;
+  }
+
+  #tellOf(registrant: Registrant): void {
+    const fields = this.#fieldsOf(registrant);
+    const entry = Object.values(fields).join(' ');
+    if (this.#told.has(entry)) return;
+    this.#told.add(entry);
+    if (isSound(registrant)) this.tell('info', 'found peer from discovery service', fields);
+    else this.tell('warn', 'invalid peer info returned from discovery service', fields);
+  }
+
+  #fieldsOf({ id, urls }: Registrant): Fields {
+    return { memberKey: this.registry.members + id, memberInfo: urls };
+  }
+}

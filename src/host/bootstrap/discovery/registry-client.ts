@@ -1,0 +1,96 @@
+/** The keys of one token in the cluster that is used for discovery. `cluster/discovery.ts` says what they mean. */
+import { type Bytes, text, utf8 } from '../../../base/bytes.js';
+import type { Logger } from '../../../base/logger.js';
+import { Channel } from '../../../client/channel/channel.js';
+import { type ChannelOptions, channelDefaults } from '../../../client/channel/options.js';
+import { EtcdError } from '../../../client/errors.js';
+import { nextChange } from '../../../client/next-change.js';
+import { type Registrant, type RegistryKeys, registryKeys } from '../../../cluster/discovery.js';
+import { kvService } from '../../../gen/api.js';
+import { type JoinableRegistry, type RegistryAtRevision, RegistryRefusal } from './registry.js';
+
+/** How to reach the cluster that is used for discovery. */
+export interface RegistryAccess
+  extends Pick<
+    ChannelOptions,
+    | 'tls'
+    | 'serverName'
+    | 'user'
+    | 'password'
+    | 'authToken'
+    | 'dialTimeoutMs'
+    | 'requestTimeoutMs'
+    | 'keepaliveTimeMs'
+    | 'keepaliveTimeoutMs'
+  > {
+  readonly endpoints: readonly string[];
+}
+
+/** A log and a command line show the cluster's own text. */
+function plainly(cause: unknown): never {
+  if (!(cause instanceof EtcdError)) throw cause;
+  // It is useless to try again with the same password.
+  throw cause.is('authFailed') ? new RegistryRefusal(cause.text, { cause }) : new Error(cause.text, { cause });
+}
+
+export class RegistryClient implements JoinableRegistry {
+  readonly keys: RegistryKeys;
+  readonly #channel: Channel;
+  readonly #dialTimeoutMs: number;
+  readonly #span: { readonly key: Bytes; readonly rangeEnd: Bytes };
+
+  /** Throws if the options are invalid. All methods reject if the cluster does not answer or refuses. */
+  constructor(token: string, access: RegistryAccess, log: Logger) {
+    this.keys = registryKeys(token);
+    this.#channel = new Channel({ ...access, log });
+    this.#dialTimeoutMs = access.dialTimeoutMs ?? channelDefaults.dialTimeoutMs;
+    const { members } = this.keys;
+    // All keys that begin with `members/`, because `0` comes after the slash.
+    this.#span = { key: utf8(members), rangeEnd: utf8(members.replace(/\/$/, '0')) };
+  }
+
+  get members(): string {
+    return this.keys.members;
+  }
+
+  async login(): Promise<void> {
+    await this.#channel.logIn(this.#dialTimeoutMs).catch(plainly);
+  }
+
+  async read(): Promise<RegistryAtRevision> {
+    const size = await this.#range({ key: utf8(this.keys.size) });
+    const { kvs, header } = await this.#range(this.#span);
+    return {
+      size: size.kvs[0] && text(size.kvs[0].value),
+      registrants: kvs
+        .toSorted((a, b) => a.createRevision - b.createRevision)
+        .map(({ key, value }) => ({ id: text(key).slice(this.keys.members.length), urls: text(value).trim() })),
+      revision: header?.revision ?? 0,
+    };
+  }
+
+  async register({ id, urls }: Registrant): Promise<void> {
+    await this.#put(this.keys.members + id, urls);
+  }
+
+  async setSize(size: number): Promise<void> {
+    await this.#put(this.keys.size, String(size));
+  }
+
+  /** Resolves when a member has registered, or has changed its entry, since the given revision. */
+  async changed(since: number): Promise<void> {
+    await nextChange(this.#channel, this.#span, since).catch(plainly);
+  }
+
+  [Symbol.dispose](): void {
+    this.#channel.close();
+  }
+
+  async #put(key: string, value: string): Promise<void> {
+    await this.#channel.call(kvService.put, { key: utf8(key), value: utf8(value) }).catch(plainly);
+  }
+
+  #range(span: { readonly key: Bytes; readonly rangeEnd?: Bytes }) {
+    return this.#channel.call(kvService.range, span).catch(plainly);
+  }
+}

@@ -1,0 +1,21 @@
+/** Where the members of a new cluster register: keys in another cluster, or a directory of the v2 API. */
+import type { Registrant, Registry } from '../../../cluster/discovery.js';
+
+export interface RegistryAtRevision extends Registry {
+  readonly revision: number;
+}
+
+/** All methods reject if the registry does not answer. */
+export interface JoinableRegistry {
+  /** The beginning of the members' keys. */
+  readonly members: string;
+  read(): Promise<RegistryAtRevision>;
+  register(own: Registrant): Promise<void>;
+  /** Resolves when a member has registered, or has changed its entry, since the given revision. */
+  changed(since: number): Promise<void>;
+}
+
+/** The registry has answered, and another attempt would get the same answer. */
+export class RegistryRefusal extends Error {
+  override readonly name = 'RegistryRefusal';
+}

@@ -1,0 +1,133 @@
+/**
+ * The directory of one token in a store with the v2 API, such as an etcd up to version 3.5 or a public discovery service:
+ *
+ *     TOKEN/_config/size    how many members the new cluster has
+ *     TOKEN/ID              one of them: name=url,name=url
+ */
+import { quote } from '../../../base/go-text.js';
+import { parseJson } from '../../../base/json.js';
+import type { Logger } from '../../../base/logger.js';
+import { withoutPassword } from '../../../base/open-arguments.js';
+import type { Registrant } from '../../../cluster/discovery.js';
+import type { Answer } from '../../../net/ask.js';
+import { SecureDialing } from '../../../net/tls/secure-dialing.js';
+import { fetchWeb, type WebRequest } from '../../../net/web-request.js';
+import { type JoinableRegistry, type RegistryAtRevision, RegistryRefusal } from './registry.js';
+
+export interface UrlDiscovery {
+  /** The token's directory: `http://10.0.0.9:2379/v2/keys/discovery/TOKEN`, or `https://discovery.example/TOKEN`. */
+  readonly url: string;
+  /** An HTTP proxy on the way there: `http://host:port`. */
+  readonly proxy?: string | undefined;
+  readonly requestTimeoutMs?: number | undefined;
+}
+
+/** A node as the v2 API describes it. */
+interface Node {
+  readonly key: string;
+  readonly value: string;
+  readonly createdIndex: number;
+  readonly nodes: readonly Node[];
+}
+
+const requestTimeoutMsDefault = 5000;
+const codes = { keyNotFound: 100, exists: 105, outdatedIndex: 401 } as const;
+
+export class UrlRegistry implements JoinableRegistry {
+  readonly members: string;
+  readonly #url: URL;
+  readonly #proxy: URL | undefined;
+  readonly #timeoutMs: number;
+  readonly #dialing: SecureDialing;
+
+  /** Throws if a URL is invalid. */
+  constructor({ url, proxy = '', requestTimeoutMs = requestTimeoutMsDefault }: UrlDiscovery, log: Logger) {
+    this.#url = webUrl(url, 'discovery URL');
+    this.#url.pathname = this.#url.pathname.replace(/\/+$/, '');
+    this.#proxy = proxy === '' ? undefined : webUrl(proxy.includes('://') ? proxy : `http://${proxy}`, 'proxy address');
+    if (this.#proxy?.protocol === 'https:')
+      throw new RegistryRefusal(`invalid proxy address ${quote(withoutPassword(proxy))}: use http`);
+    this.#timeoutMs = requestTimeoutMs;
+    this.#dialing = new SecureDialing({}, log);
+    this.members = `${this.#url.pathname}/`;
+  }
+
+  async read(): Promise<RegistryAtRevision> {
+    const size = await this.#get('/_config/size');
+    const { node, index } = await this.#get('');
+    const registrants = [...(node?.nodes ?? [])].sort((a, b) => a.createdIndex - b.createdIndex);
+    return {
+      size: size.node?.value,
+      registrants: registrants
+        .map(({ key, value }) => ({ id: key.slice(key.lastIndexOf('/') + 1), urls: value.trim() }))
+        .filter(({ id }) => id !== '_config'),
+      revision: Number(index),
+    };
+  }
+
+  /** An entry that exists stays as it is. The next `read` shows whether it is this member's own, from an earlier start. */
+  async register({ id, urls }: Registrant): Promise<void> {
+    const answer = await this.#ask(`/${id}?prevExist=false`, {
+      method: 'PUT',
+      form: { value: urls },
+      timeoutMs: this.#timeoutMs,
+    });
+    if (answer.status >= 300 && codeOf(answer) !== codes.exists) refuse(answer);
+  }
+
+  async changed(since: number): Promise<void> {
+    const answer = await this.#ask(`?wait=true&recursive=true&waitIndex=${since + 1}`, { method: 'GET' });
+    if (answer.status >= 300 && codeOf(answer) !== codes.outdatedIndex) refuse(answer);
+  }
+
+  /** `node` is undefined if the key does not exist. */
+  async #get(path: string): Promise<{ readonly node: Node | undefined; readonly index: string }> {
+    const answer = await this.#ask(path, { method: 'GET', timeoutMs: this.#timeoutMs });
+    const index = String(answer.headers['x-etcd-index'] ?? '0');
+    if (codeOf(answer) === codes.keyNotFound) return { node: undefined, index };
+    const read = tableOf(parseJson(answer.body));
+    if (answer.status >= 300) refuse(answer);
+    if (read.node === undefined) throw new RegistryRefusal('discovery: bad discovery endpoint');
+    return { node: nodeOf(read.node), index: /^\d+$/.test(index) ? index : '0' };
+  }
+
+  /** Rejects with an error that is worth another attempt if the service does not answer, or has a problem of its own. */
+  async #ask(path: string, more: Pick<WebRequest, 'method' | 'form' | 'timeoutMs'>): Promise<Answer> {
+    const url = new URL(this.#url);
+    const [below = '', query = ''] = path.split('?');
+    url.pathname += below;
+    url.search = query;
+    const answer = await fetchWeb({ url, proxy: this.#proxy, dialing: this.#dialing, ...more });
+    if (answer.status >= 500) throw new Error(`${withoutPassword(url.href)} answers with status ${answer.status}`);
+    return answer;
+  }
+}
+
+function webUrl(text: string, what: string): URL {
+  const url = URL.canParse(text) ? new URL(text) : undefined;
+  if (url?.protocol !== 'http:' && url?.protocol !== 'https:')
+    throw new RegistryRefusal(`invalid ${what} ${quote(withoutPassword(text))}`);
+  return url;
+}
+
+const tableOf = (value: unknown): Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null ? { ...value } : {};
+
+function nodeOf(value: unknown): Node {
+  const { key, value: text, createdIndex, nodes } = tableOf(value);
+  return {
+    key: String(key ?? ''),
+    value: String(text ?? ''),
+    createdIndex: Number(createdIndex ?? 0),
+    nodes: Array.isArray(nodes) ? nodes.map(nodeOf) : [],
+  };
+}
+
+const codeOf = ({ body }: Answer): unknown => tableOf(parseJson(body)).errorCode;
+
+/** Words an error of the v2 API as Go's client does. */
+function refuse({ status, body }: Answer): never {
+  const { errorCode, message, cause, index } = tableOf(parseJson(body));
+  if (errorCode === undefined) throw new RegistryRefusal(`discovery: bad discovery endpoint (status ${status})`);
+  throw new RegistryRefusal(`${errorCode}: ${message} (${cause}) [${index}]`);
+}

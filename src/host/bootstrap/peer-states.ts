@@ -1,0 +1,72 @@
+/**
+ * Asks other members whether they have data, and answers the same question while this member has none.
+ *
+ * The question is etcd's `GET /members`, so Go members answer it too. A member that has no data yet answers 503 with a
+ * header. To etcd, that is the same as no answer.
+ */
+import { faultText } from '../../base/fault.js';
+import { type ClusterId, idFromHex, idToHex } from '../../base/ids.js';
+import type { PeerState } from '../../cluster/first-start.js';
+import type { Member } from '../../cluster/member.js';
+import { bodiless, type Serve } from '../../http/exchange.js';
+import { errorResponse, type HttpResponse, notFound, textType } from '../../http/message.js';
+import { type AskOptions, get } from '../../net/ask.js';
+import { clusterIn } from '../../net/running-cluster.js';
+
+/** Its value is the id of the cluster that the member would found, or `none`. */
+const emptyHeader = 'x-quorate-empty-member';
+const waitingText = 'this member has no data yet, and waits for the other members';
+
+/** Resolves to what the member says at any of its URLs, or to the reason why it says nothing. */
+export async function stateOf({ peerUrls }: Member, ask: AskOptions): Promise<PeerState | string> {
+  return Promise.any(peerUrls.map((url) => stateAt(url, ask))).catch(faultText);
+}
+
+/**
+ * Like `stateOf`, but only a list that a quorum has confirmed counts. `/downgrade/enabled` is the one request on etcd's
+ * peer port that waits for a linearizable read, so a list that is read after it is current.
+ */
+export async function currentStateOf({ peerUrls }: Member, ask: AskOptions): Promise<PeerState | undefined> {
+  const confirmed = peerUrls.map(async (url) => {
+    const { status } = await get(url, '/downgrade/enabled', ask);
+    if (status !== 200) throw new Error('no quorum');
+    const state = await stateAt(url, ask);
+    return state.kind === 'running' ? { ...state, isCurrent: true } : state;
+  });
+  return Promise.any(confirmed).catch(() => undefined);
+}
+
+async function stateAt(url: string, ask: AskOptions): Promise<PeerState> {
+  const answer = await get(url, '/members', ask);
+  const empty = answer.headers[emptyHeader];
+  if (typeof empty === 'string') return { kind: 'empty', founds: idFromHex(empty) as ClusterId | undefined };
+  const cluster = clusterIn(answer);
+  if (!cluster.ok) throw new Error(cluster.why);
+  // It has just joined a cluster of which it knows nothing yet. That says neither yes nor no.
+  if (cluster.value.members.length === 0) throw new Error('it has not received the log yet');
+  return { kind: 'running', cluster: cluster.value, isCurrent: false };
+}
+
+export interface EarlyPorts {
+  servePeers(serve: Serve): void;
+  serveMetrics(serve: Serve): void;
+}
+
+/** Answers peers and probes until the server takes the ports over. */
+export function answerAsEmpty(ports: EarlyPorts, founds: ClusterId | undefined, isReplacing: () => boolean): void {
+  const headers = { [emptyHeader]: founds === undefined ? 'none' : idToHex(founds), Connection: 'close' };
+  ports.servePeers(bodiless((_, respond) => respond(errorResponse(503, waitingText, headers))));
+  ports.serveMetrics(bodiless(({ path }, respond) => respond(probeAnswer(path, isReplacing()))));
+}
+
+/** A restart would not help, so the member is alive. */
+function probeAnswer(path: string, isReplacing: boolean): HttpResponse {
+  const page = (body: string, type = textType) => ({ status: 200, headers: { 'Content-Type': type }, body });
+  if (path.startsWith('/livez')) return page('ok\n');
+  if (path.startsWith('/readyz')) return errorResponse(503, waitingText);
+  if (path === '/health') return errorResponse(503, JSON.stringify({ health: 'false', reason: 'RAFT NO LEADER' }));
+  if (path !== '/metrics') return notFound;
+  const gauge = (name: string, value: number) => `# TYPE ${name} gauge\n${name} ${value}\n`;
+  const gauges = gauge('etcd_server_has_leader', 0) + gauge('quorate_repair_in_progress', Number(isReplacing));
+  return page(gauges, 'text/plain; version=0.0.4; charset=utf-8');
+}

@@ -1,0 +1,118 @@
+/** The authority to change members: a connection to the leader's client port, as a user with the role root. */
+import { faultText } from '../../../base/fault.js';
+import type { ClusterId, MemberId } from '../../../base/ids.js';
+import { Channel } from '../../../client/channel/channel.js';
+import { EtcdError } from '../../../client/errors.js';
+import type { RunningCluster } from '../../../cluster/joining.js';
+import type { Member } from '../../../cluster/member.js';
+import { clusterService, maintenanceService } from '../../../gen/api.js';
+import type { TlsSettings } from '../../../net/tls/tls-settings.js';
+import { readPassword } from '../../credentials/password-file.js';
+
+export interface Credentials {
+  /** For `https` URLs. Without a password, the certificate's common name is the user. */
+  readonly tls: TlsSettings;
+  readonly user: string;
+  /** Read for each attempt, so that a wrong password can be corrected without a restart. */
+  readonly passwordFile: string | undefined;
+}
+
+/** What a replacement asks of the cluster. */
+export interface MemberChanges extends Disposable {
+  /** A linearizable list, so it also proves that the cluster has a quorum. */
+  list(): Promise<readonly Member[]>;
+  remove(id: MemberId): Promise<void>;
+  addLearner(peerUrls: readonly string[]): Promise<MemberId>;
+  promote(id: MemberId): Promise<void>;
+}
+
+/** The cluster does not let this member change members. */
+export class NoAuthority extends Error {
+  override readonly name = 'NoAuthority';
+
+  constructor(why: string) {
+    super(
+      `this member may not change the members of its cluster (${why}): give it a user with the role root, ` +
+        'by --replace-user and --replace-password-file, or by --replace-cert-file and --replace-key-file',
+    );
+  }
+}
+
+/** Returns a `NoAuthority` for a refusal of the user, and any other error as it is. */
+export function asAuthorityError(cause: unknown): unknown {
+  const isRefused =
+    cause instanceof EtcdError &&
+    cause.is('userEmpty', 'userNotFound', 'authFailed', 'noPasswordUser', 'permissionDenied');
+  return isRefused ? new NoAuthority(cause.text) : cause;
+}
+
+/**
+ * Rejects unless a voter other than `own` knows a leader. The leader itself is preferred, because a Go follower cannot
+ * forward the promotion by a user who has a certificate.
+ */
+export async function connectTo(
+  cluster: RunningCluster,
+  own: Member | undefined,
+  credentials: Credentials,
+): Promise<MemberChanges> {
+  const voters = cluster.members.filter(({ id, isLearner }) => !isLearner && id !== own?.id);
+  const endpoints = voters.flatMap(({ clientUrls }) => clientUrls);
+  if (endpoints.length === 0) throw new Error('no other member serves clients');
+  const channel = new Channel({ endpoints, ...tlsFor(endpoints, credentials), ...loginOf(credentials) });
+  try {
+    return changesAt(channel, await leaderAmong(channel, endpoints, cluster.id));
+  } catch (cause) {
+    channel.close();
+    throw cause;
+  }
+}
+
+const tlsFor = (endpoints: readonly string[], { tls }: Credentials) =>
+  endpoints.some((url) => /^(https|unixs):/.test(url)) ? { tls } : {};
+
+function loginOf({ user, passwordFile }: Credentials) {
+  try {
+    return passwordFile === undefined ? {} : { user, password: readPassword(passwordFile) };
+  } catch (cause) {
+    throw new NoAuthority(faultText(cause));
+  }
+}
+
+async function leaderAmong(channel: Channel, endpoints: readonly string[], clusterId: ClusterId): Promise<string> {
+  let follower: string | undefined;
+  const leading = endpoints.map(async (endpoint) => {
+    const { header, leader } = await channel.call(maintenanceService.status, {}, { endpoint });
+    // A URL such as `http://localhost:2379` may lead somewhere else from here.
+    if (header?.clusterId !== clusterId) throw new Error(`${endpoint} belongs to another cluster`);
+    if (leader === header.memberId) return endpoint;
+    if (leader !== 0n) follower = endpoint;
+    throw new Error(`${endpoint} has no leader`);
+  });
+  return Promise.any(leading).catch(({ errors }: AggregateError) => {
+    if (follower !== undefined) return follower;
+    throw errors.find((cause) => asAuthorityError(cause) instanceof NoAuthority) ?? errors[0];
+  });
+}
+
+function changesAt(channel: Channel, endpoint: string): MemberChanges {
+  return {
+    async list() {
+      const { members } = await channel.call(clusterService.memberList, { linearizable: true }, { endpoint });
+      return members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({
+        ...{ id: ID as MemberId, name, isLearner },
+        ...{ peerUrls: peerURLs, clientUrls: clientURLs },
+      }));
+    },
+    async remove(id) {
+      await channel.call(clusterService.memberRemove, { ID: id }, { endpoint });
+    },
+    async addLearner(peerURLs) {
+      const { member } = await channel.call(clusterService.memberAdd, { peerURLs, isLearner: true }, { endpoint });
+      return member?.ID as MemberId;
+    },
+    async promote(id) {
+      await channel.call(clusterService.memberPromote, { ID: id }, { endpoint });
+    },
+    [Symbol.dispose]: () => channel.close(),
+  };
+}

@@ -1,0 +1,137 @@
+// Proves: a replacement ends with one new voter whichever call fails or is the last of its process, removes no other
+// member, and changes nothing if it must refuse.
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { test } from 'node:test';
+import type { ClusterId, MemberId } from '../../../base/ids.js';
+import { silentLogger } from '../../../base/logger.js';
+import { EtcdError } from '../../../client/errors.js';
+import type { PeerState } from '../../../cluster/first-start.js';
+import type { Member } from '../../../cluster/member.js';
+import type { MemberChanges } from './authority.js';
+import { Replacement } from './replacement.js';
+
+const memberOf = (name: string, id: number): Member => ({
+  ...{ id: BigInt(id) as MemberId, name, isLearner: false },
+  ...{ peerUrls: [`http://${name}:2380`], clientUrls: [`http://${name}:2379`] },
+});
+const own = memberOf('a', 1);
+const clusterId = 9n as ClusterId;
+
+/** Keeps the members. `after` runs when a call has had its effect, and before it is answered. */
+class Cluster implements MemberChanges {
+  members = [own, memberOf('b', 2), memberOf('c', 3)];
+  states: Record<string, PeerState> = {};
+  after: () => Promise<void> = async () => {};
+  #lastId = 10n;
+
+  async list() {
+    await this.after();
+    return this.members;
+  }
+  async remove(id: MemberId) {
+    this.members = this.members.filter((member) => member.id !== id);
+    await this.after();
+  }
+  async addLearner(peerUrls: readonly string[]) {
+    const id = ++this.#lastId as MemberId;
+    this.members = [...this.members, { id, peerUrls, isLearner: true, name: '', clientUrls: [] }];
+    await this.after();
+    return id;
+  }
+  async promote(id: MemberId) {
+    this.members = this.members.map((member) => (member.id === id ? { ...member, isLearner: false } : member));
+    await this.after();
+  }
+  [Symbol.dispose]() {}
+
+  /** One process of the member. Resolves to its id. */
+  async run(as = own, loggedId?: MemberId): Promise<MemberId> {
+    const replacement = new Replacement({
+      log: silentLogger,
+      counters: { replacing: 0, replacements: 0 },
+      connect: async () => this,
+      pause: async () => {},
+    });
+    const current = () => ({ id: clusterId, members: this.members });
+    const stateOf = async ({ name }: Member) => this.states[name] ?? 'silent';
+    const entered = await replacement.enter({ own: as, cluster: current(), loggedId, learnersMax: 1, stateOf });
+    await replacement.promote(entered.own.id, current, new AbortController().signal);
+    return entered.own.id;
+  }
+}
+
+function checkReplaced({ members }: Cluster, id: MemberId): void {
+  ok(id > 10n);
+  deepEqual(
+    members.map((member) => [member.id, member.isLearner]),
+    [2n, 3n, id].map((each) => [each, false]),
+  );
+}
+
+const callsOfOneRun = 6;
+
+test('the answer to any call may be lost', async () => {
+  for (let lost = 1; lost <= callsOfOneRun; lost++) {
+    const cluster = new Cluster();
+    let calls = 0;
+    cluster.after = async () => {
+      if (++calls === lost) throw EtcdError.of('timeout');
+    };
+    checkReplaced(cluster, await cluster.run());
+    ok(calls >= lost);
+  }
+});
+
+test('the process may end after any call before its promotion', async () => {
+  for (let last = 1; last < callsOfOneRun; last++) {
+    const cluster = new Cluster();
+    let calls = 0;
+    await new Promise<void>((killed) => {
+      cluster.after = () => (++calls === last ? new Promise(() => killed()) : Promise.resolve());
+      void cluster.run();
+    });
+    checkReplaced(cluster, await cluster.run());
+  }
+});
+
+test('a learner is used again only if the empty log is its own', async () => {
+  for (const hasLog of [true, false]) {
+    const cluster = new Cluster();
+    await cluster.remove(own.id);
+    const learner = await cluster.addLearner(own.peerUrls);
+    equal((await cluster.run(own, hasLog ? learner : undefined)) === learner, hasLog);
+  }
+});
+
+test('a member that returns at another URL is found by its name', async () => {
+  const cluster = new Cluster();
+  checkReplaced(cluster, await cluster.run({ ...own, id: 8n as MemberId, peerUrls: ['http://new:2380'] }));
+});
+
+test('no learner is added while another one has the only place', async () => {
+  const cluster = new Cluster();
+  const other = await cluster.addLearner(['http://d:2380']);
+  let calls = 0;
+  cluster.after = async () => {
+    ok(cluster.members.filter(({ isLearner }) => isLearner).length <= 1);
+    if (++calls === 10) cluster.members = cluster.members.filter(({ id }) => id !== other);
+  };
+  checkReplaced(cluster, await cluster.run());
+  ok(calls > 10);
+});
+
+test('refusals change nothing', async () => {
+  const failing = (name: 'noLeader' | 'permissionDenied') => () => Promise.reject(EtcdError.of(name));
+  const running = { kind: 'running', cluster: { id: clusterId, members: [own] }, isCurrent: false } as const;
+  const cases: readonly (readonly [Partial<Cluster>, Member, RegExp])[] = [
+    [{ states: { a: running } }, own, /still runs/],
+    [{}, { ...own, name: 'z' }, /has this member's peer URL, but not its name z/],
+    [{ after: failing('permissionDenied') }, own, /may not change the members .*permission denied/],
+    [{ after: failing('noLeader'), states: { b: { kind: 'empty', founds: undefined } } }, own, /without a and b/],
+  ];
+  for (const [fields, as, text] of cases) {
+    const cluster = Object.assign(new Cluster(), fields);
+    await rejects(cluster.run(as), text);
+    deepEqual(cluster.members, new Cluster().members);
+  }
+});

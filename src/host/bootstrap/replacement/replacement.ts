@@ -1,0 +1,176 @@
+/**
+ * Takes a member without data into its running cluster, under a new id:
+ *
+ *     remove the old member  ->  add a learner  ->  (the member starts and catches up)  ->  promote it
+ *
+ * The next step follows from the cluster's current list of members, and nothing else is stored. So a kill, or an answer
+ * that is lost, can interrupt any step.
+ *
+ * Invariant: the cluster tolerates no fewer failures than the lost disk left it. The old member could not vote any more,
+ * a learner does not count for the quorum, and the new member gets its vote only when it runs.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isBug } from '../../../base/check.js';
+import type { ServerCounters } from '../../../base/counters.js';
+import { faultText } from '../../../base/fault.js';
+import { idToHex, type MemberId } from '../../../base/ids.js';
+import type { Logger } from '../../../base/logger.js';
+import { EtcdError } from '../../../client/errors.js';
+import { entryOf, hasRun, lostMajority, type PeerState } from '../../../cluster/first-start.js';
+import type { RunningCluster } from '../../../cluster/joining.js';
+import type { Member } from '../../../cluster/member.js';
+import { asAuthorityError, type MemberChanges, NoAuthority } from './authority.js';
+
+const retryMs = 500;
+/** Attempts between two log lines with the same error. */
+const quietAttempts = 20;
+/** Longer than a pause between attempts, so that another member that has lost its data gets this one's answer too. */
+const lastAnswersMs = 3000;
+
+export interface ReplacementParts {
+  readonly log: Logger;
+  connect(cluster: RunningCluster, own: Member | undefined): Promise<MemberChanges>;
+  readonly counters: Pick<ServerCounters, 'replacing' | 'replacements'>;
+  /** Waits for the given time. Tests replace it. */
+  pause?(ms: number, signal?: AbortSignal): Promise<void>;
+}
+
+export interface Entering {
+  /** This member as its flags describe it. */
+  readonly own: Member;
+  /** The cluster as some member has described it. The list may be stale. */
+  readonly cluster: RunningCluster;
+  /** The member for which an earlier start has created a log that is still empty. */
+  readonly loggedId: MemberId | undefined;
+  readonly learnersMax: number;
+  stateOf(member: Member): Promise<PeerState | string>;
+}
+
+export interface Entered {
+  readonly cluster: RunningCluster;
+  readonly own: Member;
+}
+
+/** Trying again would not help. */
+class Refused extends Error {}
+
+export class Replacement {
+  readonly #parts: ReplacementParts;
+  #added: MemberId | undefined;
+  #failure = { error: '', attempts: 0 };
+
+  constructor(parts: ReplacementParts) {
+    this.#parts = parts;
+  }
+
+  /** Resolves when the cluster has a place for this member that nobody has used. Waits while it has no quorum. */
+  async enter(entering: Entering): Promise<Entered> {
+    let { cluster } = entering;
+    this.#parts.counters.replacing = 1;
+    for (; ; await this.#pause(retryMs)) {
+      try {
+        using changes = await this.#parts.connect(cluster, entryOf(entering.own, cluster.members, true));
+        for (;;) {
+          cluster = { id: cluster.id, members: await changes.list() };
+          const own = await this.#step(changes, { ...entering, cluster });
+          if (own !== undefined) return { cluster, own };
+        }
+      } catch (thrown) {
+        const cause = asAuthorityError(thrown);
+        if (isBug(cause) || cause instanceof NoAuthority || cause instanceof Refused) throw cause;
+        cluster = await this.#lookAround({ ...entering, cluster });
+        this.#report('cannot change the members of the cluster yet; trying again', cause);
+      }
+    }
+  }
+
+  /** Makes one change, or returns this member's place if none is needed. */
+  async #step(changes: MemberChanges, entering: Entering): Promise<Member | undefined> {
+    const { own, cluster, loggedId, learnersMax, stateOf } = entering;
+    const { log } = this.#parts;
+    const old = entryOf(own, cluster.members, true);
+    if (old === undefined) {
+      // Raft takes one change at a time, so a request that is bound to fail could displace that learner's promotion.
+      if (cluster.members.filter(({ isLearner }) => isLearner).length >= learnersMax)
+        throw new Error('the cluster has as many learners as --max-learners allows: one must be promoted or removed');
+      this.#added = await changes.addLearner(own.peerUrls);
+      log.info('added this member to its cluster as a learner', { 'local-member-id': idToHex(this.#added) });
+      return undefined;
+    }
+    // The leader remembers what a learner has acknowledged. So only one that is known to have no past is used.
+    if (old.isLearner ? old.id === this.#added || old.id === loggedId : !hasRun(old)) return old;
+    const shown = `member ${idToHex(old.id)} (${old.name}, ${old.peerUrls.join(', ')})`;
+    if (old.name !== '' && old.name !== own.name)
+      throw new Refused(`${shown} has this member's peer URL, but not its name ${own.name}; nothing was changed`);
+    const state = await stateOf(old);
+    if (typeof state !== 'string' && state.kind === 'running')
+      throw new Refused(`${shown} still runs, so this is a second server with its name or URL; nothing was changed`);
+    await changes.remove(old.id);
+    log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });
+    this.#parts.counters.replacements++;
+    return undefined;
+  }
+
+  /** Returns a fresher list of members if there is one. Throws if those that have data can never be a quorum. */
+  async #lookAround({ own, cluster, stateOf }: Entering): Promise<RunningCluster> {
+    const old = entryOf(own, cluster.members, true);
+    const others = cluster.members.filter((member) => member !== old);
+    const states = (await Promise.all(others.map(stateOf))).map((state) =>
+      typeof state === 'string' ? undefined : state,
+    );
+    const empty = others.filter((_, i) => states[i]?.kind === 'empty');
+    const lost = lostMajority(cluster.members, [old ?? own, ...empty]);
+    if (lost !== undefined) {
+      await this.#pause(lastAnswersMs);
+      throw new Refused(
+        `cannot replace this member: without ${lost.map(({ name }) => name).join(' and ')}, whose data is lost, the ` +
+          'cluster has no quorum, and acknowledged writes may be missing; nothing was changed. Restore a backup, or ' +
+          'start a member that has data with --force-new-cluster: see docs/how-to/recovery.md',
+      );
+    }
+    const lists = states.flatMap((state) => (state?.kind === 'running' ? [state.cluster] : []));
+    // Taking turns keeps one stale member from hiding the others.
+    const ofOurs = lists.filter(({ id }) => id === cluster.id);
+    return ofOurs[this.#failure.attempts % ofOurs.length] ?? cluster;
+  }
+
+  /**
+   * Resolves when the running member `id` is no learner any more, or when `signal` aborts. A lack of authority is only
+   * logged, because the learner does no harm and an operator can promote it.
+   */
+  async promote(id: MemberId, current: () => RunningCluster, signal: AbortSignal): Promise<void> {
+    const { counters } = this.#parts;
+    counters.replacing = 1;
+    while (!signal.aborted && !(await this.#tryToPromote(id, current(), signal))) await this.#pause(retryMs, signal);
+    counters.replacing = 0;
+  }
+
+  async #tryToPromote(id: MemberId, cluster: RunningCluster, signal: AbortSignal): Promise<boolean> {
+    const own = cluster.members.find((member) => member.id === id);
+    if (own?.isLearner !== true) return true;
+    try {
+      using changes = await this.#parts.connect(cluster, own);
+      // A member that is stopping would be a voter that is down.
+      if (signal.aborted) return true;
+      await changes.promote(id);
+      this.#parts.log.info('promoted this member, which has caught up', { 'local-member-id': idToHex(id) });
+      return true;
+    } catch (cause) {
+      if (isBug(cause)) throw cause;
+      if (cause instanceof EtcdError && cause.is('memberNotLearner')) return true;
+      this.#report('cannot promote this member yet; trying again', asAuthorityError(cause));
+      return false;
+    }
+  }
+
+  #report(message: string, cause: unknown): void {
+    const error = faultText(cause);
+    const attempts = this.#failure.attempts + 1;
+    if (error !== this.#failure.error || attempts % quietAttempts === 0) this.#parts.log.warn(message, { error });
+    this.#failure = { error, attempts };
+  }
+
+  #pause(ms: number, signal?: AbortSignal): Promise<void> {
+    return this.#parts.pause?.(ms, signal) ?? sleep(ms, undefined, { signal }).catch(() => {});
+  }
+}

@@ -1,0 +1,105 @@
+/** Runs a member that takes itself into its cluster when it has no data, or none that it may use. */
+import type { Logger } from '../../../base/logger.js';
+import { finishSettingAside, type MemberFolders, setMemberAside } from '../../../disk/set-member-aside.js';
+import type { Server } from '../../../server/server.js';
+import { type Host, type HostOptions, startHost } from '../../host.js';
+import type { BootstrapContext } from '../bootstrap.js';
+import { type Credentials, connectTo } from './authority.js';
+import { Replacement } from './replacement.js';
+
+export interface ReplacingOptions {
+  readonly folders: MemberFolders;
+  readonly credentials: Credentials;
+  /** A member that turns out at its start to have been removed joins again, instead of ending. */
+  readonly rejoins: boolean;
+}
+
+/** An earlier start has created a log for a place in the cluster that is gone. The log has no entries. */
+class LogOfAnother extends Error {}
+
+/** Like `startHost`. The data directory must be locked. */
+export async function startReplacingHost(options: HostOptions, log: Logger, own: ReplacingOptions): Promise<Host> {
+  finishSettingAside(own.folders);
+  const replacement = new Replacement({
+    log,
+    counters: options.counters.server,
+    connect: (cluster, member) => connectTo(cluster, member, own.credentials),
+  });
+  const start = () => startWith(replacement, options, own.folders, log);
+  return new ReplacingHost(await start(), { ...own, log, replacement, start });
+}
+
+async function startWith(replacement: Replacement, options: HostOptions, folders: MemberFolders, log: Logger) {
+  const bootstrap = async (context: BootstrapContext) => {
+    const found = await options.bootstrap({ ...context, replacement });
+    const { memberId, clusterId } = context.logged ?? found.identity;
+    if (memberId !== found.identity.memberId || clusterId !== found.identity.clusterId) throw new LogOfAnother();
+    return found;
+  };
+  for (;;) {
+    try {
+      return await startHost({ ...options, bootstrap }, log);
+    } catch (cause) {
+      if (!(cause instanceof LogOfAnother)) throw cause;
+      setMemberAside(folders);
+    }
+  }
+}
+
+interface Parts extends ReplacingOptions {
+  readonly log: Logger;
+  readonly replacement: Replacement;
+  start(): Promise<Host>;
+}
+
+class ReplacingHost implements Host {
+  readonly ready: Promise<void>;
+  readonly left: Promise<void>;
+  readonly #parts: Parts;
+  readonly #stopping = new AbortController();
+  #host: Host;
+
+  constructor(host: Host, parts: Parts) {
+    this.#host = host;
+    this.#parts = parts;
+    this.ready = this.#whenReady();
+    this.left = this.ready.then(() => Promise.all([this.#host.left, this.#promote()])).then(() => {});
+    // A refusal rejects both promises, possibly before a caller awaits them.
+    this.left.catch(() => {});
+  }
+
+  get server(): Server {
+    return this.#host.server;
+  }
+
+  get clientUrls(): readonly string[] {
+    return this.#host.clientUrls;
+  }
+
+  stop(): Promise<void> {
+    this.#stopping.abort();
+    return this.#host.stop();
+  }
+
+  async #whenReady(): Promise<void> {
+    const { rejoins, folders, log, start } = this.#parts;
+    await this.#host.ready;
+    if (!rejoins || this.server.assembled.duties.publication.done) return;
+    await this.#host.left;
+    if (this.#stopping.signal.aborted) return;
+    const path = setMemberAside(folders);
+    log.warn('this member was removed from its cluster; its data is set aside, and it joins again', { path });
+    this.#host = await start();
+    return this.#whenReady();
+  }
+
+  /** A member is ready when it has applied its own announcement, so it has caught up. */
+  async #promote(): Promise<void> {
+    const abort = () => this.#stopping.abort();
+    this.#host.left.then(abort, abort);
+    // Read once, because there is no server during a repair.
+    const { member, members } = this.server.assembled;
+    const current = () => ({ id: member.clusterId, members: members.list() });
+    await this.#parts.replacement.promote(member.memberId, current, this.#stopping.signal);
+  }
+}

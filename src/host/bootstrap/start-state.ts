@@ -1,0 +1,87 @@
+/**
+ * Determines what a member starts from: the log of an earlier run, or the first members of its cluster.
+ *
+ *     the log has entries            the log says who the members are
+ *     the log is empty               the flags say it, or the cluster that this member joins
+ *     `--force-new-cluster`          the log is rewritten for a cluster of one
+ */
+import { idToHex } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { Member as ClusterMember } from '../../cluster/member.js';
+import { MembershipBook } from '../../cluster/store.js';
+import type { Identity, Storage } from '../../disk/storage.js';
+import { forcedAlone } from '../../member/force-new.js';
+import { loadMembers } from '../../member/recorded-members.js';
+import { isFromBackup, type RecoveredLog } from '../../member/recovered-log.js';
+import type { RepairDirectory } from '../../member/repair/directory.js';
+import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
+import type { SecureDialing } from '../../net/tls/secure-dialing.js';
+import type { Bootstrap } from './bootstrap.js';
+import { refuseBesideOthers } from './forced-beside-others.js';
+import { refuseSecondRestore } from './second-restore.js';
+
+export interface Beginnings {
+  readonly recovered: RecoveredLog;
+  /** The first members of a new cluster. Empty if the log names the members, or if a leader will send the log. */
+  readonly founders: () => readonly ClusterMember[];
+  /** Members to contact until the log says who the members are. */
+  readonly known: readonly ClusterMember[];
+}
+
+export interface BeginningsParts {
+  readonly log: Logger;
+  readonly dataDir: string;
+  readonly forceNewCluster: boolean;
+  readonly dialing: SecureDialing;
+  /** Undefined for a member in memory. */
+  readonly directory: RepairDirectory | undefined;
+  /** Finds out who this member and the others are. Called only if the log does not say. */
+  bootstrap(): Promise<Bootstrap>;
+}
+
+export async function beginningsOf(storage: Storage, parts: BeginningsParts): Promise<Beginnings> {
+  const logged = storage.takeRecovered();
+  const recovered = parts.directory?.opened(storage.identity, logged) ?? logged;
+  if (isEmpty(recovered)) {
+    if (parts.forceNewCluster)
+      parts.log.warn('--force-new-cluster found no data, so the cluster starts empty', { 'data-dir': parts.dataDir });
+    const found = await parts.bootstrap();
+    refuseAnothersLog(storage.identity, found, parts.dataDir);
+    return { recovered, founders: () => found.founders, known: found.members };
+  }
+  if (isFromBackup(recovered)) await refuseSecondRestore(storage, parts.dialing);
+  const alone = { founders: () => [], known: [] };
+  if (!parts.forceNewCluster) return { recovered, ...alone };
+  await refuseBesideOthers(storage, parts.dialing);
+  parts.directory?.forceAlone();
+  return { recovered: await forceAlone(storage, recovered, parts.log), ...alone };
+}
+
+/** Whether the member has never persisted anything. */
+export function isEmpty({ hardState, snapshot }: RecoveredLog): boolean {
+  return hardState === undefined && snapshot.index === 0;
+}
+
+/** Rejects an empty log from an earlier start that was created for a member other than the configured one. */
+function refuseAnothersLog({ memberId }: Identity, { members }: Bootstrap, dataDir: string): void {
+  if (members.some(({ id }) => id === memberId)) return;
+  throw new Error(
+    `the log in ${dataDir} is empty and was made for member ${idToHex(memberId)}, which is none of the ` +
+      'first members now configured: start it as before, or remove the data directory',
+  );
+}
+
+async function forceAlone(storage: Storage, recovered: RecoveredLog, log: Logger): Promise<RecoveredLog> {
+  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  loadMembers(storage.values, members);
+  const index = readRecordedNumber(storage.values, appliedKey);
+  const forced = forcedAlone(recovered, { index, members }, storage.identity.memberId);
+  if (forced.discarded > 0) {
+    log.info('discarding uncommitted WAL entries', { 'number-of-discarded-entries': forced.discarded });
+  }
+  await new Promise<void>((resolve) => {
+    storage.onPersisted(() => resolve());
+    storage.append(forced.batch);
+  });
+  return forced.recovered;
+}

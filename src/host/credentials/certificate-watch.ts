@@ -1,0 +1,36 @@
+/** Follows when the certificates of a member expire, for its metrics. */
+import type { Logger } from '../../base/logger.js';
+import { thresholds } from '../../diagnosis/thresholds.js';
+import { type CertificateUse, certificateFlags, type Expirations } from '../../diagnosis/vitals.js';
+import { isSecure } from '../../net/listen-place.js';
+import { followExpiry } from '../../net/tls/certificate-expiry.js';
+import type { MemberUrls } from '../logging/milestones.js';
+import type { MemberTls } from '../ports.js';
+
+/** Warns once of those that expire soon. Call it after the ports are bound, which has checked the files. */
+export function watchCertificates(tls: MemberTls, urls: MemberUrls, log: Logger): () => Expirations {
+  const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = urls;
+  // Plain URLs ignore the files, so it does not matter when they expire.
+  const ofClients = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure) && tls.client;
+  const ofPeers = listenPeerUrls.some(isSecure) && tls.peer;
+  const client = ofClients ? followExpiry(ofClients) : undefined;
+  const peer = ofPeers ? followExpiry(ofPeers) : undefined;
+  const dialing = ofPeers ? followExpiry({ cert: ofPeers.clientCert, key: ofPeers.clientKey }) : undefined;
+  const current = () => {
+    const all: readonly (readonly [CertificateUse, number | undefined])[] = [
+      ['client', client?.value.cert],
+      ['client-ca', client?.value.ca],
+      ['peer', peer?.value.cert],
+      ['peer-client', dialing?.value.cert],
+      ['peer-ca', peer?.value.ca],
+    ];
+    return all.flatMap(([use, expiresAt]) => (expiresAt === undefined ? [] : [[use, expiresAt] as const]));
+  };
+  for (const [use, expiresAt] of current()) {
+    const leftSeconds = expiresAt - Date.now() / 1000;
+    if (leftSeconds >= thresholds.certificateSeconds) continue;
+    const fields = { flag: certificateFlags[use], 'not-after': new Date(expiresAt * 1000).toISOString() };
+    log.warn(leftSeconds < 0 ? 'certificate has expired' : 'certificate expires soon', fields);
+  }
+  return () => Object.fromEntries(current());
+}

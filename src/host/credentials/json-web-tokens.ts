@@ -1,0 +1,254 @@
+/**
+ * Signed tokens (JWT). They name the user and the auth revision of the login, so members need not remember them. After
+ * any change of users, roles or permissions, they no longer give access to keys.
+ *
+ * Source: RFC 7515 and RFC 7518. The algorithm is configured. A token that names another one is invalid, so an attacker
+ * can neither choose `none` nor have a public key used as a secret.
+ */
+import {
+  constants,
+  createHmac,
+  createPrivateKey,
+  createPublicKey,
+  createSecretKey,
+  type KeyObject,
+  sign,
+  timingSafeEqual,
+  verify,
+} from 'node:crypto';
+import type { Identity } from '../../auth/caller.js';
+import type { Issued, Login, Tokens } from '../../auth/tokens.js';
+import type { Logger } from '../../base/logger.js';
+import { encryptedKeyText } from '../../net/tls/certificate-files.js';
+import { readPem, writePem } from '../../net/tls/x509/pem.js';
+
+/** Signs and verifies with one secret. */
+interface SecretAlgorithm {
+  readonly family: 'HS';
+  readonly digest: string;
+}
+
+/** Signs with a private key and verifies with the public one. */
+interface KeyAlgorithm {
+  readonly family: 'RS' | 'PS' | 'ES' | 'EdDSA';
+  /** Null for EdDSA, which has its own. */
+  readonly digest: string | null;
+  /** The only curve that the algorithm may use, if it uses one. */
+  readonly curve?: string;
+}
+
+type Algorithm = SecretAlgorithm | KeyAlgorithm;
+
+const curves = { 256: 'prime256v1', 384: 'secp384r1', 512: 'secp521r1' } as const;
+export const jwtAlgorithms: ReadonlyMap<string, Algorithm> = new Map<string, Algorithm>([
+  ...([256, 384, 512] as const).flatMap((bits): [string, Algorithm][] => {
+    const digest = `sha${bits}`;
+    return [
+      [`HS${bits}`, { family: 'HS', digest }],
+      [`RS${bits}`, { family: 'RS', digest }],
+      [`PS${bits}`, { family: 'PS', digest }],
+      [`ES${bits}`, { family: 'ES', digest, curve: curves[bits] }],
+    ];
+  }),
+  ['EdDSA', { family: 'EdDSA', digest: null }],
+]);
+
+/** Verified tokens are remembered, because a signature costs more to verify than a read. */
+const rememberedMax = 10_000;
+
+export interface JsonWebTokenOptions {
+  readonly algorithm: string;
+  /** PEM, or the secret itself for HS256 and its like. */
+  readonly privateKey?: Buffer | undefined;
+  /** PEM of a key or a certificate. Without a private key, tokens can be verified but not issued. */
+  readonly publicKey?: Buffer | undefined;
+  readonly lifetimeMs: number;
+  readonly log: Logger;
+}
+
+interface Claims {
+  readonly identity: Identity;
+  readonly expiresMs: number;
+}
+
+export class JsonWebTokens implements Tokens {
+  readonly #algorithm: Algorithm;
+  readonly #options: JsonWebTokenOptions;
+  readonly #signingKey: KeyObject | undefined;
+  readonly #verifyingKey: KeyObject;
+  readonly #header: string;
+  readonly #remembered = new Map<string, Claims>();
+
+  /** Throws if the keys are missing, do not match, or have the wrong type. */
+  constructor(options: JsonWebTokenOptions) {
+    const algorithm = jwtAlgorithms.get(options.algorithm);
+    if (algorithm === undefined) throw new Error('auth: invalid auth options');
+    this.#options = options;
+    this.#algorithm = algorithm;
+    [this.#signingKey, this.#verifyingKey] = keysOf(options, algorithm);
+    this.#header = encoded({ alg: options.algorithm, typ: 'JWT' });
+    if (this.#signingKey !== undefined) this.#tryToSign(this.#signingKey);
+  }
+
+  /** Otherwise, a key that is too short for the algorithm would fail while a login is applied, and end the process. */
+  #tryToSign(key: KeyObject): void {
+    try {
+      this.#sign(this.#header, key);
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause);
+      throw new Error(`key is invalid: it cannot sign with ${this.#options.algorithm}: ${why}`);
+    }
+  }
+
+  secret(): string {
+    return '';
+  }
+
+  issue({ username, authRevision }: Login): Issued {
+    if (this.#signingKey === undefined) return { ok: false, error: 'verifyOnlyKey' };
+    const exp = Math.floor((Date.now() + this.#options.lifetimeMs) / 1000);
+    const signed = `${this.#header}.${encoded({ username, revision: authRevision, exp })}`;
+    return { ok: true, token: `${signed}.${this.#sign(signed, this.#signingKey).toString('base64url')}` };
+  }
+
+  identify(token: string): Identity | undefined {
+    const claims = this.#remembered.get(token) ?? this.#verified(token);
+    return claims !== undefined && Date.now() < claims.expiresMs ? claims.identity : undefined;
+  }
+
+  entryOf(): number {
+    return 0;
+  }
+
+  /** A signed token cannot be revoked, but the book knows when the logins of a user ended: `AuthBook.isLoggedIn`. */
+  revoke(): void {}
+  revokeAll(): void {}
+  tick(): void {}
+
+  #verified(token: string): Claims | undefined {
+    try {
+      const claims = this.#claimsOf(token);
+      if (this.#remembered.size >= rememberedMax) this.#remembered.delete(this.#remembered.keys().next().value ?? '');
+      this.#remembered.set(token, claims);
+      return claims;
+    } catch (cause) {
+      this.#options.log.warn('failed to parse a JWT token', { error: cause instanceof Error ? cause.message : '' });
+      return undefined;
+    }
+  }
+
+  /** Throws if the token is invalid. The texts are those of Go's library, and contain nothing of the token. */
+  #claimsOf(token: string): Claims {
+    const [header = '', payload = '', signature, more] = token.split('.', 4);
+    if (signature === undefined || more !== undefined)
+      throw new Error('token is malformed: token contains an invalid number of segments');
+    if (decoded(header, 'header').alg !== this.#options.algorithm)
+      throw new Error('token is unverifiable: error while executing keyfunc: invalid signing method');
+    if (!this.#isSigned(`${header}.${payload}`, bytesOf(signature, 'signature')))
+      throw new Error('token signature is invalid');
+    const { username, revision, exp, nbf } = decoded(payload, 'claim');
+    if (Date.now() < momentOf(nbf, 0)) throw new Error('token has invalid claims: token is not valid yet');
+    const expiresMs = momentOf(exp, Number.POSITIVE_INFINITY);
+    if (Date.now() >= expiresMs) throw new Error('token has invalid claims: token is expired');
+    if (typeof username !== 'string') throw new Error('failed to obtain user claims from jwt token');
+    return { identity: { username, authRevision: revisionOf(revision) }, expiresMs };
+  }
+
+  #sign(text: string, key: KeyObject): Buffer {
+    const { family, digest } = this.#algorithm;
+    if (family === 'HS') return createHmac(digest, key).update(text).digest();
+    return sign(digest, Buffer.from(text), { key, ...paddings[family] });
+  }
+
+  #isSigned(text: string, signature: Buffer): boolean {
+    const { family, digest } = this.#algorithm;
+    const key = this.#verifyingKey;
+    if (family !== 'HS') return verify(digest, Buffer.from(text), { key, ...paddings[family] }, signature);
+    const right = this.#sign(text, key);
+    return right.length === signature.length && timingSafeEqual(right, signature);
+  }
+}
+
+const paddings = {
+  RS: { padding: constants.RSA_PKCS1_PADDING },
+  PS: { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: constants.RSA_PSS_SALTLEN_DIGEST },
+  ES: { dsaEncoding: 'ieee-p1363' },
+  EdDSA: {},
+} as const;
+
+/** The key that signs, if there is one, and the key that verifies. The texts of errors are etcd's. */
+function keysOf(
+  { privateKey, publicKey }: JsonWebTokenOptions,
+  algorithm: Algorithm,
+): [KeyObject | undefined, KeyObject] {
+  if (algorithm.family === 'HS') {
+    if (!privateKey?.length) throw new Error('auth: missing key data');
+    const secret = createSecretKey(privateKey);
+    return [secret, secret];
+  }
+  const signing = privateKey?.length ? keyIn(privateKey, 'private', algorithm) : undefined;
+  const verifying = publicKey?.length ? keyIn(publicKey, 'public', algorithm) : undefined;
+  const own = signing && createPublicKey(signing);
+  const key = own ?? verifying;
+  if (key === undefined) throw new Error('auth: missing key data');
+  if (own !== undefined && verifying?.equals(own) === false)
+    throw new Error("auth: public and private keys don't match");
+  return [signing, key];
+}
+
+const keyTypes = {
+  RS: { type: 'rsa', name: 'RSA' },
+  PS: { type: 'rsa', name: 'RSA' },
+  ES: { type: 'ec', name: 'ECDSA' },
+  EdDSA: { type: 'ed25519', name: 'Ed25519' },
+} as const;
+
+function keyIn(file: Buffer, kind: 'private' | 'public', { family, curve }: KeyAlgorithm): KeyObject {
+  const { blocks } = readPem(file);
+  if (blocks.some(({ isEncrypted }) => isEncrypted))
+    throw new Error(`invalid key: the ${kind} key ${encryptedKeyText}`);
+  const pem = blocks.map(writePem).join('');
+  let key: KeyObject;
+  try {
+    key = kind === 'private' ? createPrivateKey(pem) : createPublicKey(pem);
+  } catch {
+    throw new Error('invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key');
+  }
+  const { type, name } = keyTypes[family];
+  if (key.asymmetricKeyType !== type) throw new Error(`key is not a valid ${name} ${kind} key`);
+  const found = key.asymmetricKeyDetails?.namedCurve;
+  if (curve !== undefined && found !== curve) throw new Error(`key is invalid: its curve is ${found}, not ${curve}`);
+  return key;
+}
+
+const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+
+function bytesOf(part: string, name: string): Buffer {
+  if (!/^[\w-]*$/.test(part)) throw new Error(`token is malformed: could not base64 decode ${name}`);
+  return Buffer.from(part, 'base64url');
+}
+
+function decoded(part: string, name: string): Readonly<Record<string, unknown>> {
+  const bytes = bytesOf(part, name);
+  try {
+    // Anything else than an object has no such fields.
+    return Object(JSON.parse(bytes.toString()));
+  } catch {
+    // The error of `JSON.parse` quotes the text, which may be a secret that was sent by mistake.
+    throw new Error(`token is malformed: could not JSON decode ${name}`);
+  }
+}
+
+/** A claim in seconds, as milliseconds. As in Go's library, 0 stands for no claim, and too large a number for the past. */
+function momentOf(claim: unknown, fallback: number): number {
+  if (claim === undefined || claim === 0) return fallback;
+  if (typeof claim !== 'number') throw new Error('token has invalid claims: invalid type for claim');
+  return claim < 2 ** 63 ? claim * 1000 : Number.NEGATIVE_INFINITY;
+}
+
+/** Go drops the fraction. It takes a negative revision for one of the far future, which no later change would end. */
+function revisionOf(claim: unknown): number {
+  if (typeof claim !== 'number' || !(claim >= 0 && claim <= Number.MAX_SAFE_INTEGER))
+    throw new Error('failed to obtain revision claims from jwt token');
+  return Math.floor(claim);
+}

@@ -1,0 +1,86 @@
+/**
+ * Writes log lines to the systemd journal, with their priorities, so that `journalctl -p warning` finds them.
+ *
+ * Node has no datagram sockets for the journal's native protocol. Lines go to the stream socket instead that systemd
+ * gives services as their stderr. It expects a header of seven lines, and a priority before each line:
+ *
+ *     quorate      identifier
+ *                  unit; the journal knows it
+ *     6            priority of lines without one
+ *     1            lines have priorities
+ *     0 0 0        forward to syslog, kernel log and console (one per line)
+ *     <4>{"level":"warn",...}
+ */
+import { existsSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { basename } from 'node:path';
+import { performance } from 'node:perf_hooks';
+import type { Level } from '../../base/logger.js';
+import { type Losses, type Sink, waitingBytesMax } from './log-sink.js';
+
+export const journalSocket = '/run/systemd/journal/stdout';
+
+/** Syslog's numbers. */
+const priorities: Readonly<Record<Level, number>> = { debug: 7, info: 6, warn: 4, error: 3, panic: 2, fatal: 2 };
+const dialAgainMs = 1000;
+
+export class Journal implements Sink {
+  readonly #path: string;
+  /** Takes the lines while the journal cannot. */
+  readonly #fallback: Sink;
+  readonly #losses: Losses;
+  #socket: Socket | undefined;
+  #dialAtMs = 0;
+  /** Lines since the socket was created, until it is connected. */
+  #early: { readonly line: string; readonly level: Level }[] = [];
+
+  /** Throws if this machine has no journal. The text is etcd's. */
+  constructor(fallback: Sink, losses: Losses, path = journalSocket) {
+    if (!existsSync(path))
+      throw new Error(`can't find journal (dial unix ${path}: connect: no such file or directory)`);
+    this.#path = path;
+    this.#fallback = fallback;
+    this.#losses = losses;
+  }
+
+  write(line: string, level: Level): void {
+    this.#socket ??= this.#dial();
+    if (this.#socket === undefined) return this.#fallback.write(line, level);
+    if (this.#socket.writableLength > waitingBytesMax) return this.#losses.add(1);
+    if (this.#socket.connecting) this.#early.push({ line, level });
+    else this.#send(this.#socket, line, level);
+  }
+
+  /** A connected socket has taken its lines already. */
+  flush(): void {
+    for (const { line, level } of this.#early.splice(0)) this.#fallback.write(line, level);
+    this.#fallback.flush?.();
+  }
+
+  #dial(): Socket | undefined {
+    const nowMs = performance.now();
+    if (nowMs < this.#dialAtMs) return undefined;
+    this.#dialAtMs = nowMs + dialAgainMs;
+    // The journal ends its own side at once, because it only reads.
+    const socket = connect({ path: this.#path, allowHalfOpen: true });
+    socket.on('connect', () => {
+      socket.write(`${basename(process.argv[1] ?? 'quorate', '.js')}\n\n${priorities.info}\n1\n0\n0\n0\n`);
+      for (const { line, level } of this.#early.splice(0)) this.#send(socket, line, level);
+    });
+    socket.on('drain', () => this.#losses.ended());
+    socket.on('error', () => {});
+    socket.on('close', () => {
+      this.#socket = undefined;
+      this.flush();
+    });
+    // The log must not keep the process alive.
+    socket.unref();
+    return socket;
+  }
+
+  /** A stack trace has lines of its own, and each needs the priority. */
+  #send(socket: Socket, text: string, level: Level): void {
+    const lines = text.trimEnd().split('\n');
+    socket.write(lines.map((line) => `<${priorities[level]}>${line}\n`).join(''));
+  }
+}

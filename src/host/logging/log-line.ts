@@ -1,0 +1,85 @@
+/** Formats log lines in zap's two encodings. No line shows the password of a URL, or has a control character. */
+
+import type { Fields, FieldValue, Level } from '../../base/logger.js';
+import { withoutCredentials } from '../../base/open-arguments.js';
+import { visibleJson, visibleText } from '../../base/visible-text.js';
+
+export type Entry = {
+  readonly level: Level;
+  readonly ts: string;
+  /** Empty for the root logger. */
+  readonly logger: string;
+  readonly caller: string;
+  readonly msg: string;
+  readonly fields: Fields | undefined;
+  /** Empty for levels below error. */
+  readonly stacktrace: string;
+};
+
+export function jsonLine(entry: Entry): string {
+  const logger = entry.logger === '' ? '' : `"logger":${JSON.stringify(entry.logger)},`;
+  const head = `{"level":"${entry.level}","ts":"${entry.ts}",${logger}"caller":${JSON.stringify(entry.caller)}`;
+  const members = membersText(entry.fields, tight);
+  const tail = entry.stacktrace === '' ? '' : `,"stacktrace":${JSON.stringify(entry.stacktrace)}`;
+  return `${head},"msg":${stringText(entry.msg)}${members === '' ? '' : `,${members}`}${tail}}\n`;
+}
+
+export function consoleLine(entry: Entry): string {
+  const message = visibleText(withoutCredentials(entry.msg));
+  const parts = [entry.ts, entry.level, entry.logger, entry.caller, message].filter((part) => part !== '');
+  const members = membersText(entry.fields, spaced);
+  if (members !== '') parts.push(`{${members}}`);
+  return `${parts.join('\t')}\n${entry.stacktrace === '' ? '' : `${entry.stacktrace}\n`}`;
+}
+
+interface Punctuation {
+  readonly colon: string;
+  readonly comma: string;
+}
+const tight: Punctuation = { colon: ':', comma: ',' };
+const spaced: Punctuation = { colon: ': ', comma: ', ' };
+
+/** The members of a JSON object, without its braces. */
+function membersText(fields: Fields | undefined, marks: Punctuation): string {
+  let text = '';
+  for (const key in fields) {
+    const value = fields[key];
+    if (value === undefined) continue;
+    if (text !== '') text += marks.comma;
+    text += `${JSON.stringify(key)}${marks.colon}${valueText(value, marks)}`;
+  }
+  return text;
+}
+
+/** Formats a value as JSON. 64-bit integers are plain numbers, as in zap. */
+function valueText(value: FieldValue, marks: Punctuation): string {
+  if (typeof value === 'string') return stringText(value);
+  if (typeof value === 'bigint') return value.toString();
+  if (value === null || typeof value !== 'object') return JSON.stringify(value) ?? 'null';
+  if (isList(value)) return `[${value.map((item) => valueText(item, marks)).join(marks.comma)}]`;
+  return `{${membersText(value, marks)}}`;
+}
+
+const stringText = (text: string): string => visibleJson(JSON.stringify(withoutCredentials(text)));
+
+function isList(value: readonly FieldValue[] | Fields): value is readonly FieldValue[] {
+  return Array.isArray(value);
+}
+
+/**
+ * Formats a time as `2026-11-21T12:00:00.123456Z`, or as local time with its offset (`+0100`), like Go's layout
+ * `...Z0700`.
+ */
+export function timestamp(unixMs: number, offsetMinutes = -new Date(unixMs).getTimezoneOffset()): string {
+  const wholeMs = Math.floor(unixMs);
+  const micros = Math.floor((unixMs - wholeMs) * 1000);
+  const local = new Date(wholeMs + offsetMinutes * 60_000).toISOString();
+  const zone = offsetMinutes === 0 ? 'Z' : offsetText(offsetMinutes);
+  return `${local.slice(0, -1)}${String(micros).padStart(3, '0')}${zone}`;
+}
+
+function offsetText(minutes: number): string {
+  const size = Math.abs(minutes);
+  const digits = [Math.floor(size / 60), size % 60].map((part) => String(part).padStart(2, '0'));
+  return `${minutes < 0 ? '-' : '+'}${digits.join('')}`;
+}

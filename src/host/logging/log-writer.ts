@@ -1,0 +1,103 @@
+/**
+ * Writes lines to a file in the background, one write at a time. On a busy disk, even a small write can take seconds, and
+ * a member that waited for it would miss its heartbeats.
+ *
+ * The price is that a process that is killed loses the lines of its last turn. At any other end, `flush` writes them.
+ */
+import { fstatSync, write, writeSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { faultText } from '../../base/fault.js';
+import { type Losses, type Sink, waitingBytesMax } from './log-sink.js';
+
+const writeBytes = promisify(write);
+/** Time for the last background write to finish when the process ends. */
+const lastWriteMs = 1000;
+const pollMs = 1;
+
+export interface OpenFile {
+  readonly fd: number;
+  size: number;
+  /** Called before each write. It may replace the descriptor. Returns undefined if there is nothing to wait for. */
+  prepare?(bytes: number): Promise<void> | undefined;
+  reopen?(): void;
+}
+
+export class LogWriter implements Sink {
+  readonly reopen: (() => void) | undefined;
+  readonly #file: OpenFile;
+  readonly #losses: Losses;
+  #waiting: string[] = [];
+  #waitingBytes = 0;
+  #busy = false;
+  /** Bytes of the write in progress. */
+  #inFlight = 0;
+  /** The file ends with half a line, because the disk was full. */
+  #torn = false;
+
+  constructor(file: OpenFile, losses: Losses) {
+    this.#file = file;
+    this.#losses = losses;
+    this.reopen = file.reopen?.bind(file);
+  }
+
+  write(line: string): void {
+    if (this.#waitingBytes > waitingBytesMax) return this.#losses.add(1);
+    this.#waiting.push(line);
+    this.#waitingBytes += line.length;
+    if (!this.#busy) void this.#writeAll();
+  }
+
+  flush(): void {
+    this.#awaitWrite();
+    if (this.#waiting.length === 0) return;
+    const { bytes } = this.#take();
+    try {
+      writeSync(this.#file.fd, bytes);
+    } catch {
+      // Nobody is left to hear about it.
+    }
+  }
+
+  async #writeAll(): Promise<void> {
+    this.#busy = true;
+    while (this.#waiting.length > 0) {
+      const preparation = this.#file.prepare?.(this.#waitingBytes);
+      if (preparation !== undefined) await preparation;
+      const { lines, bytes } = this.#take();
+      try {
+        await this.#append(bytes);
+        this.#losses.ended();
+      } catch (cause) {
+        this.#losses.add(lines, faultText(cause));
+      }
+      this.#inFlight = 0;
+    }
+    this.#busy = false;
+  }
+
+  #take(): { readonly lines: number; readonly bytes: Buffer } {
+    const lines = this.#waiting;
+    this.#waiting = [];
+    this.#waitingBytes = 0;
+    return { lines: lines.length, bytes: Buffer.from((this.#torn ? '\n' : '') + lines.join('')) };
+  }
+
+  async #append(bytes: Buffer): Promise<void> {
+    for (let at = 0; at < bytes.length; ) {
+      this.#inFlight = bytes.length - at;
+      const { bytesWritten } = await writeBytes(this.#file.fd, bytes, at, this.#inFlight);
+      at += bytesWritten;
+      this.#file.size += bytesWritten;
+      this.#torn = at < bytes.length;
+    }
+  }
+
+  /** The event loop no longer reports that the write is done, but the size of the file does. */
+  #awaitWrite(): void {
+    if (this.#inFlight === 0) return;
+    const sizeAfter = this.#file.size + this.#inFlight;
+    const never = new Int32Array(new SharedArrayBuffer(4));
+    for (let ms = 0; ms < lastWriteMs && fstatSync(this.#file.fd).size < sizeAfter; ms += pollMs)
+      Atomics.wait(never, 0, 0, pollMs);
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * Makes log lines in zap's format, because log collectors are configured for etcd's: one JSON object per line with the
+ * keys level, ts, logger, caller, msg, fields, stacktrace in this order, or the tab-separated console format.
+ *
+ * Repeated lines are sampled as in zap: of equal messages within a second, the first 100 are written, and then every
+ * 100th.
+ *
+ * pino does not fit, because it always writes its own keys first and the message last.
+ */
+import { performance } from 'node:perf_hooks';
+import type { Fields, Level, Logger } from '../../base/logger.js';
+import { consoleLine, jsonLine, timestamp } from './log-line.js';
+import type { Sink } from './log-sink.js';
+
+const rank: Readonly<Record<Level, number>> = { debug: 0, info: 1, warn: 2, error: 3, panic: 4, fatal: 5 };
+const sampledAlways = 100;
+const sampledThen = 100;
+const samplePeriodMs = 1000;
+const samplesMax = 4096;
+const stackFramesMax = 10;
+
+export type LogFormat = 'json' | 'console';
+
+type Sample = { periodStartMs: number; count: number };
+type Caller = (...values: never[]) => void;
+
+/** What a logger has in common with those that were made from it by `named`. */
+class Shared {
+  readonly samples = new Map<string, Sample>();
+
+  constructor(
+    public level: Level,
+    readonly format: LogFormat,
+    readonly sinks: readonly Sink[],
+  ) {}
+}
+
+export class LineLogger implements Logger {
+  readonly #shared: Shared;
+  readonly #name: string;
+
+  /** Without sinks, all lines are discarded. */
+  static to(sinks: readonly Sink[], level: Level, format: LogFormat): LineLogger {
+    return new LineLogger(new Shared(level, format, sinks), '');
+  }
+
+  private constructor(shared: Shared, name: string) {
+    this.#shared = shared;
+    this.#name = name;
+  }
+
+  get level(): Level {
+    return this.#shared.level;
+  }
+
+  /** Also changes the level of all loggers made by `named`. */
+  set level(level: Level) {
+    this.#shared.level = level;
+  }
+
+  get debugEnabled(): boolean {
+    return this.#shared.level === 'debug';
+  }
+
+  debug(msg: string, fields?: Fields): void {
+    if (this.debugEnabled) this.#line('debug', msg, fields, this.debug);
+  }
+
+  info(msg: string, fields?: Fields): void {
+    this.#line('info', msg, fields, this.info);
+  }
+
+  warn(msg: string, fields?: Fields): void {
+    this.#line('warn', msg, fields, this.warn);
+  }
+
+  error(msg: string, fields?: Fields): void {
+    this.#line('error', msg, fields, this.error);
+  }
+
+  /** Logs at a level that is chosen at run time. After a fatal line, the caller must end the process. */
+  log(level: Level, msg: string, fields?: Fields): void {
+    this.#line(level, msg, fields, this.log);
+  }
+
+  named(name: string): LineLogger {
+    return new LineLogger(this.#shared, this.#name === '' ? name : `${this.#name}.${name}`);
+  }
+
+  /** Writes what still waits. Call this before a signal ends the process. */
+  flush(): void {
+    for (const sink of this.#shared.sinks) sink.flush?.();
+  }
+
+  get writesFile(): boolean {
+    return this.#shared.sinks.some(({ reopen }) => reopen !== undefined);
+  }
+
+  /** Opens log files again that were moved away. */
+  reopen(): void {
+    for (const sink of this.#shared.sinks) sink.reopen?.();
+  }
+
+  #line(level: Level, msg: string, fields: Fields | undefined, from: Caller): void {
+    const { sinks, format } = this.#shared;
+    if (rank[level] < rank[this.#shared.level]) return;
+    const nowMs = performance.timeOrigin + performance.now();
+    if (!this.#sampled(level + msg, nowMs)) return;
+    const grave = rank[level] >= rank.error;
+    const stack = stackOf(from, grave ? stackFramesMax : 1);
+    const entry = {
+      level,
+      ts: timestamp(nowMs),
+      logger: this.#name,
+      caller: callerOf(stack),
+      msg,
+      fields,
+      stacktrace: grave ? goStack(stack) : '',
+    };
+    const line = format === 'json' ? jsonLine(entry) : consoleLine(entry);
+    for (const sink of sinks) sink.write(line, level);
+  }
+
+  #sampled(key: string, nowMs: number): boolean {
+    const { samples } = this.#shared;
+    let sample = samples.get(key);
+    if (sample === undefined) {
+      if (samples.size >= samplesMax) samples.clear();
+      sample = { periodStartMs: nowMs, count: 0 };
+      samples.set(key, sample);
+    }
+    if (nowMs - sample.periodStartMs >= samplePeriodMs) {
+      sample.periodStartMs = nowMs;
+      sample.count = 0;
+    }
+    sample.count++;
+    return sample.count <= sampledAlways || (sample.count - sampledAlways) % sampledThen === 0;
+  }
+}
+
+/** Returns the stack frames above `from`, innermost first. */
+function stackOf(from: Caller, frames: number): readonly string[] {
+  const before = Error.stackTraceLimit;
+  Error.stackTraceLimit = frames;
+  const holder: { stack?: string } = {};
+  Error.captureStackTrace(holder, from);
+  Error.stackTraceLimit = before;
+  return (holder.stack ?? '').split('\n').slice(1);
+}
+
+/** `    at run (file:///x/dist/cli/server/quorate.js:12:3)` -> `cli/quorate.js:12`. */
+function callerOf(stack: readonly string[]): string {
+  const place = /([^/\\(]+[/\\][^/\\]+:\d+):\d+\)?$/.exec(stack[0] ?? '');
+  return place?.[1] ?? 'undefined';
+}
+
+/** Formats a stack trace as Go does: one line for the function, one for its position. */
+function goStack(stack: readonly string[]): string {
+  return stack
+    .map((frame) => {
+      const [, name = '', place = ''] = /^\s*at (?:(.*?) \()?(.*?):\d+\)?$/.exec(frame) ?? [];
+      return `${name || '<anonymous>'}\n\t${place.replace('file://', '')}`;
+    })
+    .join('\n');
+}

@@ -1,0 +1,52 @@
+/** Opens the outputs of `--log-outputs`. */
+import { fstatSync } from 'node:fs';
+import type { Level } from '../../base/logger.js';
+import { Journal } from './journal.js';
+import { LogFile } from './log-file.js';
+import { LogStream, Losses, type Sink } from './log-sink.js';
+import { LogWriter } from './log-writer.js';
+import { LineLogger, type LogFormat } from './logger.js';
+import { OldLogFiles, type Rotation } from './old-log-files.js';
+
+export const journalOutput = 'systemd/journal';
+
+export interface LogSettings {
+  readonly level: Level;
+  readonly format: LogFormat;
+  /** `stderr`, `stdout`, `systemd/journal` or file paths, without duplicates. With none, all lines are discarded. */
+  readonly outputs: readonly string[];
+  /** For the output that is a file. */
+  readonly rotation?: Rotation | undefined;
+}
+
+/** Throws if an output cannot be opened. */
+export function openLogger({ level, format, outputs, rotation }: LogSettings): LineLogger {
+  const sinks = outputs.map((output) => {
+    const losses = new Losses((loss) => log.warn('lost log lines', { output, ...loss }));
+    if (output === 'stderr' || output === 'stdout') return standardSink(output, losses);
+    if (output === journalOutput) return new Journal(standardSink('stderr', losses), losses);
+    const old = rotation && new OldLogFiles(output, rotation);
+    const failed = (error: string) => log.warn('failed to rotate the log file', { output, error });
+    return new LogWriter(new LogFile(output, old, failed), losses);
+  });
+  const log = LineLogger.to(sinks, level, format);
+  if (sinks.some(({ flush }) => flush !== undefined)) process.on('exit', () => log.flush());
+  return log;
+}
+
+/** All loggers of a process share these, so that their lines keep their order. */
+const standardSinks = new Map<string, Sink>();
+
+function standardSink(name: 'stderr' | 'stdout', losses: Losses): Sink {
+  const sink = standardSinks.get(name) ?? openStandard(name, losses);
+  standardSinks.set(name, sink);
+  return sink;
+}
+
+function openStandard(name: 'stderr' | 'stdout', losses: Losses): Sink {
+  const fd = name === 'stdout' ? 1 : 2;
+  const stats = fstatSync(fd);
+  // Node would write to a file in the foreground.
+  if (stats.isFile()) return new LogWriter({ fd, size: stats.size }, losses);
+  return new LogStream(process[name], losses);
+}

@@ -1,0 +1,45 @@
+/**
+ * Ends the process after an error that it cannot handle: a broken invariant or an uncaught exception.
+ *
+ * The state in memory can no longer be trusted. So the process logs the reason in one line and exits immediately, as a
+ * Go program does when it panics. Everything that it acknowledged is in its log.
+ */
+import { isBug } from '../../base/check.js';
+import { diskFailedExitCode } from '../../disk/wal.js';
+import { DiskFailure } from '../../wire/wal/disk.js';
+import type { LineLogger } from '../logging/logger.js';
+
+/** Exit code of a Go program that panics. */
+const panicExitCode = 2;
+
+const advice = 'if the next start ends so too, start with --plain-index; see docs/how-to/recovery.md';
+
+const handlers = new Set<(cause: unknown) => boolean>();
+
+/** The process goes on after an uncaught error if `handle` returns true for it. Returns a function that undoes this. */
+export function handleBeforeCrash(handle: (cause: unknown) => boolean): () => void {
+  handlers.add(handle);
+  return () => handlers.delete(handle);
+}
+
+/** From now on, every uncaught error or unhandled rejection ends the process, unless it starts a repair. */
+export function endOnFault(log: LineLogger): void {
+  process.on('uncaughtException', (cause: unknown, origin) => {
+    if (![...handlers].some((handle) => handle(cause))) endByFault(log, cause, origin);
+  });
+}
+
+export function endByFault(log: LineLogger, cause: unknown, origin: string): never {
+  try {
+    const error = cause instanceof Error ? cause.message : String(cause);
+    const stack = cause instanceof Error ? cause.stack : undefined;
+    log.log('fatal', 'panic: the server cannot go on', {
+      error,
+      origin,
+      ...(stack !== undefined && { stack }),
+      ...(isBug(cause) && { 'what-to-do': advice }),
+    });
+  } finally {
+    process.exit(cause instanceof DiskFailure ? diskFailedExitCode : panicExitCode);
+  }
+}

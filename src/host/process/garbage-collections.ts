@@ -1,0 +1,57 @@
+/** Records how long the garbage collector stops the process. */
+import { constants, type PerformanceEntry, PerformanceObserver, performance } from 'node:perf_hooks';
+import { doubling, HistogramsBy } from '../../base/histogram.js';
+
+/** `minor` collects young objects, `major` all, and `incremental` is a step of a major collection. */
+export type CollectionKind = 'minor' | 'major' | 'incremental' | 'weak';
+
+const kinds = new Map<number, CollectionKind>([
+  [constants.NODE_PERFORMANCE_GC_MINOR, 'minor'],
+  [constants.NODE_PERFORMANCE_GC_MAJOR, 'major'],
+  [constants.NODE_PERFORMANCE_GC_INCREMENTAL, 'incremental'],
+  [constants.NODE_PERFORMANCE_GC_WEAKCB, 'weak'],
+]);
+
+/** The types of Node do not describe these entries. */
+interface Collection extends PerformanceEntry {
+  readonly detail: { readonly kind: number };
+}
+
+export interface Pause {
+  readonly endUnixMs: number;
+  readonly ms: number;
+}
+
+/** Go keeps as many. */
+const recentMax = 256;
+
+export class GarbageCollections {
+  readonly seconds = new HistogramsBy<CollectionKind>(doubling(0.0001, 14));
+  count = 0;
+  totalMs = 0;
+  /** The latest pauses. Number `i` of all is at `i % recentMax`. */
+  readonly recent: Pause[] = [];
+  readonly #observer: PerformanceObserver;
+
+  constructor() {
+    for (const kind of kinds.values()) this.seconds.of(kind);
+    this.#observer = new PerformanceObserver((list) => {
+      for (const { detail, startTime, duration } of list.getEntries() as Collection[]) {
+        const endUnixMs = performance.timeOrigin + startTime + duration;
+        this.#add(kinds.get(detail.kind) ?? 'incremental', { ms: duration, endUnixMs });
+      }
+    });
+    this.#observer.observe({ entryTypes: ['gc'] });
+  }
+
+  #add(kind: CollectionKind, pause: Pause): void {
+    this.seconds.of(kind).observe(pause.ms / 1000);
+    this.recent[this.count % recentMax] = pause;
+    this.count++;
+    this.totalMs += pause.ms;
+  }
+
+  close(): void {
+    this.#observer.disconnect();
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * Measures how long events wait for the event loop: a timer fires every 20 ms, and is late by the time that other work
+ * takes. While the loop is nearly idle, it fires every 200 ms, and the samples in between count as no delay.
+ *
+ * A delay of a second counts as all the delays of events that arrived during it: 1 s, 0.98 s, 0.96 s and so on. So the
+ * 99th percentile of this histogram is what one in a hundred requests had to wait.
+ */
+import { performance } from 'node:perf_hooks';
+import { doubling, Histogram } from '../../base/histogram.js';
+import { IdleTicker } from '../../net/idle-ticker.js';
+
+const busyMs = 20;
+const idleMs = 200;
+/** The loop counts as busy if it works for this share of its time. */
+const busyShare = 0.1;
+
+export class LoopDelay {
+  readonly seconds = new Histogram(doubling(0.001, 14));
+  readonly #ticker = new IdleTicker({ busyMs, idleMs }, () => this.#fired(performance.now()));
+  #firedMs = performance.now();
+  #everyMs = busyMs;
+  #waitedMs = performance.nodeTiming.idleTime;
+
+  constructor() {
+    this.#ticker.wake();
+  }
+
+  #fired(nowMs: number): boolean {
+    const passedMs = nowMs - this.#firedMs;
+    const lateMs = Math.max(0, passedMs - this.#everyMs);
+    for (let leftMs = lateMs; leftMs >= 0; leftMs -= busyMs) this.seconds.observe(leftMs / 1000);
+    for (let skippedMs = busyMs; skippedMs < this.#everyMs; skippedMs += busyMs) this.seconds.observe(0);
+    const waitedMs = performance.nodeTiming.idleTime;
+    const isBusy = lateMs > busyMs || waitedMs - this.#waitedMs < passedMs * (1 - busyShare);
+    this.#firedMs = nowMs;
+    this.#waitedMs = waitedMs;
+    this.#everyMs = isBusy ? busyMs : idleMs;
+    return isBusy;
+  }
+
+  close(): void {
+    this.#ticker.stop();
+  }
+}

@@ -1,0 +1,130 @@
+/** Reads figures about this process from the operating system. A figure that the system does not provide is 0. */
+
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { performance } from 'node:perf_hooks';
+import { getHeapStatistics } from 'node:v8';
+import { gzip } from 'node:zlib';
+import { type Bytes, plainBytes } from '../../base/bytes.js';
+import { check } from '../../base/check.js';
+import type { JsonOut } from '../../base/json.js';
+import { openArguments } from '../../base/open-arguments.js';
+import type { ProcessFigures } from '../../http/metrics/process-metrics.js';
+import type { ProcessView } from '../../server/endpoints.js';
+import { timestamp } from '../logging/log-line.js';
+import { GarbageCollections } from './garbage-collections.js';
+import { LoopDelay } from './loop-delay.js';
+import { memoryLimitBytes } from './memory-limit.js';
+import { memoryStats } from './memory-stats.js';
+
+/** Figures that parts of the host count anyway. */
+export interface HostFigures {
+  clientConnections(): number;
+  /** Passwords that are being checked or hashed, or wait for it. */
+  waitingPasswords(): number;
+}
+
+/** What the operating system calls a value without a limit. */
+const unlimited = 2 ** 64;
+
+/** Measures the process from its creation until it is closed. */
+export class ProcessWatch implements ProcessView {
+  readonly argv = openArguments(process.argv.slice(1));
+  readonly fdLimit = fdLimit();
+  readonly #host: HostFigures;
+  readonly #delay = new LoopDelay();
+  readonly #collections = new GarbageCollections();
+  readonly #virtualBytesMax = softLimit('Max address space');
+
+  constructor(host: HostFigures) {
+    this.#host = host;
+  }
+
+  figures(): ProcessFigures {
+    const cpu = process.cpuUsage();
+    const memory = process.memoryUsage();
+    const [receivedBytes, sentBytes] = networkBytes();
+    return {
+      cpuSeconds: (cpu.user + cpu.system) / 1e6,
+      openFds: openFds(),
+      maxFds: this.fdLimit,
+      residentBytes: memory.rss,
+      memoryLimitBytes: memoryLimitBytes(),
+      virtualBytes: virtualBytes(),
+      virtualBytesMax: this.#virtualBytesMax,
+      startTimeSeconds: performance.timeOrigin / 1000,
+      receivedBytes,
+      sentBytes,
+      heapUsedBytes: memory.heapUsed,
+      heapTotalBytes: memory.heapTotal,
+      heapLimitBytes: getHeapStatistics().heap_size_limit,
+      externalBytes: memory.external,
+      collectionSeconds: this.#collections.seconds,
+      loopDelaySeconds: this.#delay.seconds,
+      loopBusySeconds: performance.eventLoopUtilization().active / 1000,
+      clientConnections: this.#host.clientConnections(),
+      waitingPasswords: this.#host.waitingPasswords(),
+      nodeVersion: process.version,
+    };
+  }
+
+  memoryStats(): JsonOut {
+    return memoryStats(this.#collections);
+  }
+
+  timeAgo(agoMs: number): string {
+    return timestamp(Date.now() - agoMs);
+  }
+
+  gzip(content: string | Bytes, done: (compressed: Bytes) => void): void {
+    gzip(content, (error, compressed) => {
+      check(error === null, 'everything in memory can be compressed');
+      done(plainBytes(compressed));
+    });
+  }
+
+  close(): void {
+    this.#delay.close();
+    this.#collections.close();
+  }
+}
+
+/** Since Linux 6.2, the folder's size is the number of open descriptors. Listing thousands of them takes milliseconds. */
+function openFds(): number {
+  const folder = '/proc/self/fd';
+  try {
+    return statSync(folder).size || readdirSync(folder).length;
+  } catch {
+    return 0;
+  }
+}
+
+export function fdLimit(): number {
+  return softLimit('Max open files');
+}
+
+function softLimit(name: string): number {
+  const [, limit = '0'] = new RegExp(`^${name}\\s+(\\S+)`, 'm').exec(proc('limits')) ?? [];
+  return limit === 'unlimited' ? unlimited : Number(limit);
+}
+
+function virtualBytes(): number {
+  const [, kilobytes] = /^VmSize:\s+(\d+) kB/m.exec(proc('status')) ?? [];
+  return Number(kilobytes ?? 0) * 1024;
+}
+
+/** Of all processes that share this one's network, as in Go. */
+function networkBytes(): readonly [received: number, sent: number] {
+  const [names = [], values = []] = [...proc('net/netstat').matchAll(/^IpExt: (.*)$/gm)].map(([, row = '']) =>
+    row.split(' '),
+  );
+  const bytesOf = (name: string) => Number(values[names.indexOf(name)] ?? 0);
+  return [bytesOf('InOctets'), bytesOf('OutOctets')];
+}
+
+function proc(file: string): string {
+  try {
+    return readFileSync(`/proc/self/${file}`, 'utf8');
+  } catch {
+    return '';
+  }
+}

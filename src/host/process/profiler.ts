@@ -1,0 +1,82 @@
+/**
+ * Profiles this process with V8's own profilers, while it serves.
+ *
+ * Measured under load with a heap of 35 MB: the process stands still for 0.1 s when a recording begins, for 20 ms when
+ * it ends, and for 1 s for a heap snapshot. Sampling the heap has no measurable cost.
+ */
+import { Session } from 'node:inspector';
+import { getHeapSnapshot } from 'node:v8';
+import { plainBytes } from '../../base/bytes.js';
+import { check } from '../../base/check.js';
+import type { CallFrame, CpuProfile, HeapNode, HeapProfile, Profiler } from '../../http/debug/profiler.js';
+import type { Exchange, Receiver } from '../../http/exchange.js';
+
+/** A long recording takes fewer samples per second, so that its profile stays small. */
+const samplesMax = 10_000;
+const intervalMicrosMin = 1000;
+/** On average, one allocation is sampled for this many bytes. Go takes 512 KiB, but most heaps here are small. */
+const heapIntervalBytes = 128 * 1024;
+
+/** Names the source file of a function, and the line in it. */
+export type SourceOf = (frame: CallFrame) => Pick<CallFrame, 'url' | 'lineNumber'>;
+
+export class V8Profiler implements Profiler {
+  readonly #sourceOf: SourceOf;
+  readonly #heap = new Session();
+  #isRecording = false;
+
+  constructor(sourceOf: SourceOf) {
+    this.#sourceOf = sourceOf;
+    this.#heap.connect();
+    this.#heap.post('HeapProfiler.startSampling', { samplingInterval: heapIntervalBytes });
+  }
+
+  recordCpu(seconds: number, done: (profile: CpuProfile) => void): (() => void) | undefined {
+    if (this.#isRecording) return undefined;
+    this.#isRecording = true;
+    const session = new Session();
+    session.connect();
+    session.post('Profiler.enable');
+    const interval = Math.max(intervalMicrosMin, Math.round((seconds * 1e6) / samplesMax));
+    session.post('Profiler.setSamplingInterval', { interval });
+    session.post('Profiler.start');
+    const end = () => {
+      if (!this.#isRecording) return;
+      this.#isRecording = false;
+      clearTimeout(timer);
+      session.post('Profiler.stop', (error, { profile }) => {
+        check(error === null, 'the profiler has been started');
+        const { samples = [], timeDeltas = [] } = profile;
+        done({ ...profile, samples, timeDeltas, nodes: profile.nodes.map((node) => this.#named(node)) });
+      });
+      session.disconnect();
+    };
+    const timer = setTimeout(end, seconds * 1000);
+    return end;
+  }
+
+  heap(): HeapProfile {
+    let head: HeapNode | undefined;
+    // The callback runs before `post` returns.
+    this.#heap.post('HeapProfiler.getSamplingProfile', (_, { profile }) => {
+      head = profile.head;
+    });
+    check(head !== undefined, 'the heap is sampled from the start');
+    const named = (node: HeapNode): HeapNode => ({ ...this.#named(node), children: node.children.map(named) });
+    return { head: named(head) };
+  }
+
+  sendHeapSnapshot(exchange: Exchange): Receiver {
+    const snapshot = getHeapSnapshot();
+    snapshot.on('data', (piece: Buffer) => {
+      exchange.write(plainBytes(piece));
+      if (!exchange.writable) snapshot.pause();
+    });
+    snapshot.on('end', () => exchange.end());
+    return { drained: () => snapshot.resume(), gone: () => snapshot.destroy() };
+  }
+
+  #named<Node extends { readonly callFrame: CallFrame }>(node: Node): Node {
+    return { ...node, callFrame: { ...node.callFrame, ...this.#sourceOf(node.callFrame) } };
+  }
+}

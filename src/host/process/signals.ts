@@ -1,0 +1,51 @@
+/**
+ * Handles SIGINT and SIGTERM. The process stops in order and then ends by the same signal, so that its parent sees the
+ * cause (a shell shows 130 or 143). A second signal ends it immediately.
+ *
+ * Windows has no signals. Node reports Ctrl-C, Ctrl-Break and a closed console as SIGINT, SIGBREAK and SIGHUP, but
+ * `process.kill` ends a process at once, whatever the signal.
+ */
+import { constants } from 'node:os';
+import type { Logger } from '../../base/logger.js';
+
+/** Go's names for the signals, which appear in etcd's log. */
+const goNames = { SIGINT: 'interrupt', SIGTERM: 'terminated', SIGBREAK: 'interrupt', SIGHUP: 'terminated' } as const;
+
+type Signal = keyof typeof goNames;
+const exitAnywayMs = 1000;
+
+const isWindows = (): boolean => process.platform === 'win32';
+/** What a shell shows for a process that a signal has ended. */
+const exitCodeOf = (signal: Signal): number => 128 + constants.signals[signal];
+
+/** Calls `stop` once, and waits for it without a timeout. */
+export function stopOnSignals(log: Logger, stop: () => Promise<void>): void {
+  const signals: readonly Signal[] = isWindows() ? ['SIGINT', 'SIGTERM', 'SIGBREAK', 'SIGHUP'] : ['SIGINT', 'SIGTERM'];
+  const handle = (signal: Signal) => {
+    // Without our handler, the next signal has its default effect and kills the process.
+    for (const each of signals) process.off(each, handle);
+    log.info('received signal; shutting down', { signal: goNames[signal] });
+    stop().then(
+      () => endBy(signal),
+      (cause: unknown) => {
+        log.error('failed to stop in order', { error: cause instanceof Error ? cause.message : String(cause) });
+        process.exit(1);
+      },
+    );
+  };
+  for (const signal of signals) process.on(signal, handle);
+}
+
+/** Sends a signal to this process. Its handlers run, also on Windows. Without any, the process ends. */
+export function raise(signal: Signal): void {
+  if (!isWindows()) process.kill(process.pid, signal);
+  else if (!process.emit(signal, signal)) process.exit(exitCodeOf(signal));
+}
+
+function endBy(signal: Signal): void {
+  // As the first process of a container, we would survive the signal, because we have no handler for it.
+  if (process.pid === 1) process.exit(0);
+  process.removeAllListeners(signal);
+  raise(signal);
+  setTimeout(() => process.exit(exitCodeOf(signal)), exitAnywayMs);
+}

@@ -1,0 +1,36 @@
+/** Starts the scrub of a member's files, and connects what it finds with the member's repairs. */
+import { statSync } from 'node:fs';
+import type { FileCheck } from '../../disk/scrub/file-check.js';
+import type { Storage } from '../../disk/storage.js';
+import type { Assembled } from '../../member/assembly.js';
+import type { RepairDirectory } from '../../member/repair/directory.js';
+import { decodeIdentity, identityFileIn } from '../../member/repair/identity-file.js';
+
+/** It ends when the storage is closed. */
+export function startScrub(storage: Storage, { options, repair }: Assembled): void {
+  const { scrubIntervalMs: intervalMs, autoRepair } = options;
+  const { directory } = repair;
+  if (intervalMs <= 0) return;
+  storage.scrub?.({
+    intervalMs,
+    autoRepair,
+    rebuild: (path, error) => repair.report({ cause: 'values', path, error }),
+    otherFiles: directory === undefined ? [] : [identityCheck(directory)],
+  });
+}
+
+function identityCheck(directory: RepairDirectory): FileCheck {
+  const path = identityFileIn(directory.options.memberFolder);
+  return {
+    path,
+    isInUse: () => (directory.identity?.members.length ?? 0) > 1,
+    async run(read) {
+      const identity = decodeIdentity(await read(0, statSync(path).size));
+      return identity === undefined || identity.members.length === 0 ? 'it does not match its checksums' : undefined;
+    },
+    repair() {
+      directory.rewriteIdentity();
+      return true;
+    },
+  };
+}

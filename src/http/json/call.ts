@@ -1,0 +1,232 @@
+/**
+ * A gRPC call whose client speaks JSON. Its method sees no difference from a call over HTTP/2.
+ *
+ * A unary call is answered with one object. A stream sends one line for each message: `{"result":{...}}`.
+ */
+import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import { type ApiError, errors } from '../../wire/errors.js';
+import { type Call, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
+import type { Exchange } from '../exchange.js';
+import type { Endpoint } from './endpoint.js';
+import type { GatewayHead } from './head.js';
+import { metadataOf } from './metadata.js';
+import { jsonHeaders, refuse, refuseStream } from './refusal.js';
+import { ResponseJson } from './response-json.js';
+
+/** The second header is one of a gRPC response, which etcd's gateway passes on. */
+const okHeaders = { ...jsonHeaders, 'Grpc-Metadata-Content-Type': 'application/grpc' };
+const lineStart = utf8('{"result":');
+const lineEnd = utf8('}\n');
+const partBytes = 65_536;
+
+/** Converts messages that are complete. */
+const whole = new ResponseJson();
+
+export class GatewayCall implements Call {
+  readonly path: string;
+  readonly method: Method;
+  readonly deadlineMs: number;
+  receivedMs: number;
+  readonly beganMs: number;
+  requestBytes = 0;
+  ended = false;
+  paused = false;
+  readonly queuedBytes = 0;
+  state: unknown = undefined;
+  /** Called when the method wants more messages after it has paused. */
+  onResume: () => void = () => {};
+  readonly #exchange: Exchange;
+  readonly #head: GatewayHead;
+  readonly #endpoint: Endpoint;
+  readonly #isStream: boolean;
+  #begun = false;
+  /** Converts the current message, if it arrives in parts. */
+  #parts: ResponseJson | undefined;
+  #part: Bytes | undefined;
+  #answerBytes = 0;
+
+  constructor(exchange: Exchange, head: GatewayHead, method: Method) {
+    const { endpoint } = head;
+    this.#exchange = exchange;
+    this.#head = head;
+    this.#endpoint = endpoint;
+    this.#isStream = method.kind !== 'unary';
+    this.path = endpoint.path;
+    this.method = method;
+    this.beganMs = this.receivedMs = endpoint.state.nowMs();
+    this.deadlineMs = this.beganMs + head.timeoutMs;
+    endpoint.counters.started++;
+    head.count.count++;
+  }
+
+  get peer(): string {
+    return this.#exchange.head.peer ?? '@';
+  }
+
+  get client(): unknown {
+    return this.#head.client;
+  }
+
+  set client(client: unknown) {
+    this.#head.client = client;
+  }
+
+  get commonName(): string | undefined {
+    return this.#head.commonName;
+  }
+
+  get writable(): boolean {
+    return !this.ended && this.#exchange.writable;
+  }
+
+  metadata(name: string): string | undefined {
+    // The guard takes this for the sign of a gateway that calls with a certificate of its own.
+    if (name === 'grpcgateway-accept' && this.commonName !== undefined) return undefined;
+    return metadataOf(this.#exchange.head.headers, name);
+  }
+
+  open(): void {
+    const { lasting, isDraining } = this.#endpoint.state;
+    if (this.deadlineMs <= this.beganMs) return this.abandon(errors.contextDeadlineExceeded);
+    this.method.open?.(this);
+    if (this.ended || (this.method.standing !== true && this.deadlineMs === Number.POSITIVE_INFINITY)) return;
+    lasting.add(this);
+    if (isDraining && this.method.standing === true) this.abandon(errors.stopped);
+  }
+
+  /** Delivers a message of the client. */
+  deliver(bytes: Bytes, end: number): void {
+    const { counters, state } = this.#endpoint;
+    this.receivedMs = state.nowMs();
+    this.requestBytes = end;
+    state.slow.seenMs = this.receivedMs;
+    state.options.traffic.receivedBytes += end;
+    counters.received++;
+    if (this.#isStream) this.method.message(this, bytes, 0, end);
+    else state.slow.deliver(this.method, this, bytes, 0, end);
+  }
+
+  reply(message: Bytes, start = 0, end = message.length): void {
+    if (this.ended) return;
+    this.#endpoint.state.slow.ended(this, message, start, end);
+    this.#convert(message, start, end);
+    this.#ended(grpcCode.ok);
+    this.#exchange.reply({ status: 200, headers: okHeaders }, whole.out.bytes.subarray(0, whole.out.at));
+    whole.release();
+  }
+
+  send(message: Bytes, start = 0, end = message.length): void {
+    if (this.ended) return;
+    this.#begin();
+    this.#convert(message, start, end);
+    this.#exchange.write(whole.take());
+  }
+
+  beginMessage(lengthBytes: number): void {
+    if (this.ended) return;
+    if (!this.#isStream) this.#endpoint.state.slow.reached('begun', this, lengthBytes);
+    this.#answerBytes = lengthBytes;
+    this.#begin();
+    this.#count(lengthBytes);
+    const parts = new ResponseJson();
+    if (this.#isStream) parts.out.raw(lineStart, 0, lineStart.length);
+    parts.begin(this.#endpoint.response, lengthBytes);
+    this.#parts = parts;
+  }
+
+  takePart(): Bytes {
+    this.#part ??= new Uint8Array(partBytes);
+    return this.#part;
+  }
+
+  sendPart(part: Bytes): void {
+    const parts = this.#parts;
+    if (this.ended || parts === undefined) return;
+    parts.add(part, 0, part.length);
+    if (parts.done && this.#isStream) parts.out.raw(lineEnd, 0, lineEnd.length);
+    this.#exchange.write(parts.take());
+  }
+
+  end(): void {
+    if (this.ended) return;
+    if (!this.#isStream) this.#endpoint.state.slow.reached('sent', this, this.#answerBytes);
+    this.#ended(grpcCode.ok);
+    if (!this.#begun) this.#exchange.begin(200, {});
+    this.#exchange.end();
+  }
+
+  fail(code: GrpcCode, text: string): void {
+    if (this.ended) return;
+    if (!this.#isStream) this.#endpoint.state.slow.ended(this, noBytes, 0, 0, text);
+    this.#ended(code);
+    if (this.#isStream) refuseStream(this.#exchange, { code, text });
+    else if (this.#begun) this.#exchange.abort();
+    else refuse(this.#exchange, { code, text });
+  }
+
+  pause(): void {
+    this.paused = true;
+    this.#exchange.pause();
+  }
+
+  resume(): void {
+    if (!this.paused) return;
+    this.paused = false;
+    this.#exchange.resume();
+    this.onResume();
+  }
+
+  /** The client has room for more. */
+  drained(): void {
+    if (!this.ended) this.method.drained?.(this);
+  }
+
+  /** The client has left. */
+  cancel(): void {
+    if (this.ended) return;
+    this.#ended(grpcCode.canceled);
+    this.method.canceled?.(this);
+  }
+
+  /**
+   * The client has ended its side of the connection, so it may have left. A lock must not be granted to nobody. Other
+   * calls are short, and the client may still read.
+   */
+  halfClosed(): void {
+    if (this.method.standing === true) this.abandon(errors.contextCanceled);
+  }
+
+  /** Ends the call in spite of its client and its method. */
+  abandon({ code, text }: ApiError): void {
+    this.fail(code, text);
+    this.method.canceled?.(this);
+  }
+
+  #begin(): void {
+    if (this.#begun) return;
+    this.#begun = true;
+    this.#exchange.begin(200, okHeaders);
+  }
+
+  /** Leaves the JSON in `whole`. */
+  #convert(message: Bytes, start: number, end: number): void {
+    this.#count(end - start);
+    if (this.#isStream) whole.out.raw(lineStart, 0, lineStart.length);
+    whole.whole(this.#endpoint.response, message, start, end);
+    if (this.#isStream) whole.out.raw(lineEnd, 0, lineEnd.length);
+  }
+
+  #count(sentBytes: number): void {
+    this.#endpoint.counters.sent++;
+    this.#endpoint.state.options.traffic.sentBytes += sentBytes;
+  }
+
+  #ended(code: GrpcCode): void {
+    this.ended = true;
+    const { counters, state } = this.#endpoint;
+    const { clock } = state.options;
+    counters.handled[code] = (counters.handled[code] as number) + 1;
+    if (clock !== undefined) counters.handlingSeconds.observe((clock() - this.beganMs) / 1000);
+    state.lasting.delete(this);
+  }
+}

@@ -1,0 +1,70 @@
+/** A path of the gateway: the method behind it, the shapes of its messages, and its counters. */
+import type { DescMethod } from '@bufbuild/protobuf';
+import type { Guard } from '../../auth/guard.js';
+import { check } from '../../base/check.js';
+import { type ClientCounters, MethodCounters } from '../../base/counters.js';
+import type { Method, Services } from '../../wire/grpc/service.js';
+import { type SlowCallOptions, SlowCalls } from '../../wire/grpc/slow-calls.js';
+import type { GatewayCall } from './call.js';
+import { methodPathOf } from './paths.js';
+import { type Shape, shapeOf } from './shape.js';
+
+/** Calls are limited, counted and logged as over gRPC, so these are options of the gRPC server. */
+export interface GatewayOptions {
+  readonly counters: ReadonlyMap<string, MethodCounters>;
+  readonly traffic: ClientCounters;
+  readonly messageBytesMax: number;
+  /** The limit for incomplete requests is multiplied by this. By default 1. */
+  readonly bufferScale?: number;
+  readonly slow: SlowCallOptions;
+  /** If set, the duration of every call is measured. */
+  readonly clock?: () => number;
+  readonly guard: Pick<Guard, 'isOpen'>;
+}
+
+/** What all paths share. */
+export class GatewayState {
+  readonly slow: SlowCalls;
+  /** Calls that the server may have to end: those with a deadline, and those that last until their client leaves. */
+  readonly lasting = new Set<GatewayCall>();
+  /** Memory of all requests that have not arrived completely. */
+  heldBytes = 0;
+  isDraining = false;
+
+  constructor(
+    /** The methods that clients can call. The map may change. */
+    readonly methods: Services,
+    readonly options: GatewayOptions,
+  ) {
+    this.slow = new SlowCalls(options.slow);
+  }
+
+  nowMs(): number {
+    return this.options.slow.clock();
+  }
+}
+
+export class Endpoint {
+  /** `/etcdserverpb.KV/Put` */
+  readonly path: string;
+  readonly request: Shape;
+  readonly response: Shape;
+  readonly counters: MethodCounters;
+
+  constructor(
+    desc: DescMethod,
+    readonly state: GatewayState,
+  ) {
+    this.path = methodPathOf(desc);
+    this.request = shapeOf(desc.input);
+    this.response = shapeOf(desc.output);
+    this.counters = state.options.counters.get(this.path) ?? new MethodCounters(this.path, 'unary');
+  }
+
+  /** A learner has other methods than a voter. */
+  get method(): Method {
+    const method = this.state.methods.get(this.path);
+    check(method !== undefined, `${this.path} is served`);
+    return method;
+  }
+}

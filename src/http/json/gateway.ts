@@ -1,0 +1,82 @@
+/**
+ * The JSON gateway: etcd's gRPC methods for clients that speak only HTTP.
+ *
+ *     POST /v3/kv/put {"key":"Zm9v","value":"YmFy"}   ->   {"header":{...}}
+ *
+ * A request is converted to protobuf and handed to the same method that serves gRPC, and its response is converted
+ * back. So both pass the same checks, and there is no second connection as in etcd.
+ */
+import type { DescMethod } from '@bufbuild/protobuf';
+import { localLoginPath } from '../../auth/local-logins.js';
+import { type ApiError, errors } from '../../wire/errors.js';
+import { grpcCode, type Services } from '../../wire/grpc/service.js';
+import { bodiless, type Exchange, type Receiver, type Serve } from '../exchange.js';
+import { errorResponse } from '../message.js';
+import { isOfPage } from '../page-requests.js';
+import { Endpoint, type GatewayOptions, GatewayState } from './endpoint.js';
+import { GatewayHead } from './head.js';
+import { metadataFault } from './metadata.js';
+import { OneRequest } from './one-request.js';
+import { gatewayPaths, ownPaths } from './paths.js';
+import { refuse } from './refusal.js';
+import { RequestStream } from './request-stream.js';
+import { asksForWebSocket } from './web-socket/handshake.js';
+import { overWebSocket } from './web-socket/web-socket.js';
+
+/** A client that is known by its certificate over gRPC would be nobody here, so it is told. The dashboard is known. */
+const nameText = 'CommonName of client sending a request against gateway will be ignored and not used as expected';
+const ignoredName = bodiless((_, respond) => respond(errorResponse(400, nameText)));
+
+const notFound: ApiError = { code: grpcCode.notFound, text: 'Not Found' };
+const wrongMethod: ApiError = { code: grpcCode.unimplemented, text: 'Method Not Allowed' };
+
+export class Gateway {
+  readonly #state: GatewayState;
+  readonly #endpoints: ReadonlyMap<string, Endpoint>;
+
+  constructor(methods: Services, options: GatewayOptions) {
+    this.#state = new GatewayState(methods, options);
+    const endpointOf = ([path, method]: [string, DescMethod]) => [path, new Endpoint(method, this.#state)] as const;
+    const own = methods.has(localLoginPath) ? Object.entries(ownPaths) : [];
+    this.#endpoints = new Map([...Object.entries(gatewayPaths), ...own].map(endpointOf));
+  }
+
+  readonly serve: Serve = (exchange) => {
+    const { headers, commonName = '' } = exchange.head;
+    if (commonName !== '' && !this.#state.options.guard.isOpen && !isOfPage(exchange.head))
+      return ignoredName(exchange);
+    return asksForWebSocket(headers) ? overWebSocket(exchange, this.#call) : this.#call(exchange);
+  };
+
+  readonly #call: Serve = (exchange) => {
+    const { method, path, headers, commonName = '' } = exchange.head;
+    const endpoint = this.#endpoints.get(path);
+    if (endpoint === undefined) return refused(exchange, notFound);
+    if (method !== 'POST') return refused(exchange, wrongMethod);
+    const fault = metadataFault(headers);
+    if (fault !== undefined) return refused(exchange, { code: grpcCode.invalidArgument, text: fault });
+    const head = new GatewayHead(endpoint, exchange.head);
+    if (endpoint.method.kind === 'bidi') return new RequestStream(exchange, head);
+    // A client with a certificate may be refused later, when users are enabled.
+    if (commonName === '') exchange.keep((next) => new OneRequest(next, head));
+    return new OneRequest(exchange, head);
+  };
+
+  /** Ends calls whose deadline has passed. Must be called a few times a second. */
+  tick(nowMs: number): void {
+    const { lasting, slow } = this.#state;
+    slow.seenMs = nowMs;
+    for (const call of lasting) if (call.deadlineMs <= nowMs) call.abandon(errors.contextDeadlineExceeded);
+  }
+
+  /** The server stops. Calls that would last until their clients leave are ended. */
+  drain(): void {
+    this.#state.isDraining = true;
+    for (const call of this.#state.lasting) if (call.method.standing === true) call.abandon(errors.stopped);
+  }
+}
+
+/** Answers once the request is complete. Until then, the client may not read. */
+function refused(exchange: Exchange, error: ApiError): Receiver {
+  return { received: () => refuse(exchange, error) };
+}

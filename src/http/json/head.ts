@@ -1,0 +1,27 @@
+/** What follows from the head of a request alone. Clients repeat their heads, so this is kept for a connection. */
+import type { RequestCount } from '../../base/counters.js';
+import type { HttpHead } from '../message.js';
+import { certifiedName } from '../page-requests.js';
+import type { Endpoint } from './endpoint.js';
+import { metadataOf, timeoutMsOf } from './metadata.js';
+
+export class GatewayHead {
+  readonly timeoutMs: number;
+  readonly count: RequestCount;
+  /** The user that a certificate names. Only requests of the dashboard have one. */
+  readonly commonName: string | undefined;
+  /** See `Call.client`. */
+  client: unknown = undefined;
+
+  constructor(
+    readonly endpoint: Endpoint,
+    head: HttpHead,
+  ) {
+    const { headers } = head;
+    this.commonName = certifiedName(head);
+    const version = metadataOf(headers, 'client-api-version') ?? 'unknown';
+    const type = endpoint.method.kind === 'unary' ? 'unary' : 'stream';
+    this.timeoutMs = timeoutMsOf(headers);
+    this.count = endpoint.state.options.traffic.requestsOf(type, version);
+  }
+}

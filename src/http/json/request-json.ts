@@ -1,0 +1,236 @@
+/**
+ * Converts a request from JSON to protobuf, by the rules of Go's `protojson` and with its error texts. The JSON must be
+ * valid.
+ *
+ * Messages may be nested thousands of levels deep. So they are kept in a list of frames instead of on the stack.
+ */
+import { type Bytes, text } from '../../base/bytes.js';
+import type { Int64 } from '../../wire/proto/int64.js';
+import { Writer } from '../../wire/proto/writer.js';
+import { writeBytesField } from './base64.js';
+import { exactDigitsOf, type IntegerKind, parseInteger } from './integer.js';
+import { closeBrace, closeBracket, JsonText, openBrace, openBracket, quote } from './json-text.js';
+import { reserveLength, writeLength } from './message-length.js';
+import { QuickRequest } from './quick-request.js';
+import type { Field, Shape } from './shape.js';
+
+const letterF = 0x66;
+const letterN = 0x6e;
+const letterT = 0x74;
+const digitZero = 0x30;
+/** All names of fields and enum values are shorter. */
+const nameBytesMax = 64;
+/** A buffer that has grown beyond this is replaced, so that one large request does not occupy memory for good. */
+const keptBytesMax = 1 << 20;
+
+/** A message that is being written. */
+class Frame {
+  /** The bits of the fields, and of the oneofs, that have been set. */
+  fields = 0;
+  oneofs = 0;
+
+  constructor(
+    readonly shape: Shape,
+    /** Where the content begins in the output. */
+    readonly start: number,
+    /** The list that this message is an element of. */
+    readonly list: Field | undefined,
+  ) {}
+}
+
+export class RequestJson {
+  /** After `convert`, the message is `out.bytes[0, out.at)`. */
+  out = new Writer(4096);
+  /** Why the last request was refused. */
+  fault = '';
+  readonly #quick = new QuickRequest();
+  readonly #json = new JsonText();
+  #frames: Frame[] = [];
+
+  /** Converts the value at the beginning of `bytes[start, end)`, if that is complete and contains nothing unusual. */
+  quick(shape: Shape, bytes: Bytes, start: number, end: number): boolean {
+    this.#release();
+    return this.#quick.convert(this.out, shape, bytes, start, end);
+  }
+
+  /** Converts the value in `bytes[start, end)`, which has no spaces before it. Returns false if it is refused. */
+  convert(shape: Shape, bytes: Bytes, start: number, end: number): boolean {
+    this.#release();
+    this.#frames = [];
+    this.#json.open(bytes, start, end);
+    if (!this.#enter(shape, undefined)) return false;
+    for (let frame = this.#frame; frame !== undefined; frame = this.#frame) {
+      const isRead = this.#json.next() === closeBrace ? this.#leave(frame) : this.#member(frame);
+      if (!isRead) return false;
+    }
+    return true;
+  }
+
+  #release(): void {
+    if (this.out.bytes.length > keptBytesMax) this.out = new Writer(4096);
+    this.out.reset();
+  }
+
+  /** Makes the message an empty one. */
+  empty(): undefined {
+    this.out.reset();
+  }
+
+  get #frame(): Frame | undefined {
+    return this.#frames[this.#frames.length - 1];
+  }
+
+  #enter(shape: Shape, list: Field | undefined): boolean {
+    const json = this.#json;
+    if (json.next() !== openBrace) return this.#unexpected();
+    json.at++;
+    this.#frames.push(new Frame(shape, this.out.at, list));
+    return true;
+  }
+
+  #leave({ start, list }: Frame): boolean {
+    this.#json.at++;
+    this.#frames.pop();
+    if (this.#frames.length > 0) writeLength(this.out, start);
+    return list === undefined || this.#element(list);
+  }
+
+  #member(frame: Frame): boolean {
+    const json = this.#json;
+    const nameAt = json.at;
+    if (!json.readString()) return this.#refuse(json.fault);
+    const field = frame.shape.byName.get(nameOf(json.string, json.stringStart, json.stringEnd));
+    const first = json.next();
+    if (field === undefined) return json.skip() || this.#refuse(json.fault);
+    const refuseName = (text: string) => this.#refuse(`${json.place(nameAt)}: ${text}`);
+    if ((frame.fields & field.bit) !== 0) return refuseName(`duplicate field ${json.tokenText(nameAt)}`);
+    frame.fields |= field.bit;
+    if (first === letterN) {
+      json.readWord();
+      return true;
+    }
+    if (field.isList) {
+      if (first !== openBracket) return this.#unexpected();
+      json.at++;
+      return this.#element(field);
+    }
+    if ((frame.oneofs & field.oneofBit) !== 0) {
+      return refuseName(`error parsing ${json.tokenText(nameAt)}, oneof ${field.oneof} is already set`);
+    }
+    frame.oneofs |= field.oneofBit;
+    return this.#value(field, undefined);
+  }
+
+  /** Reads the elements of a list, up to the next one that is a message. */
+  #element(list: Field): boolean {
+    const json = this.#json;
+    while (json.next() !== closeBracket) {
+      if (!this.#value(list, list)) return false;
+      if (list.kind === 'message') return true;
+    }
+    json.at++;
+    return true;
+  }
+
+  #value(field: Field, list: Field | undefined): boolean {
+    if (field.kind !== 'message') return this.#scalar(field);
+    const { out } = this;
+    if (this.#json.next() !== openBrace) return this.#unexpected();
+    out.varint(field.tag);
+    reserveLength(out);
+    return this.#enter(field.shape, list);
+  }
+
+  #scalar(field: Field): boolean {
+    const json = this.#json;
+    const isString = json.next() === quote;
+    const start = json.at;
+    if (isString && !json.readString()) return this.#refuse(json.fault);
+    if (!isString) json.readWord();
+    if (isString ? this.#fromString(field) : this.#fromWord(field, start, json.at)) return true;
+    const found = json.tokenText(start);
+    return this.#refuse(`${json.place(start)}: invalid value for ${field.kind} field ${field.jsonName}: ${found}`);
+  }
+
+  #fromString(field: Field): boolean {
+    const { string, stringStart: start, stringEnd: end } = this.#json;
+    switch (field.kind) {
+      case 'string':
+        if (start < end || field.isExplicit) this.out.bytesField(field.tag, string, start, end);
+        return true;
+      case 'bytes':
+        return (start === end && !field.isExplicit) || writeBytesField(this.out, field.tag, string, start, end);
+      case 'enum': {
+        // As in etcd, an unknown name is ignored.
+        const number = field.numberOf(nameOf(string, start, end));
+        return number === undefined || this.#number(field, number);
+      }
+      case 'bool':
+      case 'message':
+        return false;
+      default:
+        return this.#integer(field, field.kind, string.subarray(start, end));
+    }
+  }
+
+  #fromWord(field: Field, start: number, end: number): boolean {
+    const first = this.#json.bytes[start];
+    switch (field.kind) {
+      case 'bool':
+        return (first === letterT || first === letterF) && this.#number(field, first === letterT ? 1 : 0);
+      case 'string':
+      case 'bytes':
+      case 'message':
+        return false;
+      default:
+        return this.#integer(field, field.kind, this.#json.bytes.subarray(start, end));
+    }
+  }
+
+  #integer(field: Field, kind: IntegerKind, digits: Bytes): boolean {
+    const isShort = digits.length <= exactDigitsOf(kind);
+    const value = (isShort ? plainInteger(digits) : undefined) ?? parseInteger(text(digits), kind);
+    return value !== undefined && this.#number(field, value);
+  }
+
+  #number(field: Field, value: Int64): true {
+    if (Number(value) !== 0 || field.isExplicit) {
+      this.out.varint(field.tag);
+      this.out.int64(value);
+    }
+    return true;
+  }
+
+  #unexpected(): false {
+    const json = this.#json;
+    const { at } = json;
+    // A string that is refused is reported first.
+    if (json.next() === quote && !json.readString()) return this.#refuse(json.fault);
+    return this.#refuse(`syntax error ${json.place(at)}: unexpected token ${json.tokenText(at)}`);
+  }
+
+  #refuse(reason: string): false {
+    this.fault = `proto: ${reason}`;
+    return false;
+  }
+}
+
+/** Most integers have only digits. Returns undefined for all others. */
+function plainInteger(digits: Bytes): number | undefined {
+  const { length } = digits;
+  if (length === 0 || (digits[0] === digitZero && length > 1)) return undefined;
+  let value = 0;
+  for (const byte of digits) {
+    if (byte < digitZero || byte > 0x39) return undefined;
+    value = value * 10 + byte - digitZero;
+  }
+  return value;
+}
+
+/** Returns the empty string if no field can have this name. */
+function nameOf(bytes: Bytes, start: number, end: number): string {
+  let name = '';
+  if (end - start > nameBytesMax) return name;
+  for (let at = start; at < end; at++) name += String.fromCharCode(bytes[at] as number);
+  return name;
+}

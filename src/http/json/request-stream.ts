@@ -1,0 +1,115 @@
+/**
+ * Receives a stream of requests: one JSON object after the other, with or without spaces between them.
+ *
+ * As in etcd, the end of the body only means that no further requests follow. The same is true for the first one that is
+ * invalid, which gets no response.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import { Writer } from '../../wire/proto/writer.js';
+import type { Exchange, Receiver } from '../exchange.js';
+import { GatewayCall } from './call.js';
+import type { Endpoint } from './endpoint.js';
+import type { GatewayHead } from './head.js';
+import { JsonScanner, skipSpaces } from './json-scanner.js';
+import { tooLarge } from './refusal.js';
+import { RequestJson } from './request-json.js';
+
+const json = new RequestJson();
+
+export class RequestStream implements Receiver {
+  readonly lasts = true;
+  readonly #endpoint: Endpoint;
+  readonly #call: GatewayCall;
+  readonly #bytesMax: number;
+  readonly #scanner = new JsonScanner();
+  /** What the client has sent. The next request begins at `#start`, and the scanner has read up to `#scanned`. */
+  readonly #input = new Writer(256);
+  #start = 0;
+  #scanned = 0;
+  /** Nothing follows: the client has ended its side, or sent something invalid. */
+  #isOver = false;
+  #isClosed = false;
+  #isDelivering = false;
+
+  constructor(exchange: Exchange, head: GatewayHead) {
+    const { endpoint } = head;
+    this.#endpoint = endpoint;
+    this.#bytesMax = exchange.bodyBytesMax;
+    this.#call = new GatewayCall(exchange, head, endpoint.method);
+    this.#call.onResume = () => this.#deliver();
+    this.#call.open();
+  }
+
+  data(bytes: Bytes, start: number, end: number): void {
+    if (this.#isOver || this.#call.ended) return;
+    this.#input.raw(bytes, start, end);
+    this.#deliver();
+  }
+
+  received(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#deliver();
+  }
+
+  drained(): void {
+    this.#call.drained();
+  }
+
+  halfClosed(): void {
+    this.#call.halfClosed();
+  }
+
+  gone(): void {
+    this.#call.cancel();
+  }
+
+  /** Delivers the complete requests, until the method pauses. */
+  #deliver(): void {
+    const call = this.#call;
+    // The method may pause and resume while it handles a request.
+    if (this.#isDelivering) return;
+    this.#isDelivering = true;
+    while (!call.paused && !call.ended && this.#deliverNext());
+    this.#isDelivering = false;
+    this.#forget();
+    if (!this.#isOver || this.#isClosed || call.paused || call.ended) return;
+    this.#isClosed = true;
+    call.method.halfClosed?.(call);
+  }
+
+  /** Returns false if there is no complete request. */
+  #deliverNext(): boolean {
+    const scanner = this.#scanner;
+    const { bytes, at } = this.#input;
+    const { request, state } = this.#endpoint;
+    const { messageBytesMax } = state.options;
+    const end = scanner.scan(bytes, this.#scanned, at);
+    this.#scanned = end ?? at;
+    if (end === undefined) {
+      if (scanner.fault !== undefined) this.#isOver = true;
+      else if (at - this.#start > this.#bytesMax) this.#call.abandon(tooLarge(at - this.#start, messageBytesMax));
+      return false;
+    }
+    const start = skipSpaces(bytes, this.#start);
+    this.#start = end;
+    scanner.reset();
+    if (!json.convert(request, bytes, start, end)) {
+      this.#isOver = true;
+      return false;
+    }
+    if (json.out.at > messageBytesMax) this.#call.abandon(tooLarge(json.out.at, messageBytesMax));
+    else this.#call.deliver(json.out.bytes, json.out.at);
+    return true;
+  }
+
+  /** Releases what has been delivered. */
+  #forget(): void {
+    const input = this.#input;
+    if (this.#start === 0) return;
+    input.bytes.copyWithin(0, this.#start, input.at);
+    input.at -= this.#start;
+    this.#scanned -= this.#start;
+    this.#start = 0;
+  }
+}

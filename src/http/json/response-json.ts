@@ -1,0 +1,198 @@
+/**
+ * Converts a response from protobuf to JSON, by the rules of Go's `protojson`: original field names, 64-bit integers as
+ * strings, bytes as base64, and no fields that are zero.
+ *
+ *     json.begin(shape, lengthBytes)    the message's length is known, as in gRPC
+ *     json.add(bytes, start, end)       any number of parts
+ *     json.take()                       returns what they have yielded
+ *     json.whole(shape, bytes, start, end)    the same as `begin` and `add` for a response in one part, but faster
+ *
+ * A response of a gigabyte is converted part by part. Fields must be in the order of their numbers, and lists in one
+ * piece, as all our codecs write them.
+ */
+import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
+import { check } from '../../base/check.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { Reader } from '../../wire/proto/reader.js';
+import { Writer } from '../../wire/proto/writer.js';
+import { writeBase64 } from './base64.js';
+import { closeBrace, closeBracket, comma, openBrace, openBracket, quote } from './json-text.js';
+import { readNumber, writeEscaped, writeNumber } from './json-values.js';
+import { QuickResponse } from './quick-response.js';
+import type { Field, Shape } from './shape.js';
+
+/** A tag and the varint after it have at most this many bytes. */
+const headBytesMax = 20;
+
+/** A buffer that has grown beyond this is replaced, so that one large response does not occupy memory for good. */
+const keptBytesMax = 1 << 20;
+
+/** A message that is being written. */
+class Frame {
+  /** The list whose elements are being written. */
+  list: Field | undefined;
+  isEmpty = true;
+
+  constructor(
+    readonly shape: Shape,
+    /** Where the message ends, counted from the beginning of the response. */
+    readonly stop: number,
+  ) {}
+}
+
+export class ResponseJson {
+  readonly #quick = new QuickResponse();
+  readonly #reader = new Reader();
+  /** The open messages, from the outside in. */
+  readonly #frames: Frame[] = [];
+  #lengthBytes = 0;
+  /** What must be added to an offset in the current part to get the position in the response. */
+  #origin = 0;
+  /** The end of the last part, if it was too short for a whole field. */
+  #held: Bytes = noBytes;
+  /** The string or bytes field whose content is being written, and how much of it is missing. */
+  #content: Field | undefined;
+  #contentLeft = 0;
+
+  /** What has been converted so far. */
+  out = new Writer(4096);
+
+  /** Converts a complete response. */
+  whole(shape: Shape, bytes: Bytes, start: number, end: number): void {
+    const before = this.out.at;
+    if (this.#quick.convert(this.out, shape, bytes, start, end)) return;
+    this.out.at = before;
+    this.begin(shape, end - start);
+    this.add(bytes, start, end);
+  }
+
+  begin(shape: Shape, lengthBytes: number): void {
+    this.#lengthBytes = lengthBytes;
+    this.#origin = 0;
+    this.#reader.open(noBytes, 0, 0);
+    this.#enter(shape, lengthBytes);
+    this.#leave();
+  }
+
+  /** Whether the response is complete. */
+  get done(): boolean {
+    return this.#frames.length === 0;
+  }
+
+  add(bytes: Bytes, start: number, end: number): void {
+    const reader = this.#reader;
+    const position = reader.at + this.#origin;
+    if (this.#held.length === 0) reader.open(bytes, start, end);
+    else {
+      const joined = concatBytes([this.#held, bytes.subarray(start, end)]);
+      this.#held = noBytes;
+      reader.open(joined, 0, joined.length);
+    }
+    this.#origin = position - reader.at;
+    while (reader.at < reader.end) {
+      if (this.#contentLeft > 0 ? !this.#writeContent() : !this.#field()) break;
+      this.#leave();
+    }
+    check(reader.failure === decodeFailure.none, 'our own responses are well-formed');
+    if (reader.at < reader.end) this.#held = reader.bytes.slice(reader.at, reader.end);
+  }
+
+  /** Returns what has been converted, and forgets it. */
+  take(): Bytes {
+    const taken = this.out.copy();
+    this.release();
+    return taken;
+  }
+
+  /** Forgets what has been converted. */
+  release(): void {
+    if (this.out.bytes.length > keptBytesMax) this.out = new Writer(4096);
+    this.out.reset();
+  }
+
+  /** Returns false if the field may be incomplete. */
+  #field(): boolean {
+    const reader = this.#reader;
+    const isLast = reader.end + this.#origin === this.#lengthBytes;
+    if (!isLast && reader.end - reader.at < headBytesMax) return false;
+    const tag = reader.tag();
+    const frame = this.#frames[this.#frames.length - 1];
+    const field = frame?.shape.byNumber[tag >>> 3];
+    check(frame !== undefined && field !== undefined, 'our own responses have known fields');
+    if (frame.list !== undefined && frame.list !== field) this.#endList(frame);
+    if (field.kind !== 'message' && field.kind !== 'string' && field.kind !== 'bytes') {
+      this.#number(frame, field);
+      return true;
+    }
+    reader.varint();
+    const length = reader.lo;
+    if (field.kind === 'message') {
+      this.#name(frame, field);
+      this.#enter(field.shape, length);
+    } else if (length > 0 || field.isExplicit) {
+      this.#name(frame, field);
+      this.out.byte(quote);
+      this.#content = field;
+      this.#contentLeft = length;
+      if (length === 0) this.out.byte(quote);
+    }
+    return true;
+  }
+
+  /** Writes what has arrived of a string or bytes field. Returns false if that is too little. */
+  #writeContent(): boolean {
+    const reader = this.#reader;
+    const isText = this.#content?.kind === 'string';
+    let length = Math.min(this.#contentLeft, reader.end - reader.at);
+    // Three bytes yield four letters.
+    if (!isText && length < this.#contentLeft) length -= length % 3;
+    if (length === 0) return false;
+    const end = reader.at + length;
+    if (isText) writeEscaped(this.out, reader.bytes, reader.at, end);
+    else writeBase64(this.out, reader.bytes, reader.at, end);
+    reader.at = end;
+    this.#contentLeft -= length;
+    if (this.#contentLeft === 0) this.out.byte(quote);
+    return true;
+  }
+
+  #number(frame: Frame, field: Field): void {
+    const value = readNumber(this.#reader, field);
+    if (value === 0 && !field.isExplicit) return;
+    this.#name(frame, field);
+    writeNumber(this.out, field, value);
+  }
+
+  /** Writes what comes before a value: a comma, and the name unless the value continues a list. */
+  #name(frame: Frame, field: Field): void {
+    const { out } = this;
+    if (!frame.isEmpty) out.byte(comma);
+    frame.isEmpty = false;
+    if (frame.list === field) return;
+    out.raw(field.key, 0, field.key.length);
+    if (!field.isList) return;
+    out.byte(openBracket);
+    frame.list = field;
+  }
+
+  #endList(frame: Frame): void {
+    this.out.byte(closeBracket);
+    frame.list = undefined;
+  }
+
+  #enter(shape: Shape, lengthBytes: number): void {
+    this.out.byte(openBrace);
+    this.#frames.push(new Frame(shape, this.#reader.at + this.#origin + lengthBytes));
+  }
+
+  /** Closes all messages that end here. */
+  #leave(): void {
+    const position = this.#reader.at + this.#origin;
+    if (this.#contentLeft > 0) return;
+    for (let frame = this.#frames.at(-1); frame?.stop === position; frame = this.#frames.at(-1)) {
+      if (frame.list !== undefined) this.#endList(frame);
+      this.out.byte(closeBrace);
+      this.#frames.pop();
+    }
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * The fields of a message as JSON needs them: by name for requests, by number for responses. They are compiled from the
+ * generated descriptors, once for each message type.
+ */
+import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
+import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import { check } from '../../base/check.js';
+
+const kindOfScalar: Partial<Record<ScalarType, ScalarKind>> = {
+  [ScalarType.BOOL]: 'bool',
+  [ScalarType.INT64]: 'int64',
+  [ScalarType.UINT64]: 'uint64',
+  [ScalarType.UINT32]: 'uint32',
+  [ScalarType.STRING]: 'string',
+  [ScalarType.BYTES]: 'bytes',
+};
+
+/** Protobuf's names, which also appear in error texts. etcd's messages use no other scalar types. */
+type ScalarKind = 'bool' | 'int64' | 'uint64' | 'uint32' | 'string' | 'bytes';
+export type FieldKind = ScalarKind | 'enum' | 'message';
+
+const fieldsMax = 31;
+const lengthDelimited: ReadonlySet<FieldKind> = new Set(['string', 'bytes', 'message']);
+
+export class Field {
+  readonly kind: FieldKind;
+  readonly isList: boolean;
+  /** The tag as it is encoded: field number times 8 plus wire type. */
+  readonly tag: number;
+  /** A bit of its own among the fields of the message. */
+  readonly bit: number;
+  /** `keysOnly`, as in error texts. */
+  readonly jsonName: string;
+  /** `"keys_only":`, as in responses. */
+  readonly key: Bytes;
+  /** The field is written even if its value is zero or empty. */
+  readonly isExplicit: boolean;
+  /** The full name of the oneof that the field belongs to; empty if there is none. */
+  readonly oneof: string;
+  /** The field of its message that comes first in the oneof. Its bit marks the whole oneof. */
+  readonly oneofBit: number;
+  readonly #desc: DescField;
+  #shape: Shape | undefined;
+  readonly #numbers = new Map<string, number>();
+  /** Quoted names of an enum's values. */
+  readonly #names = new Map<number, Bytes>();
+  #wide = 0n;
+  #wideDigits: Bytes = noBytes;
+
+  constructor(desc: DescField, index: number) {
+    this.#desc = desc;
+    this.kind = kindOf(desc);
+    this.isList = desc.fieldKind === 'list';
+    this.tag = desc.number * 8 + (lengthDelimited.has(this.kind) ? 2 : 0);
+    this.bit = 1 << index;
+    this.jsonName = desc.jsonName;
+    this.key = utf8(`"${desc.name}":`);
+    const { oneof } = desc;
+    this.oneof = oneof === undefined ? '' : `${oneof.parent.typeName}.${oneof.name}`;
+    this.isExplicit = this.isList || oneof !== undefined;
+    this.oneofBit = oneof === undefined ? 0 : 1 << desc.parent.fields.indexOf(oneof.fields[0] as DescField);
+    for (const { name, number } of desc.enum?.values ?? []) {
+      this.#numbers.set(name, number);
+      this.#names.set(number, utf8(`"${name}"`));
+    }
+  }
+
+  /** The message type of the field. Compiled when it is first needed, because types may contain themselves. */
+  get shape(): Shape {
+    check(this.#desc.message !== undefined, 'only messages have a shape');
+    this.#shape ??= shapeOf(this.#desc.message);
+    return this.#shape;
+  }
+
+  /** The digits of a value that is too large for a number. Most are ids, which are the same in every response. */
+  digitsOf(value: bigint): Bytes {
+    if (value !== this.#wide) {
+      this.#wide = value;
+      this.#wideDigits = utf8(`${value}`);
+    }
+    return this.#wideDigits;
+  }
+
+  /** The number of an enum value; undefined if the name is unknown. */
+  numberOf(name: string): number | undefined {
+    return this.#numbers.get(name);
+  }
+
+  /** The quoted name of an enum value; undefined if the number is unknown. */
+  nameOf(number: number): Bytes | undefined {
+    return this.#names.get(number);
+  }
+}
+
+export class Shape {
+  /** Under both spellings: `keys_only` and `keysOnly`. */
+  readonly byName = new Map<string, Field>();
+  readonly byNumber: (Field | undefined)[] = [];
+  /** The same names with their quotes, in the order of the fields. */
+  readonly names: { readonly quoted: Bytes; readonly field: Field }[] = [];
+
+  constructor({ fields, typeName }: DescMessage) {
+    check(fields.length <= fieldsMax, `every field of ${typeName} has a bit`);
+    for (const [index, desc] of fields.entries()) {
+      const field = new Field(desc, index);
+      this.byName.set(desc.name, field);
+      this.byName.set(desc.jsonName, field);
+      this.byNumber[desc.number] = field;
+      for (const name of new Set([desc.name, desc.jsonName])) this.names.push({ quoted: utf8(`"${name}"`), field });
+    }
+  }
+}
+
+const compiled = new Map<DescMessage, Shape>();
+
+export function shapeOf(message: DescMessage): Shape {
+  const known = compiled.get(message);
+  if (known !== undefined) return known;
+  const shape = new Shape(message);
+  compiled.set(message, shape);
+  return shape;
+}
+
+function kindOf(desc: DescField): FieldKind {
+  if (desc.message !== undefined) return 'message';
+  if (desc.enum !== undefined) return 'enum';
+  const kind = desc.scalar === undefined ? undefined : kindOfScalar[desc.scalar];
+  check(kind !== undefined, `the type of ${desc} is known`);
+  return kind;
+}

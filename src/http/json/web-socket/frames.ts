@@ -1,0 +1,124 @@
+/** The frames of WebSocket, server side. Source: RFC 6455, section 5. */
+import type { Bytes } from '../../../base/bytes.js';
+import { Writer } from '../../../wire/proto/writer.js';
+
+export const opcode = { continuation: 0, text: 1, binary: 2, close: 8, ping: 9, pong: 10 } as const;
+export const closeCode = { normal: 1000, goingAway: 1001, protocolError: 1002, tooLarge: 1009 } as const;
+
+const finalBit = 0x80;
+const reservedBits = 0x70;
+const maskBit = 0x80;
+const maskBytes = 4;
+const controlBytesMax = 125;
+/** Payload lengths from here on are escapes: two or eight bytes with the real length follow. */
+const shortLengths = 126;
+
+export interface FrameSink {
+  /** A complete message, of any number of frames. The bytes are valid during this call. */
+  message(bytes: Bytes, start: number, end: number): void;
+  ping(payload: Bytes): void;
+  /** The client closes the connection, or has broken a rule. Nothing follows. */
+  closed(code: number, reason: string): void;
+}
+
+export class FrameReader {
+  readonly #sink: FrameSink;
+  readonly #messageBytesMax: number;
+  readonly #input = new Writer(256);
+  /** The frames of the current message, joined. */
+  readonly #message = new Writer(256);
+  #isInMessage = false;
+  #isClosed = false;
+
+  constructor(sink: FrameSink, messageBytesMax: number) {
+    this.#sink = sink;
+    this.#messageBytesMax = messageBytesMax;
+  }
+
+  add(bytes: Bytes, start: number, end: number): void {
+    const input = this.#input;
+    if (this.#isClosed) return;
+    input.raw(bytes, start, end);
+    let at = 0;
+    for (let length = this.#frame(0); length > 0; length = this.#frame(at)) at += length;
+    input.bytes.copyWithin(0, at, input.at);
+    input.at -= at;
+  }
+
+  /** Handles the frame at `at`. Returns its length, or 0 if it is incomplete or nothing more is read. */
+  #frame(at: number): number {
+    const { bytes, at: end } = this.#input;
+    if (this.#isClosed || end - at < 2) return 0;
+    const [first, second] = [bytes[at] as number, bytes[at + 1] as number];
+    const short = second & ~maskBit;
+    const extraBytes = short < shortLengths ? 0 : short === shortLengths ? 2 : 8;
+    const fault = this.#faultOf(first, second);
+    if (fault !== undefined) return this.#close(closeCode.protocolError, fault);
+    const content = at + 2 + extraBytes + maskBytes;
+    if (end < content) return 0;
+    const length = extraBytes === 0 ? short : bigEndian(bytes, at + 2, extraBytes);
+    if (this.#message.at + length > this.#messageBytesMax) return this.#close(closeCode.tooLarge, '');
+    if (end < content + length) return 0;
+    for (let i = 0; i < length; i++) {
+      bytes[content + i] = (bytes[content + i] as number) ^ (bytes[content - maskBytes + (i & 3)] as number);
+    }
+    this.#take(first, bytes, content, content + length);
+    return content + length - at;
+  }
+
+  /** Gorilla's names of the problems, which etcd sends as the reason. */
+  #faultOf(first: number, second: number): string | undefined {
+    const code = first & 0xf;
+    const isControl = code >= opcode.close;
+    if ((first & reservedBits) !== 0) return 'RSV set';
+    if (isControl && (second & ~maskBit) > controlBytesMax) return 'len > 125 for control';
+    if (isControl && (first & finalBit) === 0) return 'FIN not set on control';
+    if (code > opcode.pong || (code > opcode.binary && !isControl)) return `bad opcode ${code}`;
+    if (code === opcode.continuation && !this.#isInMessage) return 'continuation after FIN';
+    if (code !== opcode.continuation && !isControl && this.#isInMessage) return 'data before FIN';
+    return (second & maskBit) === 0 ? 'bad MASK' : undefined;
+  }
+
+  #take(first: number, bytes: Bytes, start: number, end: number): void {
+    switch (first & 0xf) {
+      case opcode.ping:
+        return this.#sink.ping(bytes.slice(start, end));
+      case opcode.pong:
+        return;
+      case opcode.close:
+        this.#close(end - start < 2 ? closeCode.normal : bigEndian(bytes, start, 2), '');
+        return;
+      default:
+        this.#message.raw(bytes, start, end);
+        this.#isInMessage = (first & finalBit) === 0;
+        if (this.#isInMessage) return;
+        this.#sink.message(this.#message.bytes, 0, this.#message.at);
+        this.#message.reset();
+    }
+  }
+
+  #close(code: number, reason: string): 0 {
+    this.#isClosed = true;
+    this.#sink.closed(code, reason);
+    return 0;
+  }
+}
+
+function bigEndian(bytes: Bytes, start: number, count: number): number {
+  let value = 0;
+  for (let i = 0; i < count; i++) value = value * 256 + (bytes[start + i] as number);
+  return value;
+}
+
+/** A frame of the server, which has no mask. */
+export function frameOf(code: number, isFinal: boolean, payload: Bytes): Bytes {
+  const { length } = payload;
+  const extraBytes = length < shortLengths ? 0 : length < 0x1_0000 ? 2 : 8;
+  const frame = new Uint8Array(2 + extraBytes + length);
+  frame[0] = code | (isFinal ? finalBit : 0);
+  frame[1] = extraBytes === 0 ? length : extraBytes === 2 ? shortLengths : shortLengths + 1;
+  for (let i = 0, rest = length; i < extraBytes; i++, rest = Math.floor(rest / 256))
+    frame[1 + extraBytes - i] = rest % 256;
+  frame.set(payload, 2 + extraBytes);
+  return frame;
+}

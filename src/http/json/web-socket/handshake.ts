@@ -1,0 +1,51 @@
+/** The opening handshake of WebSocket, and where its requests carry a token. Source: RFC 6455, section 4.2. */
+import { text, utf8 } from '../../../base/bytes.js';
+import { sha1 } from '../../../base/sha1.js';
+import { Writer } from '../../../wire/proto/writer.js';
+import { errorResponse, type HttpHead, type HttpResponse } from '../../message.js';
+import { writeBase64 } from '../base64.js';
+
+type Headers = HttpHead['headers'];
+
+/** Every server appends this to the client's key. */
+const suffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
+/** The base64 form of 16 bytes. */
+const validKey = /^[A-Za-z0-9+/]{22}==$/;
+const version = { 'Sec-Websocket-Version': '13' };
+
+const lists = (header: string | undefined, token: string) =>
+  (header ?? '').split(',').some((each) => each.trim().toLowerCase() === token);
+
+export function asksForWebSocket({ connection, upgrade }: Headers): boolean {
+  return lists(connection, 'upgrade') && lists(upgrade, 'websocket');
+}
+
+/** Why the request cannot become a WebSocket; undefined if it can. */
+export function handshakeRefusal({ method, headers }: HttpHead): HttpResponse | undefined {
+  if (method !== 'GET') return errorResponse(405, 'Method Not Allowed', version);
+  const isValid = lists(headers['sec-websocket-version'], '13') && validKey.test(headers['sec-websocket-key'] ?? '');
+  return isValid ? undefined : errorResponse(400, 'Bad Request', version);
+}
+
+export function handshakeHeaders(headers: Headers): Record<string, string> {
+  const encoded = new Writer(28);
+  const digest = sha1(utf8(`${headers['sec-websocket-key']}${suffix}`));
+  writeBase64(encoded, digest, 0, digest.length);
+  return {
+    Upgrade: 'websocket',
+    Connection: 'Upgrade',
+    'Sec-WebSocket-Accept': text(encoded.copy()),
+    ...(headers['sec-websocket-protocol']?.startsWith('Bearer') === true && { 'Sec-WebSocket-Protocol': 'Bearer' }),
+  };
+}
+
+/**
+ * The client's token. Browsers cannot set the header `Authorization` here, so they send the token as a protocol
+ * (`Bearer, <token>`) or as a cookie.
+ */
+export function authorizationOf(headers: Headers): string | undefined {
+  const [, cookie] = /(?:^|;)\s*token=([^;]*)/.exec(headers.cookie ?? '') ?? [];
+  if (cookie !== undefined) return `Bearer ${cookie}`;
+  const [, token] = /Bearer,(.*)$/.exec(headers['sec-websocket-protocol'] ?? '') ?? [];
+  return token === undefined ? headers.authorization : `Bearer ${token.trim()}`;
+}

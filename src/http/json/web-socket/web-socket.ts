@@ -1,0 +1,138 @@
+/**
+ * Serves a request over WebSocket. Each text message of the client is a part of the request's body, and each line of the
+ * response is a text message.
+ *
+ * Browsers need this for watches, because they cannot send a request while they receive its response.
+ */
+import { type Bytes, noBytes, utf8 } from '../../../base/bytes.js';
+import { Exchange, type Receiver, type Serve } from '../../exchange.js';
+import { closeCode, FrameReader, type FrameSink, frameOf, opcode } from './frames.js';
+import { authorizationOf, handshakeHeaders, handshakeRefusal } from './handshake.js';
+
+const lineEnd = 0x0a;
+
+export function overWebSocket(exchange: Exchange, serve: Serve): Receiver {
+  const refusal = handshakeRefusal(exchange.head);
+  if (refusal !== undefined) return { received: () => exchange.answer(refusal) };
+  exchange.begin(101, handshakeHeaders(exchange.head.headers));
+  return new WebSocketReceiver(exchange, serve);
+}
+
+class WebSocketReceiver implements Receiver, FrameSink {
+  readonly lasts = true;
+  readonly #frames: FrameReader;
+  readonly #exchange: MessageExchange;
+  readonly #inner: Receiver;
+  #isAsked = false;
+
+  constructor(exchange: Exchange, serve: Serve) {
+    this.#frames = new FrameReader(this, exchange.bodyBytesMax);
+    this.#exchange = new MessageExchange(exchange);
+    this.#inner = serve(this.#exchange);
+    // Nobody waits for a body.
+    if (this.#inner.data === undefined) this.#inner.received?.();
+  }
+
+  data(bytes: Bytes, start: number, end: number): void {
+    this.#frames.add(bytes, start, end);
+  }
+
+  /** The gateway ends calls that wait. A client that has not sent its request yet could keep the server from stopping. */
+  stopping(): void {
+    if (!this.#isAsked) this.closed(closeCode.goingAway, '');
+  }
+
+  drained(): void {
+    this.#inner.drained?.();
+  }
+
+  gone(): void {
+    this.#inner.gone?.();
+  }
+
+  message(bytes: Bytes, start: number, end: number): void {
+    if (this.#exchange.ended) return;
+    this.#isAsked = true;
+    this.#inner.data?.(bytes, start, end);
+    // A request of one message is complete. In etcd, it would wait until the client closes the connection.
+    if (this.#inner.lasts !== true) this.#inner.received?.();
+  }
+
+  ping(payload: Bytes): void {
+    this.#exchange.control(opcode.pong, payload);
+  }
+
+  closed(code: number, reason: string): void {
+    const wasEnded = this.#exchange.ended;
+    this.#exchange.close(code, reason);
+    if (!wasEnded) this.#inner.gone?.();
+  }
+}
+
+/** The response, as messages. */
+class MessageExchange extends Exchange {
+  readonly #outer: Exchange;
+  #isInMessage = false;
+  #isClosed = false;
+
+  constructor(outer: Exchange) {
+    const { head, bodyBytesMax } = outer;
+    const { origin, referer } = head.headers;
+    const headers = { origin, referer, authorization: authorizationOf(head.headers) };
+    super({ ...head, method: 'POST', headers }, bodyBytesMax);
+    this.#outer = outer;
+  }
+
+  get ended(): boolean {
+    return this.#isClosed || this.#outer.ended;
+  }
+
+  get writable(): boolean {
+    return !this.ended && this.#outer.writable;
+  }
+
+  /** There is no status and no header in a message. */
+  protected writeHead(): void {}
+
+  write(bytes: Bytes): void {
+    this.#send(withoutLineEnd(bytes), bytes.at(-1) === lineEnd);
+  }
+
+  end(last: Bytes = noBytes): void {
+    if (this.ended) return;
+    if (last.length > 0 || this.#isInMessage) this.#send(withoutLineEnd(last), true);
+    this.close(closeCode.normal, '');
+  }
+
+  abort(): void {
+    this.#outer.abort();
+  }
+
+  pause(): void {
+    this.#outer.pause();
+  }
+
+  resume(): void {
+    this.#outer.resume();
+  }
+
+  control(code: number, payload: Bytes): void {
+    if (!this.ended) this.#outer.write(frameOf(code, true, payload));
+  }
+
+  close(code: number, reason: string): void {
+    if (this.ended) return;
+    this.control(opcode.close, Uint8Array.of(code >> 8, code & 0xff, ...utf8(reason)));
+    this.#isClosed = true;
+    this.#outer.end();
+  }
+
+  /** A response of one line may be written in any number of parts. */
+  #send(payload: Bytes, isFinal: boolean): void {
+    if (this.ended) return;
+    this.#outer.write(frameOf(this.#isInMessage ? opcode.continuation : opcode.text, isFinal, payload));
+    this.#isInMessage = !isFinal;
+  }
+}
+
+const withoutLineEnd = (bytes: Bytes) => (bytes.at(-1) === lineEnd ? bytes.subarray(0, -1) : bytes);

@@ -1,0 +1,57 @@
+/** Metrics of the member that etcd does not have. Those of the process are in `process-metrics.ts`. */
+import type { ClientCounters, Counters, DiskCounters, MvccCounters, ServerCounters } from '../../base/counters.js';
+import { backupRows } from '../backup-status.js';
+import { areaFamilies, type Rows } from './metric-rows.js';
+import type { Family } from './metrics-text.js';
+
+const serverRows: Rows<ServerCounters> = [
+  ['quorate_turns_total', 'counter', 'turns', 'Turns of the event loop in which the member had something to do.'],
+  ['quorate_batch_proposals', 'histogram', 'batchProposals', 'Proposals that one turn gave to raft together.'],
+];
+
+const clientRows: Rows<ClientCounters> = [
+  [
+    'quorate_connections_refused_total',
+    'counter',
+    'connectionsRefused',
+    'Connections closed because the file descriptors left are reserved.',
+  ],
+];
+
+const diskRows: Rows<DiskCounters> = [
+  ['quorate_open_views', 'gauge', 'openViews', 'Snapshots of the database that clients or followers are reading.'],
+  ['quorate_held_bytes', 'gauge', 'heldBytes', 'Size of replaced files that are only kept for open views.'],
+  ['quorate_disk_size_bytes', 'gauge', 'volumeBytes', "Size of the member's fullest file system; 0 if unknown."],
+  ['quorate_disk_available_bytes', 'gauge', 'availableBytes', 'Free space on it, without the reserve.'],
+  ['quorate_disk_reserved_bytes', 'gauge', 'reservedBytes', 'Space that the member holds on it for a full disk.'],
+  ['quorate_disk_set_aside_bytes', 'gauge', 'setAsideBytes', 'Space that the damaged files of a repair take on it.'],
+  ['quorate_scrub_read_bytes_total', 'counter', 'scrubbedBytes', 'Bytes that the scrub has read and checked.'],
+  ['quorate_scrub_damaged_files_total', 'counter', 'damagedFiles', 'Damaged files that the scrub has found.'],
+  [
+    'quorate_scrub_last_completed_timestamp_seconds',
+    'gauge',
+    'lastScrubSeconds',
+    'When the scrub last finished reading all files; 0 for never.',
+  ],
+];
+
+const mvccRows: Rows<MvccCounters> = [
+  ['quorate_compaction_running', 'gauge', 'compactionRunning', '1 while a compaction removes revisions, otherwise 0.'],
+  ['quorate_hash_mismatches_total', 'counter', 'hashMismatches', 'Confirmed differences between the data of members.'],
+  [
+    'quorate_hash_last_match_timestamp_seconds',
+    'gauge',
+    'lastHashMatchSeconds',
+    'When a majority last had the same hash as this member; 0 for never.',
+  ],
+];
+
+export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): readonly Family[] {
+  return [
+    ...areaFamilies(server, serverRows),
+    ...areaFamilies(client, clientRows),
+    ...areaFamilies(disk, diskRows),
+    ...areaFamilies(mvcc, mvccRows),
+    ...areaFamilies(backup, backupRows),
+  ];
+}

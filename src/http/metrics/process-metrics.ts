@@ -1,0 +1,105 @@
+/** Metrics of the process: `process_*` and `os_fd_*` like Go's client, and figures of Node.js instead of `go_*`. */
+import type { Histogram, HistogramsBy } from '../../base/histogram.js';
+import { areaFamilies, type Rows } from './metric-rows.js';
+import type { Family } from './metrics-text.js';
+
+/** Read again for each scrape. */
+export type ProcessFigures = {
+  readonly cpuSeconds: number;
+  readonly openFds: number;
+  readonly maxFds: number;
+  readonly residentBytes: number;
+  readonly memoryLimitBytes: number;
+  readonly virtualBytes: number;
+  readonly virtualBytesMax: number;
+  readonly startTimeSeconds: number;
+  /** By all processes on the same network. */
+  readonly receivedBytes: number;
+  readonly sentBytes: number;
+  readonly heapUsedBytes: number;
+  readonly heapTotalBytes: number;
+  /** With more than this, V8 ends the process. */
+  readonly heapLimitBytes: number;
+  readonly externalBytes: number;
+  /** How long each garbage collection stopped the process. */
+  readonly collectionSeconds: HistogramsBy<string>;
+  /** How long events waited for the event loop. */
+  readonly loopDelaySeconds: Histogram;
+  readonly loopBusySeconds: number;
+  readonly clientConnections: number;
+  readonly waitingPasswords: number;
+  /** `v24.1.0`. It takes the place of the Go version in etcd. */
+  readonly nodeVersion: string;
+};
+
+const rows: Rows<ProcessFigures> = [
+  ['process_cpu_seconds_total', 'counter', 'cpuSeconds', 'Total user and system CPU time spent in seconds.'],
+  ['process_open_fds', 'gauge', 'openFds', 'Number of open file descriptors.'],
+  ['process_max_fds', 'gauge', 'maxFds', 'Maximum number of open file descriptors.'],
+  ['process_resident_memory_bytes', 'gauge', 'residentBytes', 'Resident memory size in bytes.'],
+  ['process_virtual_memory_bytes', 'gauge', 'virtualBytes', 'Virtual memory size in bytes.'],
+  [
+    'process_virtual_memory_max_bytes',
+    'gauge',
+    'virtualBytesMax',
+    'Maximum amount of virtual memory available in bytes.',
+  ],
+  ['process_start_time_seconds', 'gauge', 'startTimeSeconds', 'Start time of the process since unix epoch in seconds.'],
+  [
+    'process_network_receive_bytes_total',
+    'counter',
+    'receivedBytes',
+    'Number of bytes received by the process over the network.',
+  ],
+  [
+    'process_network_transmit_bytes_total',
+    'counter',
+    'sentBytes',
+    'Number of bytes sent by the process over the network.',
+  ],
+  ['os_fd_used', 'gauge', 'openFds', 'The number of used file descriptors.'],
+  ['os_fd_limit', 'gauge', 'maxFds', 'The file descriptor limit.'],
+  [
+    'quorate_process_memory_limit_bytes',
+    'gauge',
+    'memoryLimitBytes',
+    'Memory limit of the control group, or else the memory of the machine.',
+  ],
+  ['quorate_heap_used_bytes', 'gauge', 'heapUsedBytes', 'JavaScript heap in use.'],
+  ['quorate_heap_total_bytes', 'gauge', 'heapTotalBytes', 'JavaScript heap held.'],
+  ['quorate_heap_limit_bytes', 'gauge', 'heapLimitBytes', 'Size at which the JavaScript heap ends the process.'],
+  ['quorate_external_bytes', 'gauge', 'externalBytes', 'Memory of buffers outside the JavaScript heap.'],
+  [
+    'quorate_loop_delay_seconds',
+    'histogram',
+    'loopDelaySeconds',
+    'Time that events waited for the event loop, sampled every 20 ms.',
+  ],
+  ['quorate_loop_busy_seconds_total', 'counter', 'loopBusySeconds', 'Time in which the event loop was not idle.'],
+  ['quorate_client_connections', 'gauge', 'clientConnections', 'Open connections to the client URLs.'],
+  [
+    'quorate_passwords_waiting',
+    'gauge',
+    'waitingPasswords',
+    'Passwords of logins and new users that are being hashed, or wait for it.',
+  ],
+];
+
+export function processFamilies(figures: ProcessFigures): readonly Family[] {
+  return [
+    ...areaFamilies(figures, rows),
+    {
+      name: 'quorate_gc_pause_seconds',
+      help: 'Time for which a garbage collection stopped the process.',
+      type: 'histogram',
+      samples: () =>
+        [...figures.collectionSeconds.entries()].map(([kind, histogram]) => [{ kind }, histogram] as const),
+    },
+    {
+      name: 'quorate_server_node_version',
+      help: "Which Node.js version server is running with. 1 for 'server_node_version' label with current version.",
+      type: 'gauge',
+      samples: () => [[{ server_node_version: figures.nodeVersion }, 1]],
+    },
+  ];
+}

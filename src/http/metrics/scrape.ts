@@ -1,0 +1,70 @@
+/**
+ * `/metrics`: prints all metrics in the format that the client asks for, and compresses them if it can read that.
+ *
+ * Prometheus accepts both formats, and gets its own one, as from etcd. OpenMetrics would rename counters such as
+ * `etcd_server_health_failures`, and dashboards would lose them. So only clients that accept nothing else get it.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import type { Handler, HttpResponse } from '../message.js';
+import { type Family, metricsText, openMetrics, prometheusText } from './metrics-text.js';
+import { acceptedOf, prefersGzip } from './negotiation.js';
+
+/** Compresses outside of this thread, and calls `done` in a later turn. */
+export type Gzip = (content: string | Bytes, done: (compressed: Bytes) => void) => void;
+
+/** Requests for `/metrics`, named as by Prometheus' client for Go. */
+class Scrapes {
+  done = 0;
+  running = 0;
+
+  families(): readonly Family[] {
+    // A failed scrape would be a bug, and end the process.
+    const codes = () => [
+      [{ code: '200' }, this.done] as const,
+      ...['500', '503'].map((code) => [{ code }, 0] as const),
+    ];
+    return [
+      {
+        name: 'promhttp_metric_handler_requests_total',
+        help: 'Total number of scrapes by HTTP status code.',
+        type: 'counter',
+        samples: codes,
+      },
+      {
+        name: 'promhttp_metric_handler_requests_in_flight',
+        help: 'Current number of scrapes being served.',
+        type: 'gauge',
+        samples: () => [[{}, this.running]],
+      },
+    ];
+  }
+}
+
+export function scrapeHandler(families: () => readonly Family[], gzip: Gzip | undefined): Handler {
+  const scrapes = new Scrapes();
+  return ({ headers: { accept = '', 'accept-encoding': encodings = '' } }, respond) => {
+    scrapes.running++;
+    const { dialect, type } = formatFor(accept);
+    const text = metricsText([...families(), ...scrapes.families()], dialect);
+    const send = (body: HttpResponse['body'], headers = {}) => {
+      scrapes.running--;
+      scrapes.done++;
+      respond({ status: 200, headers: { ...headers, 'Content-Type': type }, body });
+    };
+    if (gzip === undefined || !prefersGzip(encodings)) return send(text);
+    gzip(text, (compressed) => send(compressed, { 'Content-Encoding': 'gzip' }));
+  };
+}
+
+const openMetricsType = 'application/openmetrics-text';
+const textTypes = new Set(['text/plain', 'text/*', '*/*']);
+
+function formatFor(accept: string) {
+  // No name needs escaping, so each way to do it gives the same text.
+  const escaping = /\bescaping=(allow-utf-8|dots|values)\b/.exec(accept)?.[1] ?? 'underscores';
+  const wanted = acceptedOf(accept).filter(({ quality }) => quality > 0);
+  const isOpen = wanted.some(({ value }) => value === openMetricsType);
+  return isOpen && !wanted.some(({ value }) => textTypes.has(value))
+    ? { dialect: openMetrics, type: `${openMetricsType}; version=1.0.0; charset=utf-8; escaping=${escaping}` }
+    : { dialect: prometheusText, type: `text/plain; version=0.0.4; charset=utf-8; escaping=${escaping}` };
+}

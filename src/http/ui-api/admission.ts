@@ -1,0 +1,75 @@
+/** Who may ask the endpoints below `/quorate/`, and as which user. */
+import type { Caller } from '../../auth/caller.js';
+import type { Guard } from '../../auth/guard.js';
+import type { KeyRange } from '../../auth/key-range.js';
+import type { LocalLogins } from '../../auth/local-logins.js';
+import type { Assembled } from '../../member/assembly.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
+import type { AccessRules } from '../access.js';
+import { errorResponse, type Handler, type HttpRequest, type Respond } from '../message.js';
+import { certifiedName } from '../page-requests.js';
+import { credentialsOf } from '../root-refusal.js';
+import { onlyGet } from '../router.js';
+import { foreignPage } from './browsers.js';
+import type { Access, Setting } from './views.js';
+
+interface Admitted {
+  readonly caller: Caller;
+  readonly login: Access['login'];
+  readonly readable: readonly KeyRange[];
+}
+
+type UserHandler = (request: HttpRequest, respond: Respond, admitted: Admitted) => void;
+/** The keys that a caller may read, or why it may not ask. */
+type Allow = (caller: Caller) => readonly KeyRange[] | ErrorName;
+/** Other members ask with the token of a user. Their certificates name none. */
+type Port = 'peers' | { readonly rules: AccessRules; readonly localLogins: LocalLogins };
+
+const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
+
+/** Handles requests of users, or of everybody while there are none. */
+export function forUsers({ guard, member, members }: Assembled, port: Port, allow: Allow) {
+  const { rules = peerRules, localLogins = undefined } = port === 'peers' ? {} : port;
+  return (handle: UserHandler): Handler =>
+    onlyGet((request, respond) => {
+      const clientUrls = members.list().flatMap((each) => (port === 'peers' ? each.peerUrls : each.clientUrls));
+      const foreign = foreignPage(request, { rules, hasUsers: !guard.isOpen, clientUrls });
+      if (foreign !== undefined) return respond(errorResponse(403, foreign));
+      const token = request.headers.authorization;
+      const commonName = port === 'peers' ? undefined : certifiedName(request);
+      const credentials = credentialsOf({ ...request, commonName });
+      const answer = () => {
+        const local = localLogins?.callerOf({ ...credentials, path: request.path, metadata: () => token });
+        const caller = local ?? guard.identify(credentials);
+        if (typeof caller === 'string') return respond(refusalOf(caller));
+        const readable = allow(caller);
+        if (typeof readable === 'string') return respond(refusalOf(readable));
+        const { isOpen, revision } = guard;
+        const login = isOpen ? 'none' : local !== undefined ? 'local' : token === undefined ? 'certificate' : 'token';
+        // A search takes many turns. If permissions have changed meanwhile, it begins again with the new ones.
+        const isCurrent = () => guard.isOpen || (!isOpen && guard.revision === revision);
+        handle(request, (response) => (isCurrent() ? respond(response) : answer()), { caller, login, readable });
+      };
+      // This member may not have applied the user's login yet.
+      if (guard.loginEntry(credentials) <= member.applied) answer();
+      else member.readIndex({ confirmed: answer, failed: (error) => respond(errorResponse(503, errors[error].text)) });
+    });
+}
+
+const refusalOf = (error: ErrorName) => errorResponse(error === 'permissionDenied' ? 403 : 401, errors[error].text);
+
+/** Tells the page which buttons to offer, and which flags the commands need that it shows. */
+export function accessOf(
+  { guard, settings }: { readonly guard: Guard; readonly settings: readonly Setting[] },
+  { secure, commonName }: HttpRequest,
+  { caller, login }: Omit<Admitted, 'readable'>,
+): Access {
+  const isSet = (flag: string) => !/^(""|\[\]|)$/.test(settings.find((each) => each.flag === flag)?.value ?? '');
+  return {
+    user: guard.isOpen ? '' : caller.username,
+    isRoot: guard.root(caller) === undefined,
+    login,
+    needsCertificate: secure && (commonName !== undefined || isSet('trusted-ca-file')),
+    servesGrpc: !isSet('listen-client-http-urls'),
+  };
+}

@@ -1,0 +1,48 @@
+/**
+ * Which requests of browsers are refused below `/quorate/`. Everybody who can reach a member without users may read it,
+ * and so could a web page that such a person opens, in two ways:
+ *
+ *     the page asks this member        the browser says from which site, in `Sec-Fetch-Site` or `Origin`
+ *     the page's own host name turns   the browser believes that this member is that site; only `Host` still has the
+ *     into this member's address       name (DNS rebinding)
+ *
+ * With users, a page needs a token, and browsers never send one by themselves.
+ */
+import { splitHostPort } from '../../base/urls.js';
+import type { AccessRules } from '../access.js';
+import type { HttpHead } from '../message.js';
+
+export interface OwnNames {
+  readonly rules: AccessRules;
+  /** True if there are users. */
+  readonly hasUsers: boolean;
+  /** The URLs under which members serve clients. */
+  readonly clientUrls: readonly string[];
+}
+
+type Asked = Pick<HttpHead, 'headers' | 'host' | 'secure'>;
+
+/** Why the request is refused; undefined if it is not. */
+export function foreignPage({ headers, host, secure }: Asked, { rules, hasUsers, clientUrls }: OwnNames) {
+  const { origin, 'sec-fetch-site': site } = headers;
+  if (origin !== undefined && rules.cors.includes(origin)) return undefined;
+  if (site === 'cross-site' || site === 'same-site') return otherSite;
+  if (site === undefined && origin !== undefined && hostOf(origin) !== host) return otherSite;
+  if (secure || hasUsers || rules.hostWhitelist.some((name) => name !== '*')) return undefined;
+  const name = hostNameOf(host);
+  const isKnown = isAddress(name) || isLocal(name) || clientUrls.some((url) => hostNameOf(url) === name);
+  return isKnown ? undefined : unknownName(name);
+}
+
+const otherSite = 'this request comes from a page of another site, which --cors does not name';
+
+const unknownName = (name: string): string =>
+  `${name} is not a name of this cluster. A web page could use such a name to read it (DNS rebinding).
+Do one of these: enable authentication, serve clients over TLS, name the host in --advertise-client-urls or --host-whitelist.`;
+
+const isAddress = (name: string) => /^[\d.]+$/.test(name) || name.includes(':');
+const isLocal = (name: string) => name === 'localhost' || name.endsWith('.localhost') || name === '';
+
+const hostOf = (url: string) => url.replace(/^[a-z]+:\/\//, '');
+/** Browsers send names in lower case, however the URL was written. */
+const hostNameOf = (url: string) => (splitHostPort(hostOf(url))?.host ?? hostOf(url)).toLowerCase();

@@ -1,0 +1,80 @@
+/** All members as seen from this one, at `/quorate/cluster`, each with its own view of itself. */
+import type { LocalLogins } from '../../auth/local-logins.js';
+import { idToHex } from '../../base/ids.js';
+import { jsonText } from '../../base/json.js';
+import type { Chores } from '../../base/task-queue.js';
+import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { Assembled } from '../../member/assembly.js';
+import { askAll, membersJson } from './all-members.js';
+import type { DataComparison } from './data-comparison.js';
+import { memberView, type Wanted, wantedOf } from './member-view.js';
+import type { Recorder } from './recorder.js';
+import { RepairWatch } from './repair-watch.js';
+import type { SlowRequests } from './slow-requests.js';
+import type { Cluster, Setting } from './views.js';
+import type { VitalsReader } from './vitals-reader.js';
+
+export const memberPath = '/quorate/member';
+
+export interface Instruments {
+  readonly recorder: Recorder;
+  readonly comparison: DataComparison;
+  readonly slowRequests: SlowRequests;
+  readonly vitalsReader: VitalsReader;
+  readonly localLogins: LocalLogins;
+  /** What this member was started with. */
+  readonly settings: readonly Setting[];
+  /** Runs searches. */
+  readonly chores: Chores;
+}
+
+/** Asking all members costs milliseconds. So pages that ask the same within this time share one answer. */
+const sharedMs = 400;
+
+export class ClusterViews {
+  readonly #assembled: Assembled;
+  readonly #instruments: Instruments;
+  readonly #repairs: RepairWatch;
+  #last: { readonly query: string; readonly json: string; readonly askedMs: number } | undefined;
+
+  constructor(assembled: Assembled, instruments: Instruments) {
+    this.#assembled = assembled;
+    this.#instruments = instruments;
+    this.#repairs = new RepairWatch(assembled);
+  }
+
+  /** Calls `done` with the JSON text. */
+  get(query: string, done: (json: string) => void): void {
+    const askedMs = this.#assembled.member.nowMs();
+    if (this.#last?.query === query && askedMs - this.#last.askedMs < sharedMs) return done(this.#last.json);
+    clusterView(this.#assembled, { ...this.#instruments, repairs: this.#repairs }, wantedOf(query), (json) => {
+      this.#last = { query, json, askedMs };
+      done(json);
+    });
+  }
+}
+
+function clusterView(
+  assembled: Assembled,
+  instruments: Instruments & { readonly repairs: RepairWatch },
+  wanted: Wanted,
+  done: (json: string) => void,
+): void {
+  const { member, alarms, guard } = assembled;
+  const { comparison, repairs } = instruments;
+  comparison.refresh();
+  const path = `${memberPath}?seconds=${wanted.seconds}&minutes=${wanted.minutes}&period=${wanted.period}`;
+  askAll(assembled, { path }, jsonText(memberView(assembled, instruments, wanted)), (answers) => {
+    const about: Omit<Cluster, 'members' | 'access'> = {
+      clusterId: idToHex(member.clusterId),
+      seenFrom: idToHex(member.memberId),
+      hasUsers: !guard.isOpen,
+      compared: comparison.result ?? null,
+      alarms: alarms.list(AlarmType.NONE).map(({ memberId, alarm }) => ({
+        member: idToHex(memberId),
+        alarm: AlarmType[alarm] ?? String(alarm),
+      })),
+    };
+    done(`${jsonText(about).slice(0, -1)},"members":${membersJson(repairs.added(answers), 'view')}}`);
+  });
+}

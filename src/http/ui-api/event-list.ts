@@ -1,0 +1,49 @@
+/**
+ * What has happened to the cluster since this member started, as it saw it: `/quorate/events`. The state is compared with
+ * the one a second before, so nothing on the path of a request knows of this.
+ */
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { Assembled } from '../../member/assembly.js';
+import type { ClusterEvent } from './views.js';
+
+const eventsKept = 200;
+
+/** Something that holds for a while, with the events for its beginning and its end. */
+interface Fact {
+  readonly about: string;
+  readonly begins?: ClusterEvent['kind'];
+  readonly ends?: ClusterEvent['kind'];
+}
+
+export class EventList {
+  /** Newest first. */
+  readonly newest: ClusterEvent[] = [];
+  #facts: ReadonlyMap<string, Fact> | undefined;
+
+  look(assembled: Assembled, second: number): void {
+    const facts = new Map(factsOf(assembled));
+    const before = this.#facts ?? facts;
+    this.#facts = facts;
+    const add = (kind: ClusterEvent['kind'] | undefined, about: string) => {
+      if (kind !== undefined) this.newest.unshift({ second, kind, about });
+    };
+    for (const [key, { ends, about }] of before) if (!facts.has(key)) add(ends, about);
+    for (const [key, { begins, about }] of facts) if (!before.has(key)) add(begins, about);
+    this.newest.splice(eventsKept);
+  }
+}
+
+function* factsOf({ member, members, alarms, store }: Assembled): Iterable<[key: string, fact: Fact]> {
+  const nameOf = (id: MemberId) => members.member(id)?.name || idToHex(id);
+  for (const { id, isLearner } of members.list()) {
+    yield [`member ${id}`, { about: nameOf(id), begins: 'added', ends: 'removed' }];
+    if (!isLearner) yield [`voter ${id}`, { about: nameOf(id), begins: 'votes' }];
+  }
+  if (member.leader === noMember) yield ['leaderless', { about: '', begins: 'leaderless' }];
+  else yield [`term ${member.term}`, { about: nameOf(member.leader), begins: 'leads' }];
+  for (const { alarm } of alarms.list(AlarmType.NONE))
+    yield [`alarm ${alarm}`, { about: AlarmType[alarm] ?? String(alarm), begins: 'alarm', ends: 'disarmed' }];
+  const compacted = store.compactedRevision;
+  if (compacted > 0) yield [`compacted ${compacted}`, { about: String(compacted), begins: 'compacted' }];
+}

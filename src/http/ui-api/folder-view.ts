@@ -1,0 +1,66 @@
+/**
+ * `/quorate/keys`: one folder of the keys as JSON, or the keys in it that have a text in their names. In the query, keys
+ * are percent-encoded, since they may hold any bytes. In the response they are base64, as in `/v3/`.
+ *
+ *     ?under=/registry/&from=/registry/pods/&limit=100&revision=2000
+ *     ?contains=limits        ?matches=^/registry/pods/.*-\d$
+ */
+
+import { base64Encode } from '@bufbuild/protobuf/wire';
+import { noBytes, text } from '../../base/bytes.js';
+import { noLease } from '../../base/ids.js';
+import type { JsonOut } from '../../base/json.js';
+import { endOfPrefix } from '../../base/range-ends.js';
+import { KeySearch } from './key-search.js';
+import { countWithin, listFolder, type TreeEntry, type TreePage } from './key-tree.js';
+import { type KeyAnswer, type KeyViewParts, revisionFault } from './key-view.js';
+import { type Compiled, literally, patternOf } from './pattern/pattern.js';
+import type { Query } from './query.js';
+
+const patternLettersMax = 1000;
+
+export function folderView(parts: KeyViewParts, asked: Query, answer: (found: KeyAnswer) => void): void {
+  const { store, readable, chores } = parts;
+  const { limit, revision } = asked;
+  const prefix = asked.get('under') ?? noBytes;
+  const folder = { prefix, from: asked.get('from') ?? noBytes, limit, revision };
+  const fault = () => revisionFault(store, revision);
+  const found = ({ entries, next }: TreePage, keys: number | undefined) => {
+    const lost = fault();
+    if (lost !== undefined) return answer({ fault: lost });
+    const page = { revision: revision || store.revision, keys, entries: entries.map(entryJson) };
+    answer({ json: { ...page, next: next && base64Encode(next) } });
+  };
+  const compiled = patternIn(asked);
+  const refused = fault() ?? (compiled?.ok === false ? `the pattern is not understood: ${compiled.fault}` : undefined);
+  if (refused !== undefined) answer({ fault: refused });
+  else if (compiled?.ok)
+    chores.wake(
+      new KeySearch(parts, folder, compiled.pattern, (page) =>
+        page === undefined ? answer({ fault: 'the pattern takes too long' }) : found(page, undefined),
+      ),
+    );
+  else {
+    const whole = { start: prefix, end: endOfPrefix(prefix) };
+    found(
+      listFolder(store.index, readable, folder),
+      revision === 0 ? countWithin(store.index, readable, whole) : undefined,
+    );
+  }
+}
+
+function entryJson(entry: TreeEntry): JsonOut {
+  const key = base64Encode(entry.key);
+  const { storedBytes } = entry;
+  if (entry.kind === 'folder') return { key, keys: entry.keys ?? null, storedBytes };
+  const { revision, version, lease } = entry;
+  return { key, revision, version, lease: lease === noLease ? undefined : String(lease), storedBytes };
+}
+
+/** Undefined if nothing is searched for. */
+function patternIn(asked: Query): Compiled | undefined {
+  const [part, expression] = [asked.get('contains'), asked.get('matches')];
+  if (((part ?? expression)?.length ?? 0) > patternLettersMax) return { ok: false, fault: 'it is too long' };
+  if (part !== undefined) return literally(part);
+  return expression && patternOf(text(expression));
+}

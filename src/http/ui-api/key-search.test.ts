@@ -1,0 +1,109 @@
+// Proves: a search finds the keys that a plain list says, for its reader, at any revision and in any slices.
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { allKeys } from '../../auth/key-range.js';
+import { KeyRanges } from '../../auth/key-ranges.js';
+import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
+import { Random } from '../../base/random.js';
+import { FewMembers } from '../../server/fixtures/few-members.js';
+import { KeySearch } from './key-search.js';
+import type { TreePage } from './key-tree.js';
+import { patternOf } from './pattern/pattern.js';
+
+function memberWith(count: number) {
+  const few = new FewMembers(1);
+  few.untilLed();
+  const { store } = few.member(1).parts;
+  for (let i = 0; i < count; i++) few.member(1).put(`${i % 3 === 0 ? 'app' : 'job'}/${i}`, 'x');
+  few.settle();
+  return { few, store };
+}
+
+function patternFor(source: string) {
+  const found = patternOf(source);
+  if (!found.ok) throw new Error(found.fault);
+  return found.pattern;
+}
+
+test('all pages of a search are what a plain list says', () => {
+  const { few, store } = memberWith(300);
+  const before = store.revision;
+  few.member(1).put('app/new17', 'x');
+  few.settle();
+  const keys = Array.from({ length: 300 }, (_, i) => `${i % 3 === 0 ? 'app' : 'job'}/${i}`);
+  forSeeds(50, (random) => {
+    const source = random.pick(['7', '17$', '^app', 'b/1.$', 'none']);
+    const revision = random.pick([0, before]);
+    const readable =
+      random.below(2) === 0 ? [allKeys] : new KeyRanges([{ start: utf8('app/1'), end: utf8('job/2') }]).merged;
+    const all = revision === 0 ? [...keys, 'app/new17'] : keys;
+    const isReadable = (key: string) => new KeyRanges(readable).coversKey(utf8(key));
+    const expected = all.filter((key) => new RegExp(source).test(key) && isReadable(key)).sort();
+    const found: string[] = [];
+    let from: Bytes | undefined = noBytes;
+    while (from !== undefined) {
+      let page: TreePage | undefined;
+      // The clock runs, so that slices end early.
+      let nowMs = 0;
+      const parts = { store, readable, nowMs: () => nowMs++ };
+      const folder = { prefix: noBytes, from, limit: 1 + random.below(9), revision };
+      const search = new KeySearch(parts, folder, patternFor(source), (answer) => {
+        page = answer;
+      });
+      while (page === undefined) search.step(nowMs);
+      found.push(...page.entries.map(({ key }) => text(key)));
+      from = page.next;
+    }
+    deepEqual(found, expected);
+  });
+});
+
+test('a search answers after a second, and the next one goes on', () => {
+  const { store } = memberWith(3);
+  const page: (TreePage | undefined)[] = [];
+  let nowMs = 0;
+  const parts = { store, readable: [allKeys], nowMs: () => nowMs };
+  const folder = { prefix: noBytes, from: noBytes, limit: 9, revision: 0 };
+  const search = new KeySearch(parts, folder, patternFor('none'), (answer) => page.push(answer));
+  // Other work takes all the time.
+  const busy = { ...parts, nowMs: () => nowMs + 5 };
+  const late = new KeySearch(busy, folder, patternFor('none'), (answer) => page.push(answer));
+  for (; page.length === 0; nowMs += 100) equal(late.step(nowMs), nowMs < 1000 ? 0 : Number.POSITIVE_INFINITY);
+  equal(page[0]?.next?.length, 0);
+  search.step(nowMs);
+  deepEqual(page[1], { entries: [], next: undefined });
+});
+
+test('a pattern that always needs new states holds up nobody, and is refused for a key that is too long for it', () => {
+  const few = new FewMembers(1);
+  few.untilLed();
+  const random = new Random(1);
+  const long = Array.from({ length: 100_000 }, () => random.pick(['a', 'b'])).join('');
+  for (const key of ['a', long, 'z']) few.member(1).put(key, 'x');
+  few.settle();
+  const { store } = few.member(1).parts;
+  const pages: (TreePage | undefined)[] = [];
+  // A slice ends when it asks for the time.
+  let asked = 0;
+  const parts = { store, readable: [allKeys], nowMs: () => 5 * (asked++ % 2) };
+  const folder = { prefix: noBytes, from: noBytes, limit: 9, revision: 0 };
+  const search = new KeySearch(parts, folder, patternFor('(a|b)*a[ab]{450}c'), (page) => pages.push(page));
+  let steps = 0;
+  for (; pages.length === 0; steps++) search.step(0);
+  deepEqual(pages, [undefined]);
+  equal(steps > 100, true, `${steps} slices`);
+});
+
+test('long keys make short pages, and the next one begins at a short key', () => {
+  const { few, store } = memberWith(0);
+  for (const name of 'abcde') few.member(1).put(name + 'x'.repeat(100_000), '');
+  few.settle();
+  let page: TreePage | undefined;
+  const folder = { prefix: noBytes, from: noBytes, limit: 1000, revision: 0 };
+  const search = new KeySearch({ store, readable: [allKeys], nowMs: () => 0 }, folder, patternFor('x'), (found) => {
+    page = found;
+  });
+  while (search.step(0) === 0);
+  deepEqual([page?.entries.length, page?.next], [3, utf8('d')]);
+});

@@ -1,0 +1,183 @@
+/**
+ * Lists one folder of the keys: what is directly in it, with the number of keys below each subfolder. A folder is a
+ * prefix up to a slash.
+ *
+ *     /registry/pods/default/a      under "/registry/" are the folder "pods/" with 2 keys, and the key "leader"
+ *     /registry/pods/default/b
+ *     /registry/leader
+ *
+ * The index counts a subfolder without visiting its keys, so a folder of millions costs as much as one of two. At an older
+ * revision it cannot, and only small folders are counted. Keys that the caller may not read are neither listed nor counted.
+ */
+
+import { compareEnds, type KeyRange } from '../../auth/key-range.js';
+import { type Bytes, compareBytes } from '../../base/bytes.js';
+import type { LeaseId } from '../../base/ids.js';
+import { endOfKey, endOfPrefix } from '../../base/range-ends.js';
+import type { KeyIndex, KeyState, KeyVisitor } from '../../mvcc/key-index.js';
+
+export type TreeEntry =
+  | {
+      readonly kind: 'folder';
+      readonly key: Bytes;
+      /** These two are undefined if there are too many keys to add them up. */
+      readonly keys: number | undefined;
+      readonly storedBytes: number | undefined;
+    }
+  | KeyEntry;
+
+export interface KeyEntry {
+  readonly kind: 'key';
+  readonly key: Bytes;
+  readonly revision: number;
+  readonly version: number;
+  readonly lease: LeaseId;
+  /** Of the key, its value and its revisions, as stored. */
+  readonly storedBytes: number;
+}
+
+export interface TreePage {
+  readonly entries: readonly TreeEntry[];
+  /** Continue from this key. Undefined at the end of the folder. */
+  readonly next: Bytes | undefined;
+}
+
+/** Deleted keys stay in the index until the next compaction. A page that has passed this many of them ends early. */
+const lookedMax = 20_000;
+const slash = 0x2f;
+/** A page is built in one piece, so it ends when its keys are this long together. */
+export const pageKeyBytesMax = 256 * 1024;
+
+/** Small folders are added up key by key, as long as a page has not looked at this many keys. */
+const summedMax = 20_000;
+/** Keys that the index looks at in one go. */
+const keysEach = 20;
+
+export interface Folder {
+  readonly prefix: Bytes;
+  /** Where the page begins; before the prefix means at the beginning. */
+  readonly from: Bytes;
+  readonly limit: number;
+  /** 0 for the keys as they are. */
+  readonly revision: number;
+}
+
+export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folder: Folder): TreePage {
+  const { prefix, from, limit, revision } = folder;
+  const end = endOfPrefix(prefix);
+  const entries: TreeEntry[] = [];
+  let at = laterOf(prefix, from);
+  const scans = new Scans(index, revision, lookedMax);
+  let keyBytes = 0;
+  let next: Bytes | undefined;
+  const sums = new Sums(index, readable, revision);
+  for (const range of within(readable, { start: at, end })) {
+    at = laterOf(at, range.start);
+    while (range.end === undefined || compareBytes(at, range.end) < 0) {
+      if (entries.length >= limit || scans.left <= 0) return { entries, next: at };
+      let below: Bytes | undefined;
+      const cut = scans.scan(at, range.end, (key, state) => {
+        if (keyBytes >= pageKeyBytesMax) {
+          next = shortestFrom(at, key);
+          return false;
+        }
+        below = folderOf(key, prefix);
+        keyBytes += (below ?? key).length;
+        if (below !== undefined) return false;
+        at = endOfKey(key);
+        entries.push(entryOf(key, state));
+        return entries.length < limit;
+      });
+      if (next !== undefined) return { entries, next };
+      if (below !== undefined) {
+        const whole = { start: below, end: endOfPrefix(below) };
+        entries.push({ kind: 'folder', key: below, ...sums.of(whole) });
+        if (whole.end === undefined) return { entries, next: undefined };
+        at = whole.end;
+      } else if (cut !== undefined) at = cut;
+      else if (entries.length < limit) break;
+    }
+  }
+  return { entries, next: undefined };
+}
+
+/** The shortest beginning of `key` that is not before `from`. The next request must have room for it in its URL. */
+export function shortestFrom(from: Bytes, key: Bytes): Bytes {
+  let shared = 0;
+  while (shared < from.length && from[shared] === key[shared]) shared++;
+  return key.slice(0, shared + 1);
+}
+
+export function countWithin(index: KeyIndex, readable: readonly KeyRange[], wanted: KeyRange): number {
+  let keys = 0;
+  for (const { start, end } of within(readable, wanted)) keys += index.count(start, end, 0);
+  return keys;
+}
+
+/** Scans that end once they have looked at enough keys together. */
+class Scans {
+  constructor(
+    readonly index: KeyIndex,
+    readonly revision: number,
+    public left: number,
+  ) {}
+
+  /** Returns where it ended early. The index tells nothing of deleted keys that it passes, so it gets a few at a time. */
+  scan(start: Bytes, end: Bytes | undefined, visit: KeyVisitor): Bytes | undefined {
+    for (let at = start; ; ) {
+      const cut = this.index.scan(at, end, this.revision, visit, keysEach)?.slice();
+      this.left -= cut === undefined ? 1 : keysEach;
+      if (cut === undefined || this.left <= 0) return cut;
+      at = cut;
+    }
+  }
+}
+
+class Sums {
+  readonly #scans: Scans;
+
+  constructor(
+    readonly index: KeyIndex,
+    readonly readable: readonly KeyRange[],
+    readonly revision: number,
+  ) {
+    this.#scans = new Scans(index, revision, summedMax);
+  }
+
+  of(folder: KeyRange): { readonly keys: number | undefined; readonly storedBytes: number | undefined } {
+    const counted = this.revision === 0 ? countWithin(this.index, this.readable, folder) : undefined;
+    const unknown = { keys: counted, storedBytes: undefined };
+    if ((counted ?? 1) > this.#scans.left) return unknown;
+    let [keys, storedBytes] = [0, 0];
+    const add = (_: Bytes, state: KeyState) => {
+      keys++;
+      storedBytes += state.storedBytes;
+      return true;
+    };
+    for (const { start, end } of within(this.readable, folder))
+      if (this.#scans.scan(start, end, add) !== undefined) return unknown;
+    return { keys, storedBytes };
+  }
+}
+
+export function entryOf(key: Bytes, { main, version, lease, storedBytes }: KeyState): KeyEntry {
+  return { kind: 'key', key: key.slice(), revision: main, version, lease, storedBytes };
+}
+
+/** `key` up to the first slash after the prefix. A slash at the beginning of a name belongs to the name. */
+function folderOf(key: Bytes, prefix: Bytes): Bytes | undefined {
+  const isNameBegun = prefix.length > 0 && prefix.at(-1) !== slash;
+  const at = key.indexOf(slash, prefix.length + (isNameBegun ? 0 : 1));
+  return at < 0 ? undefined : key.slice(0, at + 1);
+}
+
+/** The parts of `ranges` in `wanted`. */
+export function* within(ranges: readonly KeyRange[], wanted: KeyRange): Iterable<KeyRange> {
+  for (const range of ranges) {
+    const start = laterOf(range.start, wanted.start);
+    const end = compareEnds(range.end, wanted.end) < 0 ? range.end : wanted.end;
+    if (end === undefined || compareBytes(start, end) < 0) yield { start, end };
+  }
+}
+
+export const laterOf = (a: Bytes, b: Bytes): Bytes => (compareBytes(a, b) < 0 ? b : a);

@@ -1,0 +1,31 @@
+/** What the endpoints have in common that tell about keys. Each shows only the keys that its caller may read. */
+import { compareEnds, type KeyRange } from '../../auth/key-range.js';
+import { compareBytes } from '../../base/bytes.js';
+import type { JsonOut } from '../../base/json.js';
+import type { Chores } from '../../base/task-queue.js';
+import type { LeaseBook } from '../../lease/store.js';
+import type { Store } from '../../mvcc/store.js';
+import { errors } from '../../wire/errors.js';
+import type { Query } from './query.js';
+
+export interface KeyViewParts {
+  readonly store: Store;
+  readonly leases: LeaseBook;
+  readonly readable: readonly KeyRange[];
+  readonly chores: Chores;
+  nowMs(): number;
+}
+
+/** The status of a fault is 400 by default. */
+export type KeyAnswer = { readonly json: JsonOut } | { readonly fault: string; readonly status?: number };
+export type KeyView = (parts: KeyViewParts, query: Query, answer: (found: KeyAnswer) => void) => void;
+
+/** Why keys cannot be read at this revision; undefined if they can. */
+export function revisionFault(store: Store, revision: number): string | undefined {
+  if (Number.isNaN(revision)) return 'revision is not a number';
+  const refusal = store.refusalOf(revision);
+  return refusal && errors[refusal].text;
+}
+
+export const covers = (ranges: readonly KeyRange[], wanted: KeyRange): boolean =>
+  ranges.some(({ start, end }) => compareBytes(start, wanted.start) <= 0 && compareEnds(wanted.end, end) <= 0);

@@ -1,0 +1,54 @@
+/**
+ * `/quorate/locks`: the names of all locks, elections and queues that are in use. etcd has no list of them, but their keys
+ * have a lease, and a form of their own:
+ *
+ *     NAME/694d9e63a1b2c3d4      holds a lock or leads, or waits for that; the key ends with the id of its lease
+ *     NAME/worker/ITEM           works on the item `NAME/taken/ITEM` of a queue
+ */
+import { text, utf8 } from '../../base/bytes.js';
+import { noLease } from '../../base/ids.js';
+import { inSlices } from '../../base/in-slices.js';
+import { endOfPrefix } from '../../base/range-ends.js';
+import { type Budget, cost, type Work } from '../../base/work.js';
+import { KeyState } from '../../mvcc/key-index.js';
+import { pageKeyBytesMax } from './key-tree.js';
+import { covers, type KeyView, type KeyViewParts } from './key-view.js';
+import type { Locks } from './views.js';
+
+/** A lease with more keys is one for data that expires, such as the events of Kubernetes. */
+const keysMax = 500;
+const workerKey = /^(.+)\/worker\/(.+)$/s;
+
+export const locksView: KeyView = (parts, { limit }, answer) =>
+  inSlices(
+    parts.chores,
+    (budget) => locksOf(parts, limit, budget),
+    (json) => answer({ json }),
+  );
+
+function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budget: Budget): Work<Locks> {
+  const [locks, queues] = [new Set<string>(), new Set<string>()];
+  let nameBytes = 0;
+  const isFull = () => locks.size + queues.size >= limit || nameBytes >= pageKeyBytesMax;
+  const add = (names: Set<string>, name: string) => {
+    const start = utf8(`${name}/`);
+    // Somebody who may read only a part of it would see a wrong order.
+    if (isFull() || names.has(name) || !covers(readable, { start, end: endOfPrefix(start) })) return;
+    names.add(name);
+    nameBytes += start.length;
+  };
+  const exists = (key: string) => store.index.find(utf8(key), new KeyState());
+  for (let slot = 0; slot < leases.slotsEnd && !isFull(); slot++) {
+    const id = leases.idOf(slot);
+    const keys = id === noLease ? [] : leases.fewKeysOf(slot, keysMax).map(text);
+    const ending = `/${id.toString(16)}`;
+    for (const key of keys) {
+      const [, queue, item] = workerKey.exec(key) ?? [];
+      if (queue !== undefined && exists(`${queue}/taken/${item}`)) add(queues, queue);
+      else if (key.endsWith(ending)) add(locks, key.slice(0, -ending.length));
+    }
+    budget.left -= (1 + keys.length) * cost.change;
+    if (budget.left <= 0) yield;
+  }
+  return { locks: [...locks].sort(), queues: [...queues].sort(), isAll: !isFull() };
+}

@@ -1,0 +1,86 @@
+/** What one member tells about itself, as JSON. Members exchange it, so that each of them can show all. */
+
+import { idToHex, noMember } from '../../base/ids.js';
+import { productVersion } from '../../base/version.js';
+import { keptVersion } from '../../cluster/version.js';
+import { repairIn } from '../../diagnosis/repair.js';
+import type { Assembled } from '../../member/assembly.js';
+import { keeperLease, storeLease } from '../../v2/keeping.js';
+import type { Instruments } from './cluster-view.js';
+import { minutesKept, type Recorder, secondsKept } from './recorder.js';
+import type { SampleSeries } from './samples.js';
+import { type Follower, longPeriods, type Row, type Series, type View } from './views.js';
+
+/** How many samples a request asks for: `?seconds=3&minutes=0`. All of them by default. */
+export interface Wanted {
+  readonly seconds: number;
+  readonly minutes: number;
+  /** One of `longPeriods`, or 0. */
+  readonly period: number;
+}
+
+export function wantedOf(query: string): Wanted {
+  const asked = new URLSearchParams(query);
+  const count = (name: string, all: number) => {
+    const text = asked.get(name) ?? '';
+    return /^\d{1,6}$/.test(text) ? Math.min(Number(text), all) : all;
+  };
+  const period = longPeriods.find((each) => String(each) === asked.get('period')) ?? 0;
+  return { seconds: count('seconds', secondsKept), minutes: count('minutes', minutesKept), period };
+}
+
+export function memberView(assembled: Assembled, { recorder, vitalsReader }: Instruments, wanted: Wanted): View {
+  const { member, store, hub, leases, members, options } = assembled;
+  const { quotaBytes } = options;
+  const internal = [storeLease, ...members.list().map(({ id }) => keeperLease(id))];
+  const kept = keptVersion(members.version, members.downgrade);
+  const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === wanted.period);
+  const { vitals, cpuCores } = vitalsReader.read(member.nowMs());
+  return {
+    program: `quorate ${productVersion}`,
+    leader: member.leader === noMember ? null : idToHex(member.leader),
+    term: member.term,
+    committed: member.committed,
+    applied: member.applied,
+    revision: store.revision,
+    keys: store.index.liveKeys,
+    leases: leases.size - internal.filter((id) => leases.has(id)).length,
+    watchers: hub.watchers,
+    sizeBytes: store.values.sizeBytes(),
+    inUseBytes: store.values.sizeInUseBytes(),
+    quotaBytes: Number.isFinite(quotaBytes) ? quotaBytes : null,
+    ...(kept !== undefined && { keptVersion: kept }),
+    ...(members.downgrade.enabled && { downgradeTo: members.downgrade.targetVersion }),
+    repair: repairIn({ repair: assembled.repair.status }),
+    vitals,
+    cpuCores: rounded(cpuCores ?? Number.NaN),
+    followers: followersOf(assembled, recorder),
+    seconds: seriesJson(recorder.seconds.newest(wanted.seconds)),
+    minutes: seriesJson(recorder.minutes.newest(wanted.minutes)),
+    ...(long !== undefined && { long: seriesJson(long.samples.newest(secondsKept)) }),
+  };
+}
+
+function followersOf({ member }: Assembled, { answers }: Recorder): readonly Follower[] {
+  if (!member.isLeader) return [];
+  const { progress } = member.node.status();
+  return progress
+    .filter(({ id }) => id !== member.memberId)
+    .map(({ id, match, state, recentActive }) => ({
+      id: idToHex(id),
+      match: match === 0 ? null : match,
+      state,
+      isActive: recentActive,
+      answerP50: rounded(answers.get(id)?.p50Ms ?? Number.NaN),
+      answerP99: rounded(answers.get(id)?.p99Ms ?? Number.NaN),
+    }));
+}
+
+function seriesJson<Name extends string>({ last, columns }: SampleSeries<Name>): Series<Name> {
+  const rows = {} as Record<Name, Row>;
+  for (const name in columns) rows[name] = columns[name].map(rounded);
+  return { last, ...rows };
+}
+
+/** To a microsecond. JSON has no `NaN`: a missing figure is null. */
+const rounded = (value: number) => (Number.isNaN(value) ? null : Math.round(value * 1000) / 1000);

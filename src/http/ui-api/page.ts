@@ -1,0 +1,91 @@
+/**
+ * Serves the web page at `/ui/`. Its files are built by `npm run build`, and sent as they are, already compressed.
+ *
+ * The headers let the page load and ask nothing but this member, and let no other page frame it. All its addresses are
+ * relative, so it also works below the path of a proxy.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import { jsonText } from '../../base/json.js';
+import { bodiless, type Serve } from '../exchange.js';
+import { errorResponse, type Handler, notFound } from '../message.js';
+import { acceptedOf } from '../metrics/negotiation.js';
+
+export interface PageFile {
+  readonly type: string;
+  readonly plain: Bytes;
+  readonly gzip: Bytes;
+}
+
+export interface Page {
+  /** Without it, the page only shows. What a user may do is not its business: the API decides that. */
+  readonly canChange: boolean;
+  /** By name, such as `index.html`. Undefined if there is no such file. */
+  file(name: string): PageFile | undefined;
+}
+
+export const pagePath = '/ui/';
+
+const policy = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self' data:",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  "require-trusted-types-for 'script'",
+  "trusted-types 'none'",
+].join('; ');
+
+export const pageHeaders = {
+  'Content-Security-Policy': policy,
+  'Cross-Origin-Opener-Policy': 'same-origin',
+  'Cross-Origin-Resource-Policy': 'same-origin',
+  'Referrer-Policy': 'no-referrer',
+  'X-Content-Type-Options': 'nosniff',
+  'X-Frame-Options': 'DENY',
+} as const;
+
+export function pageRoutes(page: Page): readonly (readonly [path: string, serve: Serve])[] {
+  return [
+    // A proxy may have removed the beginning of the path, so the redirect is relative.
+    ['/ui', bodiless((_, respond) => respond({ status: 308, headers: { ...pageHeaders, Location: 'ui/' }, body: '' }))],
+    [pagePath, bodiless(pageHandler(page))],
+  ];
+}
+
+function pageHandler(page: Page): Handler {
+  return ({ method, path, headers }, respond) => {
+    if (method !== 'GET' && method !== 'HEAD') return respond(wrongMethod);
+    const name = path.slice(pagePath.length) || 'index.html';
+    if (name === 'settings.json') {
+      const body = jsonText({ canChange: page.canChange });
+      return respond({ status: 200, headers: headersOf('application/json', false), body });
+    }
+    const file = page.file(name);
+    if (file === undefined) return respond(name === 'index.html' ? notBuilt : notFound);
+    const { plain, gzip, type } = file;
+    const isZipped = acceptedOf(headers['accept-encoding'] ?? '').some(
+      ({ value, quality }) => (value === 'gzip' || value === '*') && quality > 0,
+    );
+    const shared = { ...headersOf(type, hashedName.test(name)), Vary: 'Accept-Encoding' };
+    respond({
+      status: 200,
+      headers: isZipped ? { ...shared, 'Content-Encoding': 'gzip' } : shared,
+      body: isZipped ? gzip : plain,
+    });
+  };
+}
+
+/** `index-hKE2v40P.js`: the name changes with the content. */
+const hashedName = /-[\w-]{8}\.[a-z]+$/;
+
+const headersOf = (type: string, isLasting: boolean) => ({
+  ...pageHeaders,
+  'Content-Type': type,
+  'Cache-Control': isLasting ? 'public, max-age=31536000, immutable' : 'no-cache',
+});
+
+const wrongMethod = errorResponse(405, 'Method Not Allowed', { Allow: 'GET, HEAD' });
+const notBuilt = errorResponse(404, 'the dashboard is not built: run `npm run build`');

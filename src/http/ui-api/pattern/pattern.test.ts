@@ -1,0 +1,137 @@
+// Proves: patterns find what JavaScript's expressions find, and take no longer for those that stop JavaScript.
+import { equal, match, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { utf8 } from '../../../base/bytes.js';
+import { forSeeds } from '../../../base/fixtures/seeds.js';
+import type { Random } from '../../../base/random.js';
+import { literally, patternOf } from './pattern.js';
+
+function compiled(text: string) {
+  const found = patternOf(text);
+  if (!found.ok) throw new Error(`${text}: ${found.fault}`);
+  return found.pattern;
+}
+
+const noPause = { left: Number.POSITIVE_INFINITY };
+const isIn = (pattern: string, key: string) => compiled(pattern).isIn(utf8(key), noPause);
+
+test('any pattern finds the same as in JavaScript', () => {
+  forSeeds(2000, (random) => {
+    const text = somePattern(random, 3);
+    const found = patternOf(text);
+    // A few of them repeat what is repeated, and again.
+    if (!found.ok) return equal(found.fault, 'it is too long');
+    // In Node 26, `$` misses a match that ends with a surrogate pair.
+    const theirs = new RegExp(text.replaceAll('$', '(?![^])'), 'u');
+    for (let i = 0; i < 20; i++) {
+      const key = Array.from({ length: random.below(7) }, () => random.pick([...'aabb/é1-€😀\n\x05'])).join('');
+      equal(found.pattern.isIn(utf8(key), noPause), theirs.test(key), `/${text}/ in '${key}'`);
+    }
+  });
+});
+
+const choices = ['[\\x00-\\x1f]', '[^\\x00-/]', '[^é]', '[à-€]', '[^à-€]', '[\\D]', '[^\\W]', '[a-]', '\\S'];
+
+function somePattern(random: Random, depth: number): string {
+  const part = () => {
+    if (depth > 0 && random.below(3) === 0) return `(${somePattern(random, depth - 1)})`;
+    return random.pick(['a', 'b', '/', 'é', '.', '[ab]', '[^a/]', '[é1]', '\\d', '\\D', '\\w', '\\/', ...choices]);
+  };
+  const row = () => {
+    const parts = Array.from(
+      { length: random.below(4) },
+      () => part() + random.pick(['', '', '*', '+', '?', '{2}', '{0,2}', '*?', '+?', '??', '{2}?', '{1,}?']),
+    );
+    return `${random.pick(['', '', '', '^'])}${parts.join('')}${random.pick(['', '', '', '$'])}`;
+  };
+  return Array.from({ length: 1 + random.below(2) }, row).join('|');
+}
+
+test('what takes JavaScript for ever is read once', () => {
+  const key = `${'a'.repeat(100_000)}!`;
+  equal(isIn('(a+)+b', key), false);
+  equal(isIn('^(a|aa)+$', key), false);
+  // This one has more states than are kept.
+  equal(isIn('(a|b)*a(a|b){20}c', 'abbab'.repeat(2000)), false);
+  equal(isIn('(a|b)*a(a|b){20}c', `${'abbab'.repeat(2000)}a${'b'.repeat(20)}c`), true);
+});
+
+test('a search that pauses within a key finds the same, also if that key is gone when it goes on', () => {
+  forSeeds(300, (random) => {
+    const pattern = compiled('(a|b)*a(a|b){5}c');
+    const keys = Array.from({ length: 4 }, () => Array.from({ length: 30 }, () => random.pick([...'aabbc'])).join(''));
+    for (const key of keys) {
+      const isLeft = random.below(3) === 0;
+      let found = pattern.isIn(utf8(key), { left: 1 });
+      while (found === undefined && !isLeft) found = pattern.isIn(utf8(key), { left: 1 });
+      equal(found ?? /a[ab]{5}c/.test(key), /a[ab]{5}c/.test(key));
+    }
+  });
+});
+
+test('keys that are not text can be searched', () => {
+  equal(compiled('\\xff\\x00$').isIn(Uint8Array.of(1, 0xff, 0), noPause), true);
+  const found = literally(Uint8Array.of(0xff, 0x2e));
+  equal(found.ok && found.pattern.isIn(Uint8Array.of(1, 0xff, 0x2e, 2), noPause), true);
+  equal(found.ok && found.pattern.isIn(Uint8Array.of(1, 0xff, 2), noPause), false);
+});
+
+test('a byte that is no part of a letter counts as one letter, and ranges of bytes are bytes', () => {
+  const cases: readonly (readonly [string, string, boolean])[] = [
+    ['^a.z$', '61ff7a', true],
+    ['^a..z$', '61e2827a', true],
+    ['^[^/]+$', 'c361', true],
+    ['..', 'e282ac', false],
+    ['^...$', 'eda080', true],
+    ['[\\x80-\\xff]', 'c3a9', true],
+    ['[\\x80-\\xff]', '2d', false],
+    ['^[\\x70-\\x90]+$', '707f8090', true],
+    ['[^\\x00-\\x7f]', '61ff', true],
+    ['[^\\x80-\\xff]', 'c3a9ff', false],
+    ['^[^\\xff]+$', '61fec3a9', true],
+    ['[^\\xff]', 'ff', false],
+    ['^[[:upper:][:digit:]]+$', '4131', true],
+    ['[[:^alpha:]]', '41', false],
+    ['\\012', '0a', true],
+  ];
+  for (const [text, hex, wanted] of cases)
+    equal(compiled(text).isIn(Uint8Array.from(Buffer.from(hex, 'hex')), noPause), wanted, `/${text}/ in ${hex}`);
+});
+
+test('a long key is read in several turns, even if it leads to no new state', () => {
+  const [pattern, key] = [compiled('€b$'), utf8(`${'€'.repeat(100_000)}b`)];
+  let turns = 1;
+  while (pattern.isIn(key, { left: 500 }) === undefined) turns++;
+  ok(turns > 5, `${turns} turns`);
+  equal(pattern.isIn(key, noPause), true);
+});
+
+test('a pattern that is not understood says why', () => {
+  const faults: readonly (readonly [string, RegExp])[] = [
+    ['(a', /without its \)/],
+    ['a)', /without its \(/],
+    ['*', /nothing before \*/],
+    ['[a', /it ends where \] should follow/],
+    ['a\\', /a letter after/],
+    ['\\b', /\\b is not understood/],
+    ['(a)\\1', /\\1 is not understood/],
+    ['(?=a)', /only understood as \(\?:/],
+    ['a{3,2}', /ends before it begins/],
+    ['[z-a]', /z-a is not a range/],
+    ['a**', /nothing before \*/],
+    ['a++', /nothing before \+/],
+    ['{2}', /nothing before \{2\}/],
+    ['[a-\\d]', /is not a range/],
+    ['[\\x80-é]', /is not a range/],
+    ['[[:letter:]]', /is not understood/],
+    ['a{10000}', /too long/],
+    [`a{1,${'9'.repeat(400)}}`, /too long/],
+    ['('.repeat(100_000), /groups inside each other/],
+    ['\\xzz', /not a byte/],
+    ['((a{999}){999}){999}', /too long/],
+  ];
+  for (const [text, fault] of faults) {
+    const found = patternOf(text);
+    match(found.ok ? 'no fault' : found.fault, fault, text);
+  }
+});

@@ -1,0 +1,147 @@
+/**
+ * Finds a pattern in keys. Each byte is read once, whatever the pattern: JavaScript's own expressions may take hours for
+ * `(a+)+b`.
+ *
+ * The search is in several steps of the program at once. Each such set of steps is a state, and it is worked out when a
+ * key first leads to it. Later keys only follow the arrows from state to state. Some patterns have new states for ever,
+ * and each may take 0.1 ms. So a search has an `Effort`, and can pause in the middle of a key.
+ */
+import { type Bytes, equalBytes } from '../../../base/bytes.js';
+import { letterBytes, strayOffset, symbolCount } from './letters.js';
+import { foundStep, type Program, programOf, type Step } from './program.js';
+import { literal, readPattern } from './syntax.js';
+
+interface State {
+  readonly steps: readonly number[];
+  readonly next: (State | undefined)[];
+  readonly isFound: boolean;
+  /** Whether it is found if the key ends here. */
+  readonly isFoundAtEnd: boolean;
+}
+
+/** A few patterns have a great many states. They are forgotten then, and worked out again. */
+const statesMax = 500;
+
+/** Reading this many bytes through known states costs as much as one step. */
+const bytesPerStep = 64;
+
+/** What a search may spend before it pauses, in steps of the program. 1,000 steps take up to 0.4 ms. */
+export interface Effort {
+  left: number;
+}
+
+/** A key that was read up to the byte `at`. */
+interface Place {
+  readonly key: Bytes;
+  readonly at: number;
+  /** Where the last letter with several bytes ends. */
+  readonly letterEnd: number;
+  readonly state: State;
+}
+
+export type Compiled =
+  | { readonly ok: true; readonly pattern: Pattern }
+  | { readonly ok: false; readonly fault: string };
+
+/** The pattern of a regular expression, or what is wrong with it. */
+export function patternOf(text: string): Compiled {
+  const read = readPattern(text);
+  if (!read.ok) return read;
+  const program = programOf(read.node);
+  return program === undefined ? tooLong : { ok: true, pattern: new Pattern(program) };
+}
+
+/** Finds these bytes. */
+export function literally(text: Bytes): Compiled {
+  const program = programOf(literal(text));
+  return program === undefined ? tooLong : { ok: true, pattern: new Pattern(program) };
+}
+
+const tooLong = { ok: false, fault: 'it is too long' } as const;
+
+class Pattern {
+  readonly #program: Program;
+  readonly #states = new Map<string, State>();
+  #begin: State;
+  /** Where the last search paused. */
+  #paused: Place | undefined;
+
+  constructor(program: Program) {
+    this.#program = program;
+    this.#begin = this.#beginning();
+  }
+
+  /** Undefined if the effort did not suffice. Asked for the same key again, it goes on where it paused. */
+  isIn(key: Bytes, effort: Effort): boolean | undefined {
+    const paused = this.#paused;
+    this.#paused = undefined;
+    const isSame = paused !== undefined && equalBytes(paused.key, key);
+    let state = isSame ? paused.state : this.#begin;
+    let letterEnd = isSame ? paused.letterEnd : 0;
+    for (let at = isSame ? paused.at : 0; at < key.length && !state.isFound; at++) {
+      const byte = key[at] as number;
+      if (byte >= 0x80 && at >= letterEnd) letterEnd = at + letterBytes(key, at);
+      const symbol = byte >= 0x80 && at >= letterEnd ? byte + strayOffset : byte;
+      const next = state.next[symbol];
+      if (next === undefined || at % bytesPerStep === bytesPerStep - 1) {
+        if (effort.left <= 0) {
+          this.#paused = { key: isSame ? paused.key : key.slice(), at, letterEnd, state };
+          return undefined;
+        }
+        effort.left -= next === undefined ? this.#program.steps.length : 1;
+      }
+      state = next ?? this.#after(state, symbol);
+    }
+    return state.isFound || state.isFoundAtEnd;
+  }
+
+  #after(state: State, symbol: number): State {
+    if (this.#states.size >= statesMax) {
+      this.#states.clear();
+      this.#begin = this.#beginning();
+    }
+    const { steps, first } = this.#program;
+    // The pattern may also begin at the next byte.
+    const entered = [first];
+    for (const at of state.steps) {
+      const step = steps[at];
+      if (step?.kind === 'bytes' && step.set[symbol] === 1) entered.push(step.next);
+    }
+    const reached = this.#reached(entered, []);
+    const name = reached.join();
+    const next = this.#states.get(name) ?? stateOf(reached, this.#reached(reached, ['end']));
+    this.#states.set(name, next);
+    state.next[symbol] = next;
+    return next;
+  }
+
+  #beginning(): State {
+    const { first } = this.#program;
+    return stateOf(this.#reached([first], ['start']), this.#reached([first], ['start', 'end']));
+  }
+
+  /** The steps that can be reached without reading a byte, and that wait for one or for the end. */
+  #reached(entered: readonly number[], places: readonly Step['kind'][]): readonly number[] {
+    const seen = new Set<number>();
+    const waiting: number[] = [];
+    const open = [...entered];
+    for (let at = open.pop(); at !== undefined; at = open.pop()) {
+      const step = this.#program.steps[at];
+      if (step === undefined || seen.has(at)) continue;
+      seen.add(at);
+      if (step.kind === 'either') open.push(step.next, step.other);
+      else if ('next' in step && places.includes(step.kind)) open.push(step.next);
+      else waiting.push(at);
+    }
+    return waiting.sort((a, b) => a - b);
+  }
+}
+
+const stateOf = (steps: readonly number[], atEnd: readonly number[]): State => ({
+  steps,
+  next: new Array<State | undefined>(symbolCount).fill(undefined),
+  isFound: steps.includes(foundStep),
+  isFoundAtEnd: atEnd.includes(foundStep),
+});
+
+export type { Pattern };

@@ -1,0 +1,288 @@
+/**
+ * Reads a regular expression for keys. It is a part of Go's syntax, and means the same, with one exception: `\x80` to
+ * `\xff` are bytes, so that keys can be searched that are not text. Anything else is refused.
+ *
+ *     .  [a-z]  [^/]  [[:alpha:]]          a letter; `.` is any but a line feed
+ *     \d  \w  \s  \D  \W  \S  \n  \xff     a digit, a letter of a word, a space; any other letter; one byte
+ *     *  +  ?  {2}  {2,}  {2,5}            how often; a `?` after these does not change which keys are found
+ *     a|b  (ab)  (?:ab)  ^  $              one of both, a group, the beginning and the end of the key
+ */
+import { type Bytes, utf8 } from '../../../base/bytes.js';
+import { encodingsOf, otherLetters, type Range, strayOffset, symbolCount } from './letters.js';
+
+/** 1 for each symbol in the set. */
+export type ByteSet = Uint8Array;
+
+export type Node =
+  | { readonly kind: 'bytes'; readonly set: ByteSet }
+  | { readonly kind: 'row' | 'either'; readonly parts: readonly Node[] }
+  | { readonly kind: 'repeat'; readonly part: Node; readonly least: number; readonly most: number }
+  | { readonly kind: 'start' | 'end' };
+
+export type Read = { readonly ok: true; readonly node: Node } | { readonly ok: false; readonly fault: string };
+
+const row = (parts: readonly Node[]): Node => ({ kind: 'row', parts });
+const either = (parts: readonly Node[]): Node => ({ kind: 'either', parts });
+
+function symbols(ranges: readonly Range[]): Node {
+  const set = new Uint8Array(symbolCount);
+  for (const [first, last] of ranges) set.fill(1, first, last + 1);
+  return { kind: 'bytes', set };
+}
+
+/** The symbols of bytes from 0x80 on, whether they are part of a letter or not. */
+const anywhere = (bytes: Range): Range[] => [bytes, [bytes[0] + strayOffset, bytes[1] + strayOffset]];
+const strays: Range = [0x80 + strayOffset, symbolCount - 1];
+
+export const literal = (text: Bytes): Node =>
+  row(Array.from(text, (byte) => symbols(byte < 0x80 ? [[byte, byte]] : anywhere([byte, byte]))));
+
+/** What an escape or a pair of brackets stands for. */
+interface Class {
+  /** Code points. */
+  readonly letters: readonly Range[];
+  /** Symbols from 0x80 on. */
+  readonly bytes: readonly Range[];
+}
+
+const allBut = (letters: readonly Range[]): Class => ({ letters: otherLetters(letters), bytes: [strays] });
+
+function nodeOf({ letters, bytes }: Class): Node {
+  const encodings = letters.flatMap(encodingsOf);
+  const single = symbols([...encodings.filter(({ length }) => length === 1).flat(), ...bytes]);
+  const longer = encodings.filter(({ length }) => length > 1).map((each) => row(each.map((one) => symbols([one]))));
+  // A search tells stray bytes from letters, so "any letter beyond ASCII" need not list the valid encodings.
+  const isAnyLonger = letters.some(([first, last]) => first <= 0x80 && last === 0x10ffff);
+  return longer.length === 0 ? single : either([single, ...(isAnyLonger ? anyLonger : longer)]);
+}
+
+const further = symbols([[0x80, 0xbf]]);
+const anyLonger = [
+  row([symbols([[0xc0, 0xdf]]), further]),
+  row([symbols([[0xe0, 0xef]]), further, further]),
+  row([symbols([[0xf0, 0xff]]), further, further, further]),
+];
+
+/** Each two characters are the ends of a range. */
+const rangesIn = (ends: string): Range[] =>
+  Array.from({ length: ends.length / 2 }, (_, i) => [ends.charCodeAt(2 * i), ends.charCodeAt(2 * i + 1)]);
+
+const shortClasses = new Map(Object.entries({ d: '09', w: '09AZ__az', s: '\t\n\f\r  ' }));
+const namedClasses = new Map(
+  Object.entries({
+    alnum: '09AZaz',
+    alpha: 'AZaz',
+    ascii: '\x00\x7f',
+    blank: '\t\t  ',
+    cntrl: '\x00\x1f\x7f\x7f',
+    digit: '09',
+    graph: '!~',
+    lower: 'az',
+    print: ' ~',
+    punct: '!/:@[`{~',
+    space: '\t\r  ',
+    upper: 'AZ',
+    word: '09AZ__az',
+    xdigit: '09AFaf',
+  }),
+);
+const controls = new Map(Object.entries({ t: 0x09, n: 0x0a, v: 0x0b, f: 0x0c, r: 0x0d, 0: 0 }));
+
+function classOf(ends: string, isNot: boolean): Class {
+  return isNot ? allBut(rangesIn(ends)) : { letters: rangesIn(ends), bytes: [] };
+}
+
+/** A letter, or a byte from 0x80 on. Either may be the end of a range. */
+interface Single {
+  readonly code: number;
+  readonly isByte: boolean;
+}
+
+const singleOf = (letter: string): Single => ({ code: letter.codePointAt(0) ?? 0, isByte: false });
+
+/** Groups are read by recursion, so their depth must be limited. */
+const groupDepthMax = 100;
+/** A pattern is read in one turn. One as long as a URL may be would stall the member for half a second. */
+const charactersMax = 4096;
+/** Source: Go. */
+const countMax = 1000;
+
+/** Thrown and caught in this file. */
+class Fault extends Error {}
+
+export function readPattern(text: string): Read {
+  try {
+    const reader = new PatternReader(text);
+    return { ok: true, node: reader.whole() };
+  } catch (cause) {
+    if (cause instanceof Fault) return { ok: false, fault: cause.message };
+    throw cause;
+  }
+}
+
+class PatternReader {
+  readonly #text: string;
+  #at = 0;
+  #depth = 0;
+
+  constructor(text: string) {
+    this.#text = text;
+  }
+
+  whole(): Node {
+    const node = this.#alternatives();
+    if (this.#next() !== undefined) throw new Fault('there is a ) without its (');
+    return node;
+  }
+
+  #next = (): string | undefined => this.#text[this.#at];
+
+  #took(letter: string): boolean {
+    if (this.#next() !== letter) return false;
+    this.#at++;
+    return true;
+  }
+
+  /** Takes what a sticky expression finds at this place. */
+  #tookAll(expression: RegExp): RegExpExecArray | undefined {
+    expression.lastIndex = this.#at;
+    const found = expression.exec(this.#text) ?? undefined;
+    this.#at += found?.[0].length ?? 0;
+    return found;
+  }
+
+  #take(wanted: string): string {
+    if (this.#at > charactersMax) throw new Fault('it is too long');
+    const letter = this.#tookAll(/./suy)?.[0];
+    if (letter === undefined) throw new Fault(`it ends where ${wanted} should follow`);
+    return letter;
+  }
+
+  #alternatives(): Node {
+    const parts = [this.#row()];
+    while (this.#took('|')) parts.push(this.#row());
+    return parts.length === 1 ? (parts[0] as Node) : either(parts);
+  }
+
+  #row(): Node {
+    const parts: Node[] = [];
+    for (let next = this.#next(); next !== undefined && next !== '|' && next !== ')'; next = this.#next()) {
+      const start = this.#at;
+      if (this.#count() !== undefined)
+        throw new Fault(`there is nothing before ${this.#text.slice(start, this.#at)} that it could repeat`);
+      const part = this.#one();
+      const count = this.#count();
+      parts.push(count === undefined ? part : { kind: 'repeat', part, ...count });
+    }
+    return row(parts);
+  }
+
+  #one(): Node {
+    const letter = this.#take('a letter');
+    switch (letter) {
+      case '(':
+        return this.#group();
+      case '[':
+        return nodeOf(this.#choice());
+      case '.':
+        return nodeOf(classOf('\n\n', true));
+      case '^':
+        return { kind: 'start' };
+      case '$':
+        return { kind: 'end' };
+      case '\\': {
+        const escaped = this.#escaped();
+        return nodeOf('code' in escaped ? rangeOf(escaped, escaped, '') : escaped);
+      }
+      default:
+        return literal(utf8(letter));
+    }
+  }
+
+  #group(): Node {
+    if (this.#took('?') && !this.#took(':')) throw new Fault('(? is only understood as (?:');
+    if (++this.#depth > groupDepthMax) throw new Fault(`it has more than ${groupDepthMax} groups inside each other`);
+    const inside = this.#alternatives();
+    if (!this.#took(')')) throw new Fault('there is a ( without its )');
+    this.#depth--;
+    return inside;
+  }
+
+  #escaped(): Single | Class {
+    const letter = this.#take('a letter after \\');
+    const ends = shortClasses.get(letter.toLowerCase());
+    if (ends !== undefined) return classOf(ends, !shortClasses.has(letter));
+    if (letter === 'x') {
+      const hex = this.#take('a hexadecimal digit') + this.#take('a hexadecimal digit');
+      if (!/^[\da-f]{2}$/i.test(hex)) throw new Fault(`\\x${hex} is not a byte`);
+      const code = Number.parseInt(hex, 16);
+      return { code, isByte: code >= 0x80 };
+    }
+    const octal = letter === '0' ? this.#tookAll(/[0-7]{1,2}/y)?.[0] : undefined;
+    const code = octal === undefined ? controls.get(letter) : Number.parseInt(octal, 8);
+    if (code !== undefined) return { code, isByte: false };
+    if (/[a-z\d]/i.test(letter)) throw new Fault(`\\${letter} is not understood`);
+    return singleOf(letter);
+  }
+
+  /** `[a-z_]` or `[^/]`. */
+  #choice(): Class {
+    const isNot = this.#took('^');
+    const parts = [this.#chosen()];
+    while (!this.#took(']')) parts.push(this.#chosen());
+    const [letters, bytes] = [parts.flatMap((part) => part.letters), parts.flatMap((part) => part.bytes)];
+    if (!isNot) return { letters, bytes };
+    if (bytes.length === 0) return allBut(letters);
+    const others = otherLetters(letters);
+    if (bytes.every((range) => range === strays)) return { letters: others, bytes: [] };
+    // With bytes in it, the choice is among single bytes.
+    if (letters.some(([, last]) => last >= 0x80))
+      throw new Fault('[^ ] cannot have both bytes and letters beyond ASCII');
+    const otherAscii = others.map(([first, last]): Range => [first, Math.min(last, 0x7f)]);
+    const otherBytes = otherLetters([[0, 0x7f], ...bytes, [symbolCount, 0x10ffff]]);
+    return { letters: otherAscii, bytes: otherBytes };
+  }
+
+  /** One letter, range or class between brackets. */
+  #chosen(): Class {
+    const start = this.#at;
+    const [whole, not, name = ''] = this.#tookAll(/\[:(\^?)(.*?):\]/sy) ?? [];
+    if (whole !== undefined) {
+      const ends = namedClasses.get(name);
+      if (ends === undefined) throw new Fault(`${whole} is not understood`);
+      return classOf(ends, not === '^');
+    }
+    const first = this.#rangeEnd();
+    if (!('code' in first)) return first;
+    const last = this.#tookAll(/-(?!\])/y) === undefined ? first : this.#rangeEnd();
+    return rangeOf(first, last, this.#text.slice(start, this.#at));
+  }
+
+  #rangeEnd(): Single | Class {
+    const letter = this.#take(']');
+    return letter === '\\' ? this.#escaped() : singleOf(letter);
+  }
+
+  /** Takes `*`, `+`, `?` or a count in braces. As in Go, other braces are plain letters. */
+  #count(): { readonly least: number; readonly most: number } | undefined {
+    const [whole, sign, from, comma, to] = this.#tookAll(/(?:([*+?])|\{(0|[1-9]\d*)(,(0|[1-9]\d*)?)?\})\??/y) ?? [];
+    if (whole === undefined) return undefined;
+    if (sign !== undefined) return { least: sign === '+' ? 1 : 0, most: sign === '?' ? 1 : Number.POSITIVE_INFINITY };
+    const least = Number(from);
+    if (Math.max(least, Number(to ?? 0)) > countMax) throw new Fault('it is too long');
+    const most = comma === undefined ? least : Number(to ?? Number.POSITIVE_INFINITY);
+    if (most < least) throw new Fault(`${whole} ends before it begins`);
+    return { least, most };
+  }
+}
+
+/** `written` is the range as the pattern has it. */
+function rangeOf(first: Single, last: Single | Class, written: string): Class {
+  if (!('code' in last) || last.code < first.code || (first.code >= 0x80 && first.isByte !== last.isByte))
+    throw new Fault(`${written} is not a range`);
+  if (!last.isByte) return { letters: [[first.code, last.code]], bytes: [] };
+  return {
+    letters: first.isByte ? [] : [[first.code, 0x7f]],
+    bytes: anywhere([Math.max(first.code, 0x80), last.code]),
+  };
+}

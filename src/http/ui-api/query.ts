@@ -1,0 +1,44 @@
+/** The query of a request for keys. They are percent-encoded, since they may hold any bytes. */
+import { type Bytes, concatBytes, noBytes, text, utf8 } from '../../base/bytes.js';
+
+const entriesMax = 1000;
+const entriesUsual = 200;
+
+export class Query {
+  readonly #values = new Map<string, Bytes>();
+
+  constructor(query: string) {
+    for (const pair of query.split('&')) {
+      const at = pair.indexOf('=');
+      if (at < 0) this.#values.set(pair, noBytes);
+      else this.#values.set(pair.slice(0, at), percentDecoded(pair.slice(at + 1)));
+    }
+  }
+
+  get(name: string): Bytes | undefined {
+    return this.#values.get(name);
+  }
+
+  /** `NaN` if it is not a number. */
+  get limit(): number {
+    const limit = this.#number('limit');
+    return limit === 0 ? entriesUsual : Math.min(limit, entriesMax);
+  }
+
+  /** 0 for the newest; `NaN` if it is not a number. */
+  get revision(): number {
+    return this.#number('revision');
+  }
+
+  /** 0 if it is missing. */
+  #number(name: string): number {
+    const given = text(this.get(name) ?? noBytes);
+    return /^\d*$/.test(given) ? Number(given) : Number.NaN;
+  }
+}
+
+function percentDecoded(value: string): Bytes {
+  // With a group in the pattern, every second part is an encoded byte.
+  const parts = value.split(/%([\da-f]{2})/i);
+  return concatBytes(parts.map((part, i) => (i % 2 === 0 ? utf8(part) : Uint8Array.of(Number.parseInt(part, 16)))));
+}

@@ -1,0 +1,101 @@
+/**
+ * Records what this member does: a row each second for the last ten minutes, as many rows for the last hour and the last
+ * day, and its size and revision each minute for a day. It costs a few microseconds a second. Requests are only counted where they end
+ * (`RecentTimes`).
+ */
+import type { DiskCounters } from '../../base/counters.js';
+import type { MemberId } from '../../base/ids.js';
+import type { TimesTaken } from '../../base/recent-times.js';
+import type { Assembled } from '../../member/assembly.js';
+import { EventList } from './event-list.js';
+import { LongSamples } from './long-samples.js';
+import { Samples } from './samples.js';
+import { longPeriods, recorded } from './views.js';
+
+export const secondsKept = 600;
+export const minutesKept = 1440;
+/** A write that waits for the disk for longer is recorded before it ends. */
+const stalledMs = 500;
+
+export class Recorder {
+  readonly seconds = new Samples(recorded, secondsKept);
+  /** An hour, and a day. */
+  readonly longer: readonly LongSamples[] = longPeriods.map((seconds) => new LongSamples(seconds, secondsKept));
+  readonly minutes = new Samples(['sizeBytes', 'revision'], minutesKept);
+  readonly events = new EventList();
+  /** What each follower last took to answer that it has an entry on disk. Empty unless this member leads. */
+  readonly answers = new Map<MemberId, TimesTaken>();
+  readonly #assembled: Assembled;
+  readonly #wallMs: () => number;
+  #takenMs: number;
+  #events = 0;
+  #failures = 0;
+
+  constructor(assembled: Assembled, wallMs: () => number) {
+    this.#assembled = assembled;
+    this.#wallMs = wallMs;
+    this.#takenMs = assembled.member.nowMs();
+    assembled.member.onTick((nowMs) => this.#tick(nowMs));
+  }
+
+  #tick(nowMs: number): void {
+    const second = Math.floor(this.#wallMs() / 1000);
+    if (second === this.seconds.last) return;
+    const perSecond = 1000 / Math.max(1, nowMs - this.#takenMs);
+    this.#takenMs = nowMs;
+    const row = this.#row(nowMs, perSecond);
+    this.seconds.add(second, row);
+    for (const long of this.longer) long.add(second, row);
+    const minute = Math.floor(second / 60);
+    if (minute !== this.minutes.last) this.minutes.add(minute, row);
+    if (!this.#assembled.restoring.active) this.events.look(this.#assembled, second);
+    this.#takeAnswers();
+  }
+
+  #row(nowMs: number, perSecond: number) {
+    const { counters, member, store, hub } = this.#assembled;
+    const writes = counters.server.recentWrites.take();
+    const reads = counters.server.recentReads.take();
+    const syncs = syncsOf(nowMs, counters.disk);
+    const commits = member.appendTimes.commits.take();
+    const [events, failures] = [hub.eventsSent - this.#events, member.failedProposals - this.#failures];
+    this.#events += events;
+    this.#failures += failures;
+    return {
+      writes: writes.count * perSecond,
+      writeP50: writes.p50Ms,
+      writeP99: writes.p99Ms,
+      reads: reads.count * perSecond,
+      readP50: reads.p50Ms,
+      readP99: reads.p99Ms,
+      syncP50: syncs.p50Ms,
+      syncP99: syncs.p99Ms,
+      commitP50: commits.p50Ms,
+      commitP99: commits.p99Ms,
+      events: events * perSecond,
+      failures,
+      sizeBytes: store.values.sizeBytes(),
+      revision: store.revision,
+      compacted: Math.max(0, store.compactedRevision),
+      term: member.term,
+      leads: member.isLeader ? 1 : 0,
+    };
+  }
+
+  /** Keeps the last answer of a follower while nothing is written. */
+  #takeAnswers(): void {
+    const { member, members } = this.#assembled;
+    if (!member.isLeader) return this.answers.clear();
+    for (const { id } of members.list()) {
+      const taken = member.appendTimes.of(id)?.take();
+      if (taken !== undefined && taken.count > 0) this.answers.set(id, taken);
+    }
+  }
+}
+
+/** While the disk does not answer, nothing is measured. So the write that waits for it counts, with its time so far. */
+function syncsOf(nowMs: number, { recentSyncs, syncingSinceMs = nowMs }: DiskCounters): TimesTaken {
+  const taken = recentSyncs.take();
+  const waitingMs = nowMs - syncingSinceMs;
+  return taken.count > 0 || waitingMs < stalledMs ? taken : { count: 1, p50Ms: waitingMs, p99Ms: waitingMs };
+}

@@ -1,0 +1,435 @@
+// Proves: the endpoints below /quorate/ show each user what it may see, all members from any of them, and nothing to a
+// web page that a user did not mean to ask.
+import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { LocalLogins } from '../../auth/local-logins.js';
+import { noBytes, text, utf8 } from '../../base/bytes.js';
+import { forSeeds } from '../../base/fixtures/seeds.js';
+import { Chores } from '../../base/task-queue.js';
+import { samplesIn } from '../../diagnosis/vitals.js';
+import { Permission_Type as Type } from '../../gen/authpb/auth_pb.js';
+import { Auth, KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
+import { kvHashing } from '../../member/background/kv-hashing.js';
+import { hashKvPath } from '../../member/background/peer-hashes.js';
+import { FewServers } from '../../server/fixtures/few-servers.js';
+import { ask } from '../fixtures/value-exchange.js';
+import { hashKvHandler } from '../hash-kv-peers.js';
+import type { HttpRequest } from '../message.js';
+import { router, wholeRoutes } from '../router.js';
+import { DataComparison } from './data-comparison.js';
+import { Recorder } from './recorder.js';
+import { peerViewRoutes, viewRoutes } from './routes.js';
+import { SlowRequests } from './slow-requests.js';
+import type { ClusterEvent, KeyChange, KeyHistory, View } from './views.js';
+import { VitalsReader } from './vitals-reader.js';
+
+const rules = { cors: ['*'], hostWhitelist: ['*'] };
+
+/** Servers whose members answer each other, and a function that asks one of them. */
+function served(count: number) {
+  const chores = new Chores();
+  const servers = new FewServers(count);
+  const localLoginsOf: LocalLogins[] = [];
+  const routes = new Map(
+    servers.members.map(({ id, parts }) => {
+      const recorder = new Recorder(parts, () => 1_700_000_000_000 + servers.nowMs);
+      const hashing = kvHashing(parts.store, chores, () => servers.nowMs);
+      const comparison = new DataComparison(parts, hashing);
+      const hashes = hashKvHandler({ clusterId: parts.member.clusterId, hashing, log: parts.log });
+      const slowRequests = new SlowRequests(() => servers.nowMs);
+      slowRequests.add({ operation: 'put', details: [['key', 'a']], tookMs: 120, steps: [] });
+      const settings = [{ flag: 'name', value: `m${id}`, origin: '--name', about: '' }];
+      const vitalsReader = new VitalsReader(() => samplesIn(`process_cpu_seconds_total ${servers.nowMs / 4000}`));
+      const logins = { book: parts.auth, lifetimeMs: 300_000, nowMs: () => servers.nowMs, random: () => Number(id) };
+      const localLogins = new LocalLogins(logins);
+      localLoginsOf.push(localLogins);
+      const instruments = { recorder, comparison, slowRequests, settings, chores, vitalsReader, localLogins };
+      const all = [
+        ...viewRoutes(parts, instruments, rules),
+        ...peerViewRoutes(parts, instruments),
+        [hashKvPath, hashes] as const,
+      ];
+      return [id, router(wholeRoutes(all))] as const;
+    }),
+  );
+  const serveOf = (id: bigint) => {
+    const serve = [...routes].find(([each]) => each === id)?.[1];
+    if (serve === undefined) throw new Error(`there is no member ${id}`);
+    return serve;
+  };
+  servers.answer = ({ id }, { path, method, headers, body: asked }, answered) => {
+    const token = headers.Authorization === undefined ? {} : { authorization: headers.Authorization };
+    ask(serveOf(id), requestOf(path, { method, headers: token, body: asked }), ({ status, body }) =>
+      answered({ status, body: typeof body === 'string' ? utf8(body) : body }),
+    );
+  };
+  for (const { parts } of servers.members)
+    for (const { id } of servers.members) connect(servers, parts.member.memberId, id);
+  const get = (number: number, target: string, change: Partial<HttpRequest> = {}) => {
+    let found: { status: number; body: string; json(): ReturnType<typeof JSON.parse> } | undefined;
+    ask(serveOf(BigInt(number)), requestOf(target, change), ({ status, body }) => {
+      const shown = typeof body === 'string' ? body : text(body);
+      found = { status, body: shown, json: () => JSON.parse(shown) };
+    });
+    servers.until(() => {
+      chores.run(servers.nowMs);
+      return found !== undefined;
+    }, target);
+    return found as NonNullable<typeof found>;
+  };
+  return { servers, get, localLoginsOf };
+}
+
+function connect(servers: FewServers, from: bigint, to: bigint): void {
+  const member = servers.members.find(({ id }) => id === from);
+  const peer = servers.members.find(({ id }) => id === to);
+  if (peer !== undefined) member?.activeSince.set(peer.id, 0);
+}
+
+function requestOf(target: string, change: Partial<HttpRequest> = {}): HttpRequest {
+  const [path = '', query = ''] = target.split('?');
+  return { method: 'GET', path, query, host: '127.0.0.1:2379', headers: {}, body: noBytes, secure: false, ...change };
+}
+
+type Row = {
+  readonly name: string;
+  readonly state: string;
+  readonly view: {
+    readonly seconds: Record<string, number[]>;
+    readonly followers: { readonly id: string; readonly match: number | null }[];
+  } | null;
+};
+
+test('any member shows all, with what each of them measured', () => {
+  const { servers, get } = served(3);
+  servers.request(1, KV.method.put, { key: utf8('a'), value: utf8('b') });
+  servers.pass(1500);
+  const found = get(2, '/quorate/cluster?seconds=2&minutes=0').json();
+  equal(found.hasUsers, false);
+  deepEqual(
+    found.members.map(({ state, view }: Row) => [state, view?.seconds.writes?.length]),
+    [
+      ['answers', 2],
+      ['answers', 2],
+      ['answers', 2],
+    ],
+  );
+  const written = found.members.flatMap(({ view }: Row) => view?.seconds.writes ?? []);
+  equal(
+    written.filter((rate: number) => rate > 0).length,
+    1,
+    'the member that got the request counts it, in one second',
+  );
+  const commits = found.members.flatMap(({ view }: Row) => view?.seconds.commitP50 ?? []);
+  equal(commits.filter((ms: number | null) => ms !== null).length, 1, 'the leader measures the commit');
+});
+
+test('pages that ask at about the same time share one answer', () => {
+  const { servers, get } = served(1);
+  const revision = () => get(1, '/quorate/cluster?seconds=1').json().members[0].view.revision;
+  const before = revision();
+  servers.request(1, KV.method.put, { key: utf8('a') });
+  equal(revision(), before);
+  servers.pass(400);
+  equal(revision(), before + 1);
+});
+
+test('the last hour has a row for each six seconds', () => {
+  const { servers, get } = served(1);
+  const long = () => get(1, '/quorate/cluster?period=6').json().members[0].view.long;
+  servers.pass(7000);
+  const before = long();
+  servers.request(1, KV.method.put, { key: utf8('a'), value: utf8('b') });
+  servers.pass(12_000);
+  const { last, revision, writes } = long();
+  equal(last - before.last, 2);
+  equal(revision.at(-1), servers.member(1).parts.store.revision);
+  const written = writes.slice(-2).reduce((sum: number, rate: number) => sum + rate * 6, 0);
+  equal(Math.abs(written - 1) < 0.1, true, `${written} writes`);
+  equal(get(1, '/quorate/cluster').json().members[0].view.long, undefined);
+});
+
+test('what a new leader does not know of a silent follower is not told', () => {
+  const { servers, get } = served(3);
+  servers.request(1, KV.method.put, { key: utf8('a'), value: utf8('b') });
+  const followers = () =>
+    get(1, '/quorate/cluster')
+      .json()
+      .members.flatMap(({ view }: Row) => view?.followers ?? []);
+  equal(
+    followers().every(({ match: last }: { match: number | null }) => last !== null),
+    true,
+  );
+  const old = servers.untilLed();
+  servers.isolate(Number(old.id));
+  servers.pass(5000);
+  const asked = old.id === 1n ? 2 : 1;
+  const all = get(asked, '/quorate/cluster')
+    .json()
+    .members.flatMap(({ view }: Row) => view?.followers ?? []);
+  deepEqual(
+    all.filter(({ match: last }: { match: number | null }) => last === null).map(({ id }: { id: string }) => id),
+    [String(old.id)],
+  );
+});
+
+test('a member that is cut off is silent, and does not hold up the others', () => {
+  const { servers, get } = served(3);
+  servers.isolate(3);
+  const { members } = get(1, '/quorate/cluster?seconds=1').json();
+  deepEqual(
+    members.map(({ state }: Row) => state),
+    ['answers', 'answers', 'silent'],
+  );
+});
+
+test('slow requests and the configuration of all members are for root alone', () => {
+  const { servers, get } = served(2);
+  const told = (path: string, as = {}) =>
+    get(1, path, as)
+      .json()
+      .members.map((member: { told: unknown }) => member.told);
+  const slow = { endedMs: told('/quorate/slow')[0][0].endedMs, operation: 'put', details: [['key', 'a']], tookMs: 120 };
+  deepEqual(told('/quorate/slow')[0], [{ ...slow, steps: [] }]);
+  deepEqual(
+    told('/quorate/configuration').map((settings: { value: string }[]) => settings[0]?.value),
+    ['m1', 'm2'],
+  );
+  servers.enableAuth('ada');
+  const as = (name: string) => ({ headers: { authorization: servers.login(1, name) } });
+  for (const path of ['/quorate/slow', '/quorate/configuration']) {
+    equal(get(1, path).status, 401);
+    equal(get(1, path, as('ada')).status, 403);
+    deepEqual(told(path, as('root')).map(Array.isArray), [true, true]);
+    const onPeerPort = path.replace('/quorate', '/quorate/member');
+    deepEqual(
+      [{}, as('ada'), as('root')].map((who) => get(2, onPeerPort, who).status),
+      [401, 403, 200],
+    );
+    equal(get(1, path, { headers: { ...as('root').headers, 'sec-fetch-site': 'cross-site' } }).status, 403);
+  }
+});
+
+test('members whose data differ are told apart by their hashes, at one revision', () => {
+  const { servers, get } = served(3);
+  for (const key of ['a', 'b', 'c']) servers.request(1, KV.method.put, { key: utf8(key), value: utf8('0') });
+  servers.settle();
+  const { store } = servers.member(2).parts;
+  const stored = store.values.get(store.revision, 0);
+  stored?.set([1], stored.length - 1);
+  let compared = null;
+  for (; compared === null; servers.pass(500)) ({ compared } = get(1, '/quorate/cluster?seconds=1').json());
+  equal(compared.revision, store.revision);
+  const { 1: first, 2: second, 3: third } = compared.hashes;
+  equal(first, third);
+  notEqual(first, second);
+});
+
+test('a member without figures, such as one of etcd, still counts as present', () => {
+  const { servers, get } = served(2);
+  servers.answer = (_member, _request, answered) => answered({ status: 404, body: utf8('404 page not found\n') });
+  const { members } = get(1, '/quorate/cluster?seconds=1').json();
+  deepEqual(
+    members.map(({ state, view }: Row) => [state, view === null]),
+    [
+      ['answers', false],
+      ['withoutFigures', true],
+    ],
+  );
+});
+
+test('users see only the keys that they may read', () => {
+  const { servers, get } = served(1);
+  for (const key of ['app/one', 'app/two', 'other/secret', 'secret'])
+    servers.request(1, KV.method.put, { key: utf8(key), value: utf8('x') });
+  servers.enableAuth('ada', 'bob');
+  const root = servers.login(1, 'root');
+  servers.request(1, Auth.method.roleAdd, { name: 'app' }, root);
+  const perm = { key: utf8('app/'), rangeEnd: utf8('app0'), permType: Type.READ };
+  servers.request(1, Auth.method.roleGrantPermission, { name: 'app', perm }, root);
+  servers.request(1, Auth.method.userGrantRole, { user: 'ada', role: 'app' }, root);
+  const as = (name: string) => ({ headers: { authorization: servers.login(1, name) } });
+  const counts = (name: string) => {
+    const { keys, entries } = get(1, '/quorate/keys', as(name)).json();
+    return [
+      keys,
+      ...entries.map(({ key, keys: below }: { key: string; keys?: number }) => `${atob(key)} ${below ?? ''}`),
+    ];
+  };
+  deepEqual(counts('root'), [4, 'app/ 2', 'other/ 1', 'secret ']);
+  deepEqual(counts('ada'), [2, 'app/ 2']);
+  deepEqual(counts('bob'), [0]);
+  for (const path of ['/quorate/keys', '/quorate/cluster']) {
+    deepEqual([get(1, path).status, get(1, path).body], [401, 'etcdserver: user name is empty\n']);
+    equal(get(1, path, { headers: { authorization: 'invented' } }).status, 401);
+    // A browser sends a certificate whichever page asks.
+    equal(get(1, path, { commonName: 'root', secure: true }).status, 401);
+  }
+});
+
+test('keys are found by a part of their names, or by a pattern, as they are or as they were', () => {
+  const { servers, get } = served(1);
+  for (const key of ['app/limits', 'app/other', 'job/limits']) servers.request(1, KV.method.put, { key: utf8(key) });
+  const { revision } = servers.member(1).parts.store;
+  servers.request(1, KV.method.deleteRange, { key: utf8('app/'), rangeEnd: utf8('app0') });
+  const found = (query: string) =>
+    get(1, `/quorate/keys?${query}`)
+      .json()
+      .entries.map(({ key, keys }: { key: string; keys?: number }) => `${atob(key)} ${keys ?? ''}`.trim());
+  deepEqual(found(''), ['job/ 1']);
+  deepEqual(found(`revision=${revision}`), ['app/ 2', 'job/ 1']);
+  deepEqual(found(`revision=${revision}&under=app/`), ['app/limits', 'app/other']);
+  deepEqual(found('contains=limit'), ['job/limits']);
+  deepEqual(found(`contains=limit&revision=${revision}`), ['app/limits', 'job/limits']);
+  deepEqual(found(`contains=limit&under=app/&revision=${revision}`), ['app/limits']);
+  deepEqual(found(`matches=%5E.%7B3%7D/o&revision=${revision}`), ['app/other']);
+  const refused = (query: string) => [get(1, `/quorate/keys?${query}`).status, get(1, `/quorate/keys?${query}`).body];
+  deepEqual(refused('matches=(a'), [400, 'the pattern is not understood: there is a ( without its )\n']);
+  for (const future of ['99999', '99999999999999999999'])
+    deepEqual(refused(`revision=${future}`), [400, 'etcdserver: mvcc: required revision is a future revision\n']);
+  for (const odd of ['-1', 'now', '1.5']) deepEqual(refused(`revision=${odd}`), [400, 'revision is not a number\n']);
+  for (const odd of ['-1', 'all', '1.5']) deepEqual(refused(`limit=${odd}`), [400, 'limit is not a number\n']);
+  servers.request(1, KV.method.compact, { revision: BigInt(revision + 1) });
+  deepEqual(refused(`revision=${revision}`), [400, 'etcdserver: mvcc: required revision has been compacted\n']);
+});
+
+test('keys of any bytes can be asked for', () => {
+  const { servers, get } = served(1);
+  servers.request(1, KV.method.put, { key: Uint8Array.of(0xff, 0x2f, 0x00), value: noBytes });
+  const { entries } = get(1, '/quorate/keys?under=%FF%2f&limit=1').json();
+  deepEqual(
+    entries.map(({ key }: { key: string }) => key),
+    [btoa('\xff/\0')],
+  );
+});
+
+test('pages of other sites are refused, and so are names that are not of this cluster', () => {
+  const { servers, get } = served(1);
+  const status = (change: Partial<HttpRequest>) => get(1, '/quorate/keys', change).status;
+  equal(status({ headers: { 'sec-fetch-site': 'cross-site' } }), 403);
+  equal(status({ headers: { 'sec-fetch-site': 'same-site' } }), 403);
+  equal(status({ headers: { origin: 'http://evil.example' } }), 403);
+  equal(status({ headers: { origin: 'http://127.0.0.1:2379' } }), 200);
+  // A proxy may have changed the host. The browser knows better.
+  equal(status({ headers: { 'sec-fetch-site': 'same-origin', origin: 'https://etcd.example' } }), 200);
+  for (const host of ['localhost:2379', '[::1]:2379', '10.0.0.1', 'etcd.localhost']) equal(status({ host }), 200, host);
+  const rebound = get(1, '/quorate/keys', { host: 'evil.example:2379' });
+  equal(rebound.status, 403);
+  match(rebound.body, /evil\.example is not a name of this cluster/);
+  equal(status({ host: 'etcd.example', secure: true }), 200, 'a certificate cannot be rebound');
+  servers.enableAuth();
+  const headers = { authorization: servers.login(1, 'root') };
+  equal(status({ host: 'etcd.example', headers }), 200, 'a page of another name has no token');
+});
+
+test('the history of a key has all its puts and deletions that are kept, in pages', () => {
+  forSeeds(5, (random) => {
+    const { servers, get } = served(1);
+    const { store } = servers.member(1).parts;
+    let expected: [revision: number, version: number][] = [];
+    for (let step = 0; step < 400; step++) {
+      const [, version = 0] = expected[0] ?? [];
+      const deletes = version > 0 && random.oneIn(5);
+      if (deletes) servers.request(1, KV.method.deleteRange, { key: utf8('a') });
+      else servers.request(1, KV.method.put, { key: utf8('a') });
+      expected.unshift([store.revision, deletes ? 0 : version + 1]);
+      if (random.oneIn(2)) servers.request(1, KV.method.put, { key: utf8('b') });
+      if (step !== 50) continue;
+      servers.request(1, KV.method.compact, { revision: BigInt(store.revision) });
+      expected = expected.slice(0, deletes ? 0 : 1);
+    }
+    const found: KeyChange[] = [];
+    for (let next: number | undefined = 0; next !== undefined; ) {
+      const page: KeyHistory = get(1, `/quorate/history?key=a&limit=7&revision=${next}`).json();
+      found.push(...page.changes);
+      next = page.next;
+    }
+    deepEqual(
+      found.map(({ revision, version }) => [revision, version]),
+      expected,
+    );
+    deepEqual(get(1, '/quorate/history?key=never').json().changes, []);
+    for (const query of ['', 'key=a&revision=2', 'key=a&revision=x'])
+      equal(get(1, `/quorate/history?${query}`).status, 400);
+  });
+});
+
+test('locks and queues are found among many leases, by those who may read them', () => {
+  const { servers, get } = served(1);
+  const put = (key: string, lease = 0n) => servers.request(1, KV.method.put, { key: utf8(key), lease });
+  for (let id = 1n; id <= 2500n; id++) {
+    servers.request(1, Lease.method.leaseGrant, { ID: id, TTL: 9000n });
+    put(`nodes/worker/node-${id}`, id);
+  }
+  put('locks/nightly/9c4', 2500n);
+  put('mail/taken/1');
+  put('mail/worker/1', 7n);
+  deepEqual(get(1, '/quorate/locks').json(), { locks: ['locks/nightly'], queues: ['mail'], isAll: true });
+  deepEqual(get(1, '/quorate/locks?limit=1').json(), { locks: [], queues: ['mail'], isAll: false });
+  const { keys, storedBytes } = get(1, '/quorate/keys?under=nodes/').json().entries[0];
+  deepEqual(get(1, '/quorate/size?under=nodes/').json(), { keys, storedBytes });
+  servers.enableAuth('ada');
+  const ada = { headers: { authorization: servers.login(1, 'ada') } };
+  deepEqual(get(1, '/quorate/locks', ada).json(), { locks: [], queues: [], isAll: true });
+  deepEqual(get(1, '/quorate/size', ada).json(), { keys: 0, storedBytes: 0 });
+  equal(get(1, '/quorate/history?key=mail/taken/1', ada).status, 403);
+  for (const path of ['locks', 'size', 'history?key=a', 'events']) equal(get(1, `/quorate/${path}`).status, 401);
+});
+
+test('compactions and new leaders are events', () => {
+  const { servers, get } = served(3);
+  const old = Number(servers.untilLed().id);
+  servers.pass(1500);
+  servers.request(1, KV.method.put, { key: utf8('a') });
+  servers.request(1, KV.method.compact, { revision: 2n });
+  servers.pass(1500);
+  servers.isolate(old);
+  servers.pass(6000);
+  const kinds = (member: number): string[] =>
+    get(member, '/quorate/events')
+      .json()
+      .events.map(({ kind }: ClusterEvent) => kind);
+  deepEqual(kinds(old), ['leaderless', 'compacted']);
+  equal(kinds((old % 3) + 1)[0], 'leads');
+});
+
+test('each member tells its vitals, and the CPU that it has used since the question before', () => {
+  const { servers, get } = served(2);
+  const cores = () =>
+    get(1, '/quorate/cluster')
+      .json()
+      .members.map(({ view }: { view: View }) => view.cpuCores);
+  deepEqual(cores(), [null, null]);
+  servers.pass(1000);
+  deepEqual(cores(), [0.25, 0.25]);
+});
+
+test('a login without a quorum shows the cluster at its own member, and no keys', () => {
+  const { servers, get, localLoginsOf } = served(2);
+  servers.enableAuth('ada');
+  servers.pass(500);
+  servers.isolate(1);
+  const as = (name: string) => ({ headers: { authorization: localLoginsOf[0]?.issue(name) } });
+  const { user, isRoot, login } = get(1, '/quorate/cluster', as('ada')).json().access;
+  deepEqual([user, isRoot, login], ['ada', false, 'local']);
+  equal(get(1, '/quorate/cluster', as('root')).json().access.isRoot, true);
+  equal(get(1, '/quorate/events', as('ada')).status, 200);
+  for (const name of ['keys', 'size', 'history?key=a', 'locks', 'slow', 'configuration', 'member/slow'])
+    equal(get(1, `/quorate/${name}`, as('root')).status, 401, name);
+  equal(get(2, '/quorate/cluster', as('root')).status, 401);
+});
+
+test('a member that rebuilds its data is shown with its progress', () => {
+  const { servers, get } = served(2);
+  const repair = { phase: 'receiving', detail: 'from m1', receivedBytes: 5 };
+  servers.answer = (_, { path }, answered) =>
+    answered(
+      path === '/quorate/repair'
+        ? { status: 200, body: utf8(JSON.stringify({ repair })) }
+        : { status: 503, body: noBytes },
+    );
+  get(1, '/quorate/cluster');
+  servers.pass(1000);
+  const [, other] = get(1, '/quorate/cluster').json().members;
+  deepEqual([other.state, other.repair], ['silent', repair]);
+});

@@ -1,0 +1,102 @@
+/**
+ * The endpoints below `/quorate/`, for the page and for everybody else. They only read, and each caller sees what its
+ * user may see. `docs/reference/http-api.md` describes them.
+ */
+import { type JsonOut, jsonText } from '../../base/json.js';
+import type { Assembled } from '../../member/assembly.js';
+import type { AccessRules } from '../access.js';
+import { errorResponse, type Handler, type HttpResponse, jsonResponse } from '../message.js';
+import { onlyGet } from '../router.js';
+import { accessOf, forUsers } from './admission.js';
+import { askAll, membersJson } from './all-members.js';
+import { ClusterViews, type Instruments, memberPath } from './cluster-view.js';
+import { folderView } from './folder-view.js';
+import { historyView } from './history-view.js';
+import { locksView } from './locks-view.js';
+import { memberView, wantedOf } from './member-view.js';
+import { pageHeaders } from './page.js';
+import { Query } from './query.js';
+import { sizeView } from './size-view.js';
+
+type HttpRoute = readonly [path: string, handler: Handler];
+
+/** What a member tells of itself to those with the role root, because it names keys and paths. */
+const told: Readonly<Record<string, (instruments: Instruments) => JsonOut>> = {
+  slow: ({ slowRequests }) => slowRequests.newest,
+  configuration: ({ settings }) => settings,
+};
+
+const keyViews = { keys: folderView, size: sizeView, history: historyView, locks: locksView };
+
+/** For other members. */
+export function peerViewRoutes(assembled: Assembled, instruments: Instruments): readonly HttpRoute[] {
+  const { guard } = assembled;
+  const forRoot = forUsers(assembled, 'peers', (caller) => guard.root(caller) ?? []);
+  const view = (query: string) => jsonText(memberView(assembled, instruments, wantedOf(query)));
+  return [
+    [memberPath, onlyGet(({ query }, respond) => respond(jsonResponse(view(query))))],
+    ...Object.entries(told).map(
+      ([name, own]): HttpRoute => [
+        `${memberPath}/${name}`,
+        forRoot((_, respond) => respond(jsonResponse(jsonText(own(instruments))))),
+      ],
+    ),
+  ];
+}
+
+export function viewRoutes(assembled: Assembled, instruments: Instruments, rules: AccessRules): readonly HttpRoute[] {
+  const { store, leases, restoring, member, guard } = assembled;
+  const { chores, recorder, localLogins, settings } = instruments;
+  const clusterViews = new ClusterViews(assembled, instruments);
+  const port = { rules, localLogins };
+  const forReaders = forUsers(assembled, port, (caller) => guard.readable(caller));
+  const forRoot = forUsers(assembled, port, (caller) => guard.root(caller) ?? []);
+  return [
+    [
+      '/quorate/cluster',
+      forReaders((request, respond, { caller, login }) => {
+        const access = jsonText(accessOf({ guard, settings }, request, { caller, login }));
+        clusterViews.get(request.query, (json) => respond(viewResponse(`{"access":${access},${json.slice(1)}`)));
+      }),
+    ],
+    [
+      '/quorate/events',
+      forReaders((_, respond) => respond(viewResponse(jsonText({ events: recorder.events.newest })))),
+    ],
+    ...Object.entries(keyViews).map(
+      ([name, view]): HttpRoute => [
+        `/quorate/${name}`,
+        forReaders(({ query }, respond, { readable }) => {
+          if (restoring.active) return respond(busyRestoring);
+          const asked = new Query(query);
+          if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));
+          view({ store, leases, readable, chores, nowMs: () => member.nowMs() }, asked, (found) =>
+            respond(
+              'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
+            ),
+          );
+        }),
+      ],
+    ),
+    ...Object.entries(told).map(
+      ([name, own]): HttpRoute => [
+        `/quorate/${name}`,
+        forRoot(({ headers }, respond) =>
+          askAll(
+            assembled,
+            { path: `${memberPath}/${name}`, token: headers.authorization },
+            jsonText(own(instruments)),
+            (answers) => respond(viewResponse(`{"members":${membersJson(answers, 'told')}}`)),
+          ),
+        ),
+      ],
+    ),
+  ];
+}
+
+const busyRestoring = errorResponse(503, 'this member is replacing its data with a snapshot');
+
+function viewResponse(json: string): HttpResponse {
+  const { status, headers, body } = jsonResponse(json);
+  return { status, headers: { ...pageHeaders, 'Cache-Control': 'no-store', ...headers }, body };
+}

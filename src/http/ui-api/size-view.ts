@@ -1,0 +1,34 @@
+/** `/quorate/size`: adds up the keys of a folder, however large. It works in slices, and keys may change between them. */
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import { inSlices } from '../../base/in-slices.js';
+import { endOfPrefix } from '../../base/range-ends.js';
+import type { Work } from '../../base/work.js';
+import type { KeyState } from '../../mvcc/key-index.js';
+import { within } from './key-tree.js';
+import type { KeyView, KeyViewParts } from './key-view.js';
+
+/** Takes about half a millisecond. */
+const keysPerSlice = 2000;
+
+export const sizeView: KeyView = (parts, query, answer) =>
+  inSlices(
+    parts.chores,
+    () => sizeOf(parts, query.get('under') ?? noBytes),
+    (json) => answer({ json }),
+  );
+
+function* sizeOf({ store, readable }: KeyViewParts, prefix: Bytes): Work<{ keys: number; storedBytes: number }> {
+  const sum = { keys: 0, storedBytes: 0 };
+  const add = (_: Bytes, { storedBytes }: KeyState) => {
+    sum.keys++;
+    sum.storedBytes += storedBytes;
+    return true;
+  };
+  for (const { start, end } of within(readable, { start: prefix, end: endOfPrefix(prefix) })) {
+    for (let at: Bytes | undefined = start; at !== undefined; ) {
+      at = store.index.scan(at, end, 0, add, keysPerSlice)?.slice();
+      yield;
+    }
+  }
+  return sum;
+}

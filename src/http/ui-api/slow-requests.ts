@@ -1,0 +1,34 @@
+/** The last requests that took longer than 100 ms, with what they waited for. The log has them, too, as lines "trace". */
+import type { Trace } from '../../rpc/request-traces.js';
+import type { SlowRequest } from './views.js';
+
+const kept = 200;
+/** A key may be long, and pages read all of this every few seconds. */
+const lettersMax = 200;
+
+export class SlowRequests {
+  readonly #wallMs: () => number;
+  #newest: readonly SlowRequest[] = [];
+
+  constructor(wallMs: () => number) {
+    this.#wallMs = wallMs;
+  }
+
+  /** Newest first. */
+  get newest(): readonly SlowRequest[] {
+    return this.#newest;
+  }
+
+  add({ operation, details, tookMs, steps }: Trace): void {
+    const request = {
+      endedMs: Math.round(this.#wallMs()),
+      operation,
+      details: details.map(([name, value]) => [name, shortened(String(value))] as const),
+      tookMs: Math.round(tookMs),
+      steps: steps.map(([name, stepMs]) => [name, Math.round(stepMs)] as const),
+    };
+    this.#newest = [request, ...this.#newest.slice(0, kept - 1)];
+  }
+}
+
+const shortened = (text: string): string => (text.length > lettersMax ? `${text.slice(0, lettersMax)}…` : text);

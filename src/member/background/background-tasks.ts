@@ -1,0 +1,167 @@
+/**
+ * The background duties of a member. Each member publishes itself and raises its own alarms. The leader also sets the
+ * cluster's version, revokes expired leases and compacts history. All of this goes through raft, like a client's
+ * requests.
+ */
+import { create, toBinary } from '@bufbuild/protobuf';
+import type { AlarmBook } from '../../apply/alarm-store.js';
+import { type RequestField, requestField } from '../../apply/request-field.js';
+import { printBytes } from '../../base/go-text.js';
+import { type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MembershipBook } from '../../cluster/store.js';
+import {
+  AlarmRequest_AlarmAction as AlarmAction,
+  AlarmRequestSchema,
+  AlarmType,
+  CompactionRequestSchema,
+} from '../../gen/etcdserverpb/rpc_pb.js';
+import type { Deadlines } from '../../lease/deadlines.js';
+import type { AutoCompactor } from '../../mvcc/auto-compaction.js';
+import type { Store } from '../../mvcc/store.js';
+import type { Departure } from '../departure.js';
+import type { MemberOptions } from '../options.js';
+import type { Replica, ReplicaListener } from '../replica.js';
+import type { Restoring } from '../snapshot/restoring.js';
+import type { World } from '../world.js';
+import { ClusterVersionMonitor } from './cluster-version.js';
+import { DiskDuty } from './disk-task.js';
+import { ElectionAdvance } from './election-advance.js';
+import type { LeaderTransfer } from './leader-transfer.js';
+import type { LeaseDuties } from './lease-tasks.js';
+import { LostLeader } from './lost-leader.js';
+import { type Ended, proposeOwn } from './own-requests.js';
+import { Publication } from './publication.js';
+import type { Reconfiguration } from './reconfiguration.js';
+import { RemovedAlarms } from './removed-alarms.js';
+import type { V2Duties } from './v2-tasks.js';
+
+export interface DutyParts {
+  readonly member: Replica;
+  readonly world: World;
+  readonly log: Logger;
+  readonly store: Store;
+  readonly restoring: Restoring;
+  readonly deadlines: Deadlines;
+  readonly leases: LeaseDuties;
+  readonly alarms: AlarmBook;
+  readonly members: MembershipBook;
+  readonly reconfiguration: Reconfiguration;
+  readonly transfer: LeaderTransfer;
+  readonly departure: Departure;
+  readonly v2: V2Duties;
+  readonly autoCompactor: AutoCompactor | undefined;
+}
+
+export class Duties implements ReplicaListener {
+  readonly #options: MemberOptions;
+  readonly #parts: DutyParts;
+  readonly #compactor: AutoCompactor | undefined;
+  readonly publication: Publication;
+  readonly #versions: ClusterVersionMonitor;
+  readonly #advance: ElectionAdvance;
+  readonly #lostLeader: LostLeader;
+  readonly #removedAlarms: RemovedAlarms;
+  readonly #disk: DiskDuty | undefined;
+  #alarmAsked = false;
+  leaderChanges = 0;
+
+  constructor(options: MemberOptions, parts: DutyParts) {
+    this.#options = options;
+    this.#parts = parts;
+    this.#compactor = parts.autoCompactor;
+    this.publication = new Publication(options, parts.member, parts.log);
+    parts.restoring.follow(this.publication);
+    this.#versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
+    this.#advance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
+    this.#lostLeader = new LostLeader(options, { ...parts, peers: parts.world.peers });
+    this.#removedAlarms = new RemovedAlarms(parts);
+    const { space } = parts.world.values;
+    this.#disk = space && new DiskDuty(space, { ...parts, raiseAlarm: () => this.outOfSpace() });
+  }
+
+  leaderChanged(leader: MemberId, isLeader: boolean): void {
+    if (!isLeader) this.#parts.deadlines.demote();
+    this.#parts.transfer.tick(this.#parts.world.nowMs());
+    if (leader === noMember) return;
+    this.leaderChanges++;
+    this.publication.tick();
+  }
+
+  /**
+   * All entries of earlier terms are applied, so this leader's state is complete, and it can calculate deadlines from
+   * it.
+   */
+  termOpened(): void {
+    this.#parts.deadlines.promote(this.#options.electionMs);
+    this.#versions.termOpened();
+  }
+
+  membersChanged(): void {
+    this.#removedAlarms.check();
+  }
+
+  tick(nowMs: number): void {
+    const { member, store, reconfiguration, transfer, departure, leases, restoring, v2 } = this.#parts;
+    this.#advance.tick(nowMs);
+    this.#lostLeader.tick();
+    reconfiguration.tick(nowMs);
+    transfer.tick(nowMs);
+    departure.tick(nowMs);
+    leases.tick(nowMs);
+    if (!restoring.active) v2.tick(nowMs);
+    if (member.leader === noMember) return;
+    this.publication.tick();
+    this.#versions.tick(nowMs);
+    if (!restoring.active) this.#removedAlarms.check();
+    this.#disk?.tick(nowMs);
+    const revision = this.#compactor?.tick(nowMs, store.revision, member.isLeader);
+    if (revision !== undefined) this.#compact(revision);
+  }
+
+  /** Raises the NOSPACE alarm for this member. */
+  outOfSpace(): void {
+    const { member, log, alarms } = this.#parts;
+    if (this.#alarmAsked || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
+    this.#alarmAsked = true;
+    const { quotaBytes } = this.#options;
+    const shortage = this.#parts.world.values.space?.shortage;
+    if (shortage !== undefined) log.warn('the disk is nearly full; raising alarm', shortage);
+    else
+      log.warn('message exceeded backend quota; raising alarm', {
+        'quota-size-bytes': quotaBytes,
+        'quota-size': printBytes(quotaBytes),
+        error: 'etcdserver: no space',
+      });
+    const alarm = { action: AlarmAction.ACTIVATE, memberID: member.memberId, alarm: AlarmType.NOSPACE };
+    this.#propose(requestField.alarm, toBinary(AlarmRequestSchema, create(AlarmRequestSchema, alarm)), () => {
+      this.#alarmAsked = false;
+    });
+  }
+
+  /**
+   * Requests in flight at the same time may exceed the quota together, although each of them would fit. One active
+   * alarm is enough.
+   */
+  appliedWithoutRoom(): void {
+    if (!this.#parts.alarms.noSpace) this.outOfSpace();
+  }
+
+  #compact(revision: number): void {
+    const { log } = this.#parts;
+    const what = `auto ${this.#options.autoCompaction?.mode ?? ''} compaction`;
+    log.info(`starting ${what}`, { revision });
+    const request = create(CompactionRequestSchema, { revision: BigInt(revision) });
+    this.#propose(requestField.compaction, toBinary(CompactionRequestSchema, request), (error) => {
+      // `compacted` means that another compaction was faster, and the history is already gone.
+      const done = error === undefined || error === 'compacted';
+      this.#compactor?.ended(done);
+      if (done) log.info(`completed ${what}`, { revision });
+      else log.warn(`failed ${what}`, { revision, error });
+    });
+  }
+
+  #propose(field: RequestField, bytes: Uint8Array, ended: Ended): void {
+    proposeOwn(this.#parts.member, field, bytes, ended);
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * The hosts that a certificate is valid for: its subject alternative names. As in Go, the common name never counts as a
+ * host.
+ */
+import type { X509Certificate } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { faultText } from '../../base/fault.js';
+import { quote } from '../../base/go-text.js';
+import { canonicalHost } from '../../base/ip.js';
+import { type NameResolver, resolver } from '../dns/resolver.js';
+
+export interface CertificateHosts {
+  readonly addresses: readonly string[];
+  readonly names: readonly string[];
+}
+
+/** Node puts a value in quotes if it contains a comma, so that it cannot pass for several values. */
+const alternativeNames = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,]*)/g;
+
+export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectAltName'>): CertificateHosts {
+  const [addresses, names]: [string[], string[]] = [[], []];
+  for (const [, kind, value = ''] of subjectAltName.matchAll(alternativeNames)) {
+    if (kind === 'DNS') names.push(value.startsWith('"') ? JSON.parse(value) : value);
+    else if (kind === 'IP Address') addresses.push(canonicalHost(value));
+  }
+  return { addresses, names };
+}
+
+/**
+ * Resolves to the reason why `address` does not belong to the owner of the certificate, or to undefined if it does. It
+ * must be one of the certificate's addresses, or belong to one of its names. A certificate without hosts is valid from
+ * everywhere.
+ */
+export async function originFault(
+  certificate: Pick<X509Certificate, 'subjectAltName'>,
+  remoteAddress: string,
+  dns: Pick<NameResolver, 'addressesOf' | 'namesOf'> = resolver(),
+): Promise<string | undefined> {
+  const { addresses, names } = hostsOf(certificate);
+  const address = canonicalHost(remoteAddress);
+  if (addresses.includes(address)) return undefined;
+  if (names.length === 0)
+    return addresses.length === 0
+      ? undefined
+      : `x509: certificate is valid for ${addresses.join(', ')}, not ${address}`;
+  // All lookups run at once and the first match decides, so a name that gets no answer delays no other.
+  const decided = new AbortController();
+  setMaxListeners(0, decided.signal);
+  const lookups = [
+    dns.namesOf(address, decided.signal).then((all) => all.some((name) => names.some((valid) => covers(valid, name)))),
+    ...names
+      .filter((name) => !name.startsWith('*.'))
+      .map((name) => dns.addressesOf(name, decided.signal).then((all) => all.includes(address))),
+  ];
+  try {
+    await Promise.any(lookups.map(async (matches) => (await matches) || Promise.reject(undefined)));
+    return undefined;
+  } catch (cause) {
+    const last = cause instanceof AggregateError ? cause.errors.findLast((error) => error !== undefined) : cause;
+    const why = last === undefined ? '' : ` (${faultText(last)})`;
+    return `tls: ${quote(address)} does not match any of DNSNames [${names.map(quote).join(' ')}]${why}`;
+  } finally {
+    decided.abort();
+  }
+}
+
+const covers = (valid: string, name: string): boolean =>
+  valid.startsWith('*.') ? name.endsWith(valid.slice(1)) : name === valid;

@@ -1,0 +1,69 @@
+/**
+ * Cipher suites by the names that Go uses, and therefore `--cipher-suites`, with OpenSSL's names for them.
+ *
+ * They apply to TLS 1.2. As in Go, all suites of TLS 1.3 are always offered.
+ */
+import { quote } from '../../base/go-text.js';
+import type { TlsSettings } from './tls-settings.js';
+
+/** OpenSSL has no RC4 and no 3DES any more. Go still knows their names, so they are accepted, but never offered. */
+const withdrawn = '';
+
+const ofTls13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'] as const;
+
+/** What Go offers if nothing is configured. */
+const standard = {
+  TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: 'ECDHE-ECDSA-AES128-GCM-SHA256',
+  TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: 'ECDHE-RSA-AES128-GCM-SHA256',
+  TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: 'ECDHE-ECDSA-AES256-GCM-SHA384',
+  TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384: 'ECDHE-RSA-AES256-GCM-SHA384',
+  TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256: 'ECDHE-ECDSA-CHACHA20-POLY1305',
+  TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256: 'ECDHE-RSA-CHACHA20-POLY1305',
+  TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA: 'ECDHE-ECDSA-AES128-SHA',
+  TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA: 'ECDHE-RSA-AES128-SHA',
+  TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA: 'ECDHE-ECDSA-AES256-SHA',
+  TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA: 'ECDHE-RSA-AES256-SHA',
+};
+
+const openSslNames: Readonly<Record<string, string>> = {
+  ...Object.fromEntries(ofTls13.map((name) => [name, name])),
+  ...standard,
+  TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305: 'ECDHE-ECDSA-CHACHA20-POLY1305',
+  TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305: 'ECDHE-RSA-CHACHA20-POLY1305',
+  TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256: 'ECDHE-ECDSA-AES128-SHA256',
+  TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256: 'ECDHE-RSA-AES128-SHA256',
+  TLS_RSA_WITH_AES_128_CBC_SHA: 'AES128-SHA',
+  TLS_RSA_WITH_AES_256_CBC_SHA: 'AES256-SHA',
+  TLS_RSA_WITH_AES_128_CBC_SHA256: 'AES128-SHA256',
+  TLS_RSA_WITH_AES_128_GCM_SHA256: 'AES128-GCM-SHA256',
+  TLS_RSA_WITH_AES_256_GCM_SHA384: 'AES256-GCM-SHA384',
+  TLS_RSA_WITH_3DES_EDE_CBC_SHA: withdrawn,
+  TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA: withdrawn,
+  TLS_RSA_WITH_RC4_128_SHA: withdrawn,
+  TLS_ECDHE_ECDSA_WITH_RC4_128_SHA: withdrawn,
+  TLS_ECDHE_RSA_WITH_RC4_128_SHA: withdrawn,
+};
+
+/** Returns etcd's error if a name is unknown. */
+export function cipherFault(names: readonly string[]): string | undefined {
+  const unknown = names.find((name) => openSslNames[name] === undefined);
+  return unknown === undefined ? undefined : `unexpected TLS cipher suite ${quote(unknown)}`;
+}
+
+/** Returns the `ciphers` option of `node:tls`. Throws if a name is unknown. */
+export function openSslCiphers(names: readonly string[]): string {
+  const fault = cipherFault(names);
+  if (fault !== undefined) throw new Error(fault);
+  const chosen = names.length === 0 ? Object.values(standard) : names.map((name) => openSslNames[name]);
+  return [...new Set([...ofTls13, ...chosen])].filter((name) => name !== withdrawn).join(':');
+}
+
+const ofHttp2 = ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256', 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256'] as const;
+
+/** HTTP/2 forbids most suites of TLS 1.2 and requires one. Without it, some clients could not connect. */
+export function checkHttp2Ciphers({ cipherSuites = [], minVersion }: TlsSettings): void {
+  const isFit = cipherSuites.length === 0 || ofHttp2.some((name) => cipherSuites.includes(name));
+  if (isFit || minVersion === 'TLSv1.3') return;
+  const needed = `need at least one of ${ofHttp2.join(' or ')}`;
+  throw new Error(`http2: TLSConfig.CipherSuites is missing an HTTP/2-required AES_128_GCM_SHA256 cipher (${needed})`);
+}

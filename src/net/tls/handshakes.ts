@@ -1,0 +1,177 @@
+/**
+ * TLS handshakes of one listen URL. Connections that succeed are handed to the listener.
+ *
+ * Each handshake has its own timeout, so one that stalls or fails does not delay other clients. If a crowd arrives at
+ * once, only a few handshakes start in each turn, because each takes up to a millisecond of this thread.
+ */
+import { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import { createServer, type Server, type TLSSocket } from 'node:tls';
+import type { FileBacked } from '../file-backed.js';
+import { factsOf, identify } from '../socket-facts.js';
+import { originFault } from './certificate-hosts.js';
+import { allowanceOf, type CertificateRules, judgeChain, Revocations, type Verdict } from './certificate-rules.js';
+import { presentedChains } from './presented-chain.js';
+import { followedContext, type TlsContext } from './secure-context.js';
+import { forgetSecret, noteSecret, sendAlert, socketBeneath } from './tls-alert.js';
+import { type TlsError, tlsErrorText } from './tls-errors.js';
+import { requiresCertificates, type TlsSettings } from './tls-settings.js';
+import type { UnreadableFiles } from './tls-warnings.js';
+
+export interface FailedHandshake {
+  /** `127.0.0.1:51312` */
+  readonly peer: string;
+  /** The host name that the client asked for (SNI). Empty if it named none. */
+  readonly serverName: string;
+  /** The client's certificate, if its signatures were verified and it was refused all the same. */
+  readonly certificate?: X509Certificate;
+  readonly error: string;
+}
+
+export interface HandshakeEvents {
+  /** The protocols that clients may choose from (ALPN), in order of preference. */
+  protocols(): readonly string[];
+  secured(socket: TLSSocket): void;
+  failed(handshake: FailedHandshake): void;
+  /** Files have changed and cannot be used. The previous content stays in use. */
+  unreadable(files: UnreadableFiles): void;
+}
+
+export interface HandshakeOptions {
+  readonly timeoutMs: number;
+  /** The hosts in a client's certificate must fit its address. */
+  readonly checksAddresses: boolean;
+}
+
+/** How much of a turn may be spent on starting handshakes. */
+const startMsMax = 4;
+
+export class Handshakes {
+  readonly #server: Server;
+  readonly #events: HandshakeEvents;
+  readonly #context: FileBacked<TlsContext>;
+  readonly #isAllowed: CertificateRules['isAllowed'];
+  readonly #requiresCertificates: boolean;
+  readonly #revocations: Revocations;
+  readonly #checksAddresses: boolean;
+  /** Whether the common name in a client's certificate counts as its user's name. */
+  readonly #namesUsers: boolean;
+  /** All connections whose handshake has not ended, including those in `#waiting`. */
+  readonly #underWay = new Set<Socket>();
+  readonly #waiting: Socket[] = [];
+  #isStarting = false;
+
+  /** Throws if the settings contradict each other, or if a file cannot be read. */
+  constructor(tls: TlsSettings, { timeoutMs, checksAddresses }: HandshakeOptions, events: HandshakeEvents) {
+    this.#events = events;
+    const { cert, key, clientCert, clientKey, crl, ca } = tls;
+    const requestCert = requiresCertificates(tls);
+    this.#requiresCertificates = requestCert;
+    this.#context = followedContext(tls, { cert, key, ca, verifies: requestCert }, (cause) =>
+      events.unreadable({ use: 'peer', cert, key, cause }),
+    );
+    // What this member presents to others is not needed here, but a mistake in it must be noticed at the start.
+    if (clientCert !== undefined) followedContext(tls, { cert: clientCert, key: clientKey, verifies: false }, () => {});
+    this.#isAllowed = allowanceOf(tls);
+    this.#revocations = new Revocations(tls, (cause) => events.unreadable({ use: 'revocation', crl, cause }));
+    this.#checksAddresses = checksAddresses && tls.skipAddressCheck !== true;
+    this.#namesUsers = tls.requestCert === true;
+    // This server never listens. `begin` passes it the connections.
+    this.#server = createServer({
+      requestCert,
+      // `#secured` judges certificates, by Go's rules instead of OpenSSL's.
+      rejectUnauthorized: false,
+      handshakeTimeout: timeoutMs,
+      ALPNCallback: ({ protocols }) => events.protocols().find((protocol) => protocols.includes(protocol)),
+    });
+    this.#server.on('secureConnection', (socket) => void this.#secured(socket));
+    if (requestCert) this.#server.on('keylog', (line, socket) => noteSecret(socket, 'server', line));
+    this.#server.on('tlsClientError', (error, socket) => this.#failed(error, socket));
+  }
+
+  get size(): number {
+    return this.#underWay.size;
+  }
+
+  begin(socket: Socket): void {
+    factsOf(socket); // Read the facts now, because a failure may be reported after the socket has closed.
+    this.#underWay.add(socket);
+    socket.on('error', () => socket.destroy());
+    this.#waiting.push(socket);
+    if (!this.#isStarting) this.#startSome(performance.now());
+  }
+
+  /** Starts the waiting handshakes, in this turn and in the following ones. */
+  #startSome(beganMs: number): void {
+    const socket = this.#waiting.shift();
+    this.#isStarting = socket !== undefined;
+    if (socket === undefined) return;
+    if (socket.destroyed) this.#underWay.delete(socket);
+    else this.#start(socket);
+    // Node processes the first message in the next tick, before this callback.
+    process.nextTick(() => {
+      if (performance.now() - beganMs < startMsMax) this.#startSome(beganMs);
+      else setImmediate(() => this.#startSome(performance.now()));
+    });
+  }
+
+  #start(socket: Socket): void {
+    // Node's `setSecureContext` takes no finished context.
+    Reflect.set(this.#server, '_sharedCreds', this.#context.value.secureContext);
+    this.#server.emit('connection', socket);
+  }
+
+  /**
+   * The handshake is complete, so the client has the key of its certificate, if it has one. Nothing else is verified yet,
+   * and nothing reads from the socket until it is passed to `secured`.
+   */
+  async #secured(socket: TLSSocket): Promise<void> {
+    const beneath = socketBeneath(socket);
+    const lost = () => {
+      this.#underWay.delete(beneath);
+      socket.destroy();
+    };
+    socket.on('error', lost).on('close', lost);
+    const verdict = this.#requiresCertificates ? this.#judge(socket) : undefined;
+    const { leaf } = verdict ?? {};
+    // An alert must not wait, so nothing is awaited before a refusal. etcd sends none for a wrong address either.
+    const error = verdict?.ok === false ? verdict.error : leaf && (await this.#originFault(leaf.raw, beneath));
+    if (!this.#underWay.delete(beneath)) return void socket.destroy();
+    if (error !== undefined)
+      return this.#refuse(socket, { error, ...(leaf && { certificate: new X509Certificate(leaf.raw) }) });
+    socket.off('error', lost).off('close', lost);
+    if (leaf !== undefined && this.#namesUsers) identify(socket, leaf.subject.commonName);
+    this.#events.secured(socket);
+  }
+
+  #judge(socket: TLSSocket): Verdict {
+    const rules = { trusted: this.#context.value.trusted, isAllowed: this.#isAllowed, revocations: this.#revocations };
+    const verdict = presentedChains.judged(socket, (chain) => judgeChain(chain, rules));
+    if (!verdict.ok) sendAlert(socket, 'server', verdict.alert);
+    forgetSecret(socket);
+    return verdict;
+  }
+
+  async #originFault(certificate: Buffer, { remoteAddress }: Socket): Promise<string | undefined> {
+    if (!this.#checksAddresses || remoteAddress === undefined) return undefined;
+    return originFault(new X509Certificate(certificate), remoteAddress.replace(/^::ffff:/, ''));
+  }
+
+  #failed(error: TlsError, socket: TLSSocket): void {
+    if (!this.#underWay.delete(socketBeneath(socket))) return;
+    this.#refuse(socket, { error: tlsErrorText(error) });
+  }
+
+  #refuse(socket: TLSSocket, why: Pick<FailedHandshake, 'error' | 'certificate'>): void {
+    socket.destroy();
+    const { peer } = factsOf(socketBeneath(socket));
+    this.#events.failed({ peer, serverName: socket.servername || '', ...why });
+  }
+
+  close(): void {
+    const sockets = [...this.#underWay];
+    this.#underWay.clear();
+    for (const socket of sockets) socket.destroy();
+  }
+}

@@ -1,0 +1,109 @@
+/** Makes what connections need from the files with certificates, and makes it again when those have been replaced. */
+import { constants, X509Certificate } from 'node:crypto';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import { FileBacked, type FileOrContent, pathOf } from '../file-backed.js';
+import { readAuthorities, readKeyPair } from './certificate-files.js';
+import { openSslCiphers } from './cipher-suites.js';
+import { systemAuthorities, systemBundle } from './system-cas.js';
+import { contextErrorText } from './tls-errors.js';
+import type { TlsSettings } from './tls-settings.js';
+import type { Certificate } from './x509/parse.js';
+import { writePem } from './x509/pem.js';
+import { CertificatePool } from './x509/verify.js';
+
+export interface ContextFiles {
+  readonly cert: FileOrContent | undefined;
+  readonly key: FileOrContent | undefined;
+  /** If undefined, the system's authorities apply. */
+  readonly ca?: FileOrContent | undefined;
+  /** Whether the other side's certificate is verified. If not, the system's authorities are not read. */
+  readonly verifies: boolean;
+}
+
+export interface TlsContext {
+  readonly secureContext: SecureContext;
+  readonly trusted: CertificatePool;
+}
+
+/**
+ * Sessions cannot be resumed: there are no tickets, and we store no sessions. A resumed session would skip the checks of
+ * a certificate that has expired or been revoked in the meantime.
+ */
+const secureOptions = () => constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
+
+/**
+ * Throws if the settings or the files are wrong. Later mistakes in the files are passed to `failed`, and the previous
+ * context stays in use.
+ */
+export function followedContext(
+  tls: TlsSettings,
+  { cert, key, ca, verifies }: ContextFiles,
+  failed: (cause: unknown) => void,
+): FileBacked<TlsContext> {
+  checkPairs(tls);
+  const { cipherSuites = [], minVersion = 'TLSv1.2', maxVersion = 'TLSv1.3' } = tls;
+  const versions = { ciphers: atGoLevel(openSslCiphers(cipherSuites)), minVersion, maxVersion };
+  const usesSystem = verifies && ca === undefined;
+  const named = (file: FileOrContent | undefined, content: Uint8Array) => ({
+    name: pathOf(file) ?? 'the given text',
+    content,
+  });
+  return new FileBacked(
+    [cert, key, usesSystem ? systemBundle() : ca],
+    ([certificate, privateKey, bundle]) => {
+      const own = certificate && privateKey && readKeyPair(named(cert, certificate), named(key, privateKey));
+      const authorities = usesSystem ? systemAuthorities(bundle) : bundle ? readAuthorities(named(ca, bundle)) : [];
+      try {
+        const secureContext = createSecureContext({
+          ...own,
+          ...versions,
+          // OpenSSL names these to clients, and completes our own chain from them. Its verdict on others is not used.
+          ca: withoutLoops(authorities).map(({ raw }) => writePem({ label: 'CERTIFICATE', bytes: raw })),
+          secureOptions: secureOptions(),
+          honorCipherOrder: true,
+          allowPartialTrustChain: true,
+        });
+        return { secureContext, trusted: new CertificatePool(authorities) };
+      } catch (cause) {
+        throw new Error(contextErrorText(cause), { cause });
+      }
+    },
+    failed,
+  );
+}
+
+/** Level 1 allows RSA keys from 1024 bits on, as Go does. Node 24 has level 2. OpenSSL takes it with TLS 1.2's suites. */
+function atGoLevel(ciphers: string): string {
+  // Bun has BoringSSL, which has no levels and refuses the setting.
+  if ('bun' in process.versions) return ciphers;
+  return /(^|:)(?!TLS_)/.test(ciphers) ? `${ciphers}:@SECLEVEL=1` : ciphers;
+}
+
+/** Leaves out authorities that have signed each other, because `getPeerCertificate` would follow them forever. */
+function withoutLoops(authorities: readonly Certificate[]): readonly Certificate[] {
+  // Most are roots that share their name with no other, and need no closer look.
+  const signed = new Map(
+    authorities
+      .filter((each) => authorities.some((other) => other !== each && other.subject.id === each.issuer.id))
+      .map((each) => [each, new X509Certificate(each.raw)]),
+  );
+  return authorities.filter((authority) => {
+    const start = signed.get(authority);
+    if (start === undefined || start.checkIssued(start)) return true;
+    const issuersOf = (child: X509Certificate) =>
+      [...signed.values()].filter((each) => each !== child && child.checkIssued(each));
+    const above = new Set(issuersOf(start));
+    for (const each of above) for (const issuer of issuersOf(each)) above.add(issuer);
+    return !above.has(start);
+  });
+}
+
+/** The errors are etcd's. */
+function checkPairs({ cert, key, clientCert, clientKey }: TlsSettings): void {
+  const shown = (file: FileOrContent | undefined) => (file === undefined ? '' : (pathOf(file) ?? 'given as text'));
+  if ((cert === undefined) !== (key === undefined))
+    throw new Error(`KeyFile and CertFile must both be present[key: ${shown(key)}, cert: ${shown(cert)}]`);
+  if ((clientCert === undefined) === (clientKey === undefined)) return;
+  const given = `key: ${shown(clientKey)}, cert: ${shown(clientCert)}]`;
+  throw new Error(`ClientKeyFile and ClientCertFile must both be present or both absent: ${given}`);
+}

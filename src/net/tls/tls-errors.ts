@@ -1,0 +1,61 @@
+/** Words handshake errors as Go does, because operators know them from etcd's log. */
+
+import { faultText } from '../../base/fault.js';
+
+export type TlsError = NodeJS.ErrnoException & { readonly reason?: string };
+
+const notTls = 'tls: first record does not look like a TLS handshake';
+const ofOpenSsl: Readonly<Record<string, string>> = {
+  ERR_SSL_HTTP_REQUEST: notTls,
+  ERR_SSL_WRONG_VERSION_NUMBER: notTls,
+  ERR_SSL_NO_APPLICATION_PROTOCOL: 'tls: client requested unsupported application protocols',
+  ERR_SSL_UNSUPPORTED_PROTOCOL: 'tls: client offered only unsupported versions',
+  ERR_SSL_NO_SHARED_CIPHER: 'tls: no cipher suite supported by both client and server',
+  ERR_SSL_ECC_CERT_NOT_FOR_SIGNING:
+    'tls: the key usage of an ECDSA certificate must include digitalSignature in TLS 1.2',
+  ERR_SSL_WRONG_CURVE: 'tls: the key of the certificate is on an unsupported curve',
+  ERR_SSL_SSLV3_ALERT_BAD_CERTIFICATE: 'remote error: tls: bad certificate',
+  ERR_SSL_SSLV3_ALERT_HANDSHAKE_FAILURE: 'remote error: tls: handshake failure',
+  ERR_SSL_SSLV3_ALERT_UNSUPPORTED_CERTIFICATE: 'remote error: tls: unsupported certificate',
+  ERR_SSL_TLSV1_ALERT_DECODE_ERROR: 'remote error: tls: error decoding message',
+  ERR_SSL_SSLV3_ALERT_CERTIFICATE_UNKNOWN: 'remote error: tls: unknown certificate',
+  ERR_SSL_SSLV3_ALERT_CERTIFICATE_EXPIRED: 'remote error: tls: expired certificate',
+  ERR_SSL_TLSV1_ALERT_UNKNOWN_CA: 'remote error: tls: unknown certificate authority',
+  ERR_SSL_TLSV13_ALERT_CERTIFICATE_REQUIRED: 'remote error: tls: certificate required',
+};
+
+/** OpenSSL 3.2 has renamed the alerts of `SSLV3` to `SSL/TLS`. */
+const textOf = (code: string): string | undefined =>
+  ofOpenSsl[code.replace(/^ERR_SSL_SSL.TLS_/, 'ERR_SSL_SSLV3_')] ?? ofContext[code];
+
+const unknownAuthority = /^(UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|.*SELF_SIGNED_CERT)/;
+
+const ofContext: Readonly<Record<string, string>> = {
+  ERR_SSL_CA_MD_TOO_WEAK:
+    'tls: our own certificate, or an intermediate one, is signed with SHA-1 or MD5, which are insecure',
+  ERR_SSL_CA_KEY_TOO_SMALL:
+    'tls: an authority of our own certificate has an insecure key: RSA needs at least 1024 bits',
+};
+
+/** Words the error of a handshake that a client has begun. */
+export function tlsErrorText(error: TlsError): string {
+  const { code = '', reason, message, syscall } = error;
+  // Node reports this code also for a client that just disconnected, but then without a system call.
+  if (code === 'ECONNRESET') return syscall === undefined ? 'EOF' : faultText(error);
+  return textOf(String(code)) ?? reason ?? message;
+}
+
+/** Words the error of a connection that this member has opened. */
+export function dialErrorText(error: TlsError): string {
+  // The code of an aborted attempt, a `DOMException`, is a number.
+  const code = String(error.code);
+  if (unknownAuthority.test(code))
+    return 'tls: failed to verify certificate: x509: certificate signed by unknown authority';
+  return textOf(code) ?? faultText(error);
+}
+
+/** Words the error of certificates that OpenSSL will not present. */
+export function contextErrorText(cause: unknown): string {
+  const { code = '', message }: TlsError = cause instanceof Error ? cause : new Error(String(cause));
+  return ofContext[code] ?? message;
+}

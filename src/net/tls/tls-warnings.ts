@@ -1,0 +1,63 @@
+/** Logs a listener's TLS warnings as etcd does. */
+import { faultText } from '../../base/fault.js';
+import type { Logger } from '../../base/logger.js';
+import { type FileOrContent, pathOf } from '../file-backed.js';
+import { hostsOf } from './certificate-hosts.js';
+import type { FailedHandshake } from './handshakes.js';
+import { hasCertificate, type TlsSettings } from './tls-settings.js';
+
+export interface TlsWarnings {
+  /** A client's handshake failed. */
+  rejected(handshake: FailedHandshake): void;
+  /** A plain URL ignores what is set. */
+  ignored(url: string, tls: TlsSettings): void;
+  /** Files have changed and cannot be used. The previous content stays in use. */
+  unreadable(files: UnreadableFiles): void;
+}
+
+export interface UnreadableFiles {
+  /** `peer` is etcd's word for a certificate that is presented to whoever connects. */
+  readonly use: 'peer' | 'client' | 'revocation';
+  readonly cert?: FileOrContent | undefined;
+  readonly key?: FileOrContent | undefined;
+  readonly crl?: FileOrContent | undefined;
+  readonly cause: unknown;
+}
+
+export function tlsWarnings(log: Logger, traffic: 'client' | 'peer'): TlsWarnings {
+  const plain = traffic === 'client' ? 'http or unix' : 'HTTP';
+  const flag = traffic === 'client' ? '--client-cert-auth' : '--peer-client-cert-auth';
+  return {
+    rejected({ peer, serverName, certificate, error }) {
+      const hosts = certificate && hostsOf(certificate);
+      // Port scanners and health checks connect and leave again.
+      log[error === 'EOF' ? 'debug' : 'warn'](`rejected connection on ${traffic} endpoint`, {
+        'remote-addr': peer,
+        'server-name': serverName,
+        ...(hosts && { 'ip-addresses': hosts.addresses, 'dns-names': hosts.names }),
+        error,
+      });
+    },
+    ignored(url, tls) {
+      const fields = { [`${traffic}-url`]: url };
+      if (hasCertificate(tls))
+        log.warn(`scheme is ${plain} while key and cert files are present; ignoring key and cert files`, fields);
+      if (tls.requestCert === true)
+        log.warn(`scheme is ${plain} while ${flag} is enabled; ignoring client cert auth for this URL`, fields);
+    },
+    unreadable: (files) => warnOfFiles(log, files),
+  };
+}
+
+/** The messages are etcd's, but etcd refuses connections until the files are in order. */
+export function warnOfFiles(log: Logger, { use, cert, key, crl, cause }: UnreadableFiles): void {
+  const error = faultText(cause);
+  const fields = { 'cert-file': pathOf(cert), 'key-file': pathOf(key), 'crl-file': pathOf(crl), error };
+  const what =
+    use === 'revocation'
+      ? 'failed to read revoked certificates'
+      : error.endsWith('no such file or directory')
+        ? `failed to find ${use} cert files`
+        : `failed to create ${use} certificate`;
+  log.warn(what, { ...fields, 'in-use': 'what was read before' });
+}

@@ -1,0 +1,145 @@
+/** The extensions of a certificate that Go knows. Source: RFC 5280, section 4.2. */
+import { quote } from '../../../base/go-text.js';
+import { type DerReader, field, nestedField, tag } from './der.js';
+import { type NameConstraints, readNameConstraints } from './name-constraints.js';
+import { type GeneralNames, readAlternativeNames } from './names.js';
+
+/** What is absent from the certificate is absent here. */
+export interface Extensions {
+  readonly basicConstraints?: { readonly isAuthority: boolean; readonly intermediatesMax: number };
+  /** The key usage is limited, and signing certificates is not part of it. */
+  readonly mayNotSignCertificates?: boolean;
+  /** The extended key usages. */
+  readonly purposes?: readonly string[];
+  readonly alternativeNames?: GeneralNames & { readonly id: string };
+  readonly nameConstraints?: NameConstraints;
+  readonly keyId?: string;
+  readonly issuerKeyId?: string;
+  readonly policies?: readonly string[];
+  readonly policyMappings?: readonly (readonly [issuer: string, subject: string])[];
+  /** These three say how many further certificates may follow before the rule applies. */
+  readonly requireExplicitPolicy?: number;
+  readonly inhibitPolicyMapping?: number;
+  readonly inhibitAnyPolicy?: number;
+  readonly hasUnknownCritical?: true;
+}
+
+export function readExtensions(list: DerReader): Extensions {
+  const extensions: Extensions = {};
+  const seen = new Set<string>();
+  while (!list.isEmpty) {
+    const extension = list.enter();
+    const [id, isCritical] = [extension.objectId(), extension.flag()];
+    if (seen.has(id)) throw new Error(`x509: certificate contains duplicate extension with OID ${quote(id)}`);
+    seen.add(id);
+    const { name, read, isNeverCritical } = known[id] ?? { name: 'extension', read: unknown };
+    if (isCritical && isNeverCritical) throw new Error(`x509: ${name} incorrectly marked critical`);
+    Object.assign(extensions, read(extension.enter(tag.octetString, name), isCritical));
+  }
+  return extensions;
+}
+
+interface Known {
+  readonly name: string;
+  read(value: DerReader, isCritical: boolean): Extensions;
+  readonly isNeverCritical?: true;
+}
+
+const unknown: Known['read'] = (_, isCritical) => (isCritical ? { hasUnknownCritical: true } : {});
+const hex = (value: DerReader, expected: number): string => value.next(expected).content.toString('hex');
+/** The ids of policies may have numbers of any size, so they are kept in hex. */
+const policyId = (value: DerReader): string => hex(value, tag.objectId);
+
+const known: Readonly<Record<string, Known>> = {
+  '2.5.29.14': {
+    name: 'subject key identifier',
+    isNeverCritical: true,
+    read: (value) => ({ keyId: hex(value, tag.octetString) }),
+  },
+  '2.5.29.15': {
+    name: 'key usage',
+    read(value) {
+      const [first = 0, second = 0] = value.bitString().bytes;
+      return { mayNotSignCertificates: (first !== 0 || second >= 0x80) && (first & 0x04) === 0 };
+    },
+  },
+  '2.5.29.17': {
+    name: 'subject alternative names',
+    read(value, isCritical) {
+      const id = value.peek().whole.toString('latin1');
+      const names = readAlternativeNames(value);
+      return { alternativeNames: { ...names, id }, ...(names.known === 0 && unknown(value, isCritical)) };
+    },
+  },
+  '2.5.29.19': {
+    name: 'basic constraints',
+    read(value) {
+      const fields = value.enter();
+      const isAuthority = fields.flag();
+      const intermediatesMax = fields.has(tag.integer) ? fields.count() : Number.POSITIVE_INFINITY;
+      if (intermediatesMax < 0) throw value.malformed();
+      return { basicConstraints: { isAuthority, intermediatesMax } };
+    },
+  },
+  '2.5.29.30': {
+    name: 'name constraints',
+    read(value, isCritical) {
+      const nameConstraints = readNameConstraints(value);
+      return { nameConstraints, ...(!nameConstraints.isUnderstood && unknown(value, isCritical)) };
+    },
+  },
+  '2.5.29.31': {
+    name: 'CRL distribution points',
+    read(value) {
+      for (const point of value.enter().all((points) => points.enter()))
+        if (point.has(nestedField(0))) point.enter(nestedField(0)).enter(nestedField(0));
+      return {};
+    },
+  },
+  '2.5.29.32': {
+    name: 'certificate policies',
+    read(value) {
+      const policies = value.enter().all((each) => policyId(each.enter()));
+      if (new Set(policies).size < policies.length || policies.includes('')) throw value.malformed();
+      return { policies };
+    },
+  },
+  '2.5.29.33': {
+    name: 'policy mappings',
+    read(value) {
+      const pairs = value.enter().all((each) => each.enter());
+      return { policyMappings: pairs.map((pair) => [policyId(pair), policyId(pair)]) };
+    },
+  },
+  '2.5.29.35': {
+    name: 'authority key identifier',
+    isNeverCritical: true,
+    read(value) {
+      const fields = value.enter();
+      return fields.has(field(0)) ? { issuerKeyId: hex(fields, field(0)) } : {};
+    },
+  },
+  '2.5.29.36': {
+    name: 'policy constraints',
+    read(value) {
+      const fields = value.enter();
+      return {
+        ...(fields.has(field(0)) && { requireExplicitPolicy: fields.count(field(0)) }),
+        ...(fields.has(field(1)) && { inhibitPolicyMapping: fields.count(field(1)) }),
+      };
+    },
+  },
+  '2.5.29.37': {
+    name: 'extended key usages',
+    read: (value) => ({ purposes: value.enter().all((each) => each.objectId()) }),
+  },
+  '2.5.29.54': { name: 'inhibit any policy', read: (value) => ({ inhibitAnyPolicy: value.count() }) },
+  '1.3.6.1.5.5.7.1.1': {
+    name: 'authority info access',
+    isNeverCritical: true,
+    read(value) {
+      value.enter().all((each) => each.enter().objectId());
+      return {};
+    },
+  },
+};

@@ -1,0 +1,141 @@
+/**
+ * Name constraints: an authority limits the alternative names of all certificates below it. As in Go, subjects are not
+ * constrained. Source: RFC 5280, section 4.2.1.10.
+ */
+import { isIP } from 'node:net';
+import { quote } from '../../../base/go-text.js';
+import { type DerReader, nestedField } from './der.js';
+import { addressText } from './hosts.js';
+import { type GeneralNames, generalNames, hostOfUri, isDomain } from './names.js';
+
+export interface NameConstraints {
+  readonly permitted: GeneralNames;
+  readonly excluded: GeneralNames;
+  /** False if a constraint is on a kind of name that is ignored. */
+  readonly isUnderstood: boolean;
+}
+
+export function readNameConstraints(reader: DerReader): NameConstraints {
+  const both = reader.enter();
+  const subtrees = (number: number) =>
+    both.has(nestedField(number)) ? both.enter(nestedField(number)).all((each) => each.enter().next()) : [];
+  const [first, second] = [subtrees(0), subtrees(1)];
+  const [permitted, excluded, count] = [generalNames(first), generalNames(second), first.length + second.length];
+  if (!reader.isEmpty || !both.isEmpty || count === 0) throw reader.malformed();
+  if (!areConstraints(permitted) || !areConstraints(excluded)) throw reader.malformed();
+  return { permitted, excluded, isUnderstood: permitted.known + excluded.known === count };
+}
+
+function areConstraints({ domains, emails, uris, addresses }: GeneralNames): boolean {
+  const isSuffix = (name: string) => name !== '.' && isDomain(name.replace(/^\./, ''));
+  return (
+    domains.every(isSuffix) &&
+    emails.every((email) => (email.includes('@') ? mailboxOf(email) !== undefined : isSuffix(email))) &&
+    uris.every((host) => isIP(host) === 0 && isSuffix(host)) &&
+    addresses.every(isNetwork)
+  );
+}
+
+/** A network is an address, followed by its mask. */
+function isNetwork(network: Buffer): boolean {
+  if (network.length !== 8 && network.length !== 32) return false;
+  const bits = [...network.subarray(network.length / 2)].map((byte) => byte.toString(2).padStart(8, '0'));
+  return !bits.join('').includes('01');
+}
+
+/** Returns Go's text for the first name that breaks the constraints, or undefined. */
+export function constraintFault(names: GeneralNames, { permitted, excluded }: NameConstraints): string | undefined {
+  if (permitted.known + excluded.known === 0) return undefined;
+  const faultOf = <T>(kind: Kind<T>) => {
+    const [allowed, forbidden] = [kind.of(permitted), kind.of(excluded)];
+    for (const name of kind.of(names)) {
+      const shown = `${kind.title} ${quote(kind.text(name))}`;
+      if (!kind.isComparable(name)) return `${shown} cannot be matched against constraints`;
+      if (allowed.length > 0 && !allowed.some((each) => kind.matches(name, each, false)))
+        return `${shown} is not permitted by any constraint`;
+      const found = forbidden.find((each) => kind.matches(name, each, true));
+      if (found !== undefined) return `${shown} is excluded by constraint ${quote(kind.text(found))}`;
+    }
+    return undefined;
+  };
+  return faultOf(address) ?? faultOf(domain) ?? faultOf(uri) ?? faultOf(email);
+}
+
+interface Kind<T> {
+  readonly title: string;
+  of(names: GeneralNames): readonly T[];
+  text(name: T): string;
+  isComparable(name: T): boolean;
+  matches(name: T, constraint: T, isExclusion: boolean): boolean;
+}
+
+const address: Kind<Buffer> = {
+  title: 'IP address',
+  of: ({ addresses }) => addresses,
+  text(bytes) {
+    if (bytes.length === 4 || bytes.length === 16) return addressText(bytes);
+    const mask = BigInt(`0x${bytes.toString('hex', bytes.length / 2)}`);
+    return `${addressText(bytes.subarray(0, bytes.length / 2))}/${mask.toString(2).replaceAll('0', '').length}`;
+  },
+  isComparable: () => true,
+  matches(name, network, isExclusion) {
+    if (network.length !== name.length * 2) return false;
+    const [base, mask] = [network.subarray(0, name.length), network.subarray(name.length)];
+    if (!name.every((byte, at) => ((byte ^ base.readUInt8(at)) & mask.readUInt8(at)) === 0)) return false;
+    // An IPv4 address in 16 bytes is not in an IPv6 network.
+    return isExclusion || isIP(addressText(name)) === isIP(addressText(base));
+  },
+};
+
+const domain: Kind<string> = {
+  title: 'DNS name',
+  of: ({ domains }) => domains,
+  text: String,
+  isComparable: isDomain,
+  matches: isWithin,
+};
+
+const uri: Kind<string> = {
+  title: 'URI',
+  of: ({ uris }) => uris,
+  text: String,
+  isComparable(name) {
+    const host = bareHost(name);
+    return host !== '' && isIP(host) === 0 && !host.startsWith('[') && isDomain(host);
+  },
+  matches: (name, constraint, isExclusion) => isWithin(bareHost(name), constraint, isExclusion),
+};
+
+const email: Kind<string> = {
+  title: 'email address',
+  of: ({ emails }) => emails,
+  text: String,
+  isComparable: (name) => mailboxOf(name) !== undefined,
+  matches(name, constraint, isExclusion) {
+    const [given, wanted] = [mailboxOf(name), mailboxOf(constraint)];
+    if (wanted === undefined) return isWithin(given?.domain ?? '', constraint, isExclusion);
+    return given?.local === wanted.local && given.domain === wanted.domain;
+  },
+};
+
+const bareHost = (name: string): string => (hostOfUri(name) ?? '').replace(/:\d*$/, '');
+
+/** `example.com` covers itself and its subdomains, and `.example.com` only the subdomains. */
+function isWithin(anyCase: string, constraint: string, isExclusion: boolean): boolean {
+  const [name, suffix] = [anyCase.toLowerCase(), constraint.toLowerCase()];
+  if (suffix === '' || name === suffix || name.endsWith(suffix.startsWith('.') ? suffix : `.${suffix}`)) return true;
+  // A wildcard is excluded if one of the names that it stands for is.
+  const parent = (each: string) => each.replace(/^[^.]*/, '');
+  return isExclusion && name.startsWith('*') && parent(name) !== '' && parent(name) === parent(suffix);
+}
+
+const mailbox = /^(?:"((?:[ !#-[\]-~]|\\[ -~])*)"|((?:[\w!#$%&'*+/=?^`{|}~.-]|\\[ -~])+))@(.*)$/;
+
+/** Source: RFC 2821, section 4.1.2. */
+function mailboxOf(text: string): { readonly local: string; readonly domain: string } | undefined {
+  const [, quoted, plain, host] = mailbox.exec(text) ?? [];
+  if (host === undefined || !isDomain(host)) return undefined;
+  const local = (quoted ?? plain ?? '').replace(/\\(.)/g, '$1');
+  if (plain !== undefined && local.split('.').includes('')) return undefined;
+  return { local, domain: host.toLowerCase() };
+}

@@ -1,0 +1,160 @@
+/**
+ * Verifies a certificate by the rules of Go's `crypto/x509`, which are those of etcd.
+ *
+ * OpenSSL's rules differ in both directions. It tries only one issuer of a name, and looks at the key usage and the
+ * Netscape type of the leaf. But it accepts authorities without basic constraints, and keys that Go does not know.
+ *
+ * Here, every path from the leaf to a trusted certificate is tried, and one path that meets all rules is enough.
+ * `tests/differential/certificates.test.js` compares the verdicts with Go's.
+ */
+import { quote } from '../../../base/go-text.js';
+import { constraintFault } from './name-constraints.js';
+import type { Certificate } from './parse.js';
+import { hasValidPolicies } from './policies.js';
+
+/** Certificates by their subject. */
+export class CertificatePool {
+  readonly #bySubject = new Map<string, Certificate[]>();
+
+  constructor(certificates: Iterable<Certificate>) {
+    for (const each of certificates)
+      if (!this.has(each)) this.#bySubject.set(each.subject.id, [...this.#named(each.subject.id), each]);
+  }
+
+  has({ subject, raw }: Certificate): boolean {
+    return this.#named(subject.id).some((each) => each.raw.equals(raw));
+  }
+
+  /** Returns all that have the issuer's name. Key identifiers only decide the order. */
+  issuersOf({ issuer, issuerKeyId = '' }: Certificate): readonly Certificate[] {
+    const rank = ({ keyId = '' }: Certificate) => (keyId === issuerKeyId ? 0 : keyId && issuerKeyId ? 2 : 1);
+    return this.#named(issuer.id).toSorted((a, b) => rank(a) - rank(b));
+  }
+
+  #named(id: string): readonly Certificate[] {
+    return this.#bySubject.get(id) ?? [];
+  }
+}
+
+export interface VerifyOptions {
+  readonly trusted: CertificatePool;
+  /** What the owner of the leaf has sent with it. */
+  readonly intermediates: CertificatePool;
+  readonly purpose: keyof typeof purposeIds;
+  readonly nowMs: number;
+}
+
+export interface ChainFault {
+  readonly kind: 'unknownAuthority' | 'expired' | 'invalid';
+  /** Go's text. */
+  readonly error: string;
+}
+
+const purposeIds = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
+const anyPurpose = '2.5.29.37.0';
+/** Limits the work that a stranger's certificates can cause. */
+const issuersTriedMax = 100;
+
+const invalid = (what: string): ChainFault => ({ kind: 'invalid', error: `x509: ${what}` });
+
+/** Returns undefined if the leaf is valid. Its hosts are not looked at. */
+export function chainFault(leaf: Certificate, options: VerifyOptions): ChainFault | undefined {
+  const own = ownFault(leaf, options.nowMs);
+  if (own !== undefined) return own;
+  if (options.trusted.has(leaf)) return pathFault([leaf], options);
+  const search = new PathSearch(options);
+  search.extend(leaf, [leaf]);
+  const faults = search.paths.map((path) => pathFault(path, options));
+  return faults.includes(undefined) ? undefined : (faults[0] ?? search.fault);
+}
+
+class PathSearch {
+  /** Each begins with the leaf and ends with a trusted certificate. */
+  readonly paths: (readonly Certificate[])[] = [];
+  /** Why the last attempt has failed. */
+  fault: ChainFault = { kind: 'unknownAuthority', error: unknownAuthority };
+  #tried = 0;
+
+  constructor(readonly options: VerifyOptions) {}
+
+  /** Finds all ways in which `path`, which ends with `child`, can go on. */
+  extend(child: Certificate, path: readonly Certificate[]): void {
+    const { trusted, intermediates, nowMs } = this.options;
+    const candidates = [
+      ...trusted.issuersOf(child).map((issuer) => ({ issuer, isTrusted: true })),
+      ...intermediates.issuersOf(child).map((issuer) => ({ issuer, isTrusted: false })),
+    ];
+    for (const { issuer, isTrusted } of candidates) {
+      if (++this.#tried > issuersTriedMax) {
+        this.fault = invalid('signature check attempts limit reached while verifying certificate chain');
+        return;
+      }
+      if (path.some((each) => isSameEntity(each, issuer))) continue;
+      const unsigned = signingFault(child, issuer);
+      if (unsigned !== undefined) {
+        if (this.fault.error === unknownAuthority) this.fault = unknownBecause(unsigned, issuer);
+        continue;
+      }
+      const fault = ownFault(issuer, nowMs) ?? authorityFault(issuer, path.length - 1, isTrusted);
+      if (fault !== undefined) this.fault = fault;
+      else if (isTrusted) this.paths.push([...path, issuer]);
+      else this.extend(issuer, [...path, issuer]);
+    }
+  }
+}
+
+const unknownAuthority = 'x509: certificate signed by unknown authority';
+
+function unknownBecause(why: string, { subject, serial }: Certificate): ChainFault {
+  const candidate = `candidate authority certificate ${quote(subject.commonName || `serial:${serial}`)}`;
+  const error = `${unknownAuthority} (possibly because of ${quote(why)} while trying to verify ${candidate})`;
+  return { kind: 'unknownAuthority', error };
+}
+
+/** Authorities that have signed each other would form a loop. */
+const isSameEntity = (a: Certificate, b: Certificate): boolean =>
+  a.subject.id === b.subject.id &&
+  a.key.encoded.equals(b.key.encoded) &&
+  a.alternativeNames?.id === b.alternativeNames?.id;
+
+function signingFault(child: Certificate, issuer: Certificate): string | undefined {
+  // Older versions have no way to say that they are authorities.
+  const isAuthority = issuer.basicConstraints?.isAuthority ?? issuer.version < 3;
+  if (isAuthority && issuer.mayNotSignCertificates !== true) return issuer.key.signatureFault(child.signature);
+  return 'x509: invalid signature: parent certificate cannot sign this kind of certificate';
+}
+
+/** The rules for every certificate of a path, also for the trusted one. */
+function ownFault(certificate: Certificate, nowMs: number): ChainFault | undefined {
+  const { hasUnknownCritical, notBeforeMs, notAfterMs } = certificate;
+  if (hasUnknownCritical) return invalid('unhandled critical extension');
+  if (nowMs >= notBeforeMs && nowMs <= notAfterMs) return undefined;
+  const shown = (ms: number) => new Date(ms).toISOString().replace(/\.\d+/, '');
+  const limit = nowMs < notBeforeMs ? `before ${shown(notBeforeMs)}` : `after ${shown(notAfterMs)}`;
+  const error = `x509: certificate has expired or is not yet valid: current time ${shown(nowMs)} is ${limit}`;
+  return { kind: 'expired', error };
+}
+
+function authorityFault(issuer: Certificate, intermediatesBelow: number, isTrusted: boolean): ChainFault | undefined {
+  const { isAuthority = false, intermediatesMax = intermediatesBelow } = issuer.basicConstraints ?? {};
+  if (!isTrusted && !isAuthority) return invalid('certificate is not authorized to sign other certificates');
+  if (intermediatesBelow > intermediatesMax) return invalid('too many intermediates for path length constraint');
+  return undefined;
+}
+
+/** The rules for a path as a whole. */
+function pathFault(path: readonly Certificate[], { purpose }: VerifyOptions): ChainFault | undefined {
+  if (!hasValidPolicies(path)) return invalid('no valid chains built: 1 candidate chains with invalid policies');
+  const serves = ({ purposes = [] }: Certificate) =>
+    purposes.length === 0 || purposes.includes(anyPurpose) || purposes.includes(purposeIds[purpose]);
+  if (!path.every(serves)) return invalid('certificate specifies an incompatible key usage');
+  for (const [at, { nameConstraints }] of path.entries()) {
+    if (nameConstraints === undefined) continue;
+    for (const { alternativeNames } of path.slice(0, at)) {
+      const fault = alternativeNames && constraintFault(alternativeNames, nameConstraints);
+      if (fault !== undefined)
+        return invalid(`a root or intermediate certificate is not authorized to sign for this name: ${fault}`);
+    }
+  }
+  return undefined;
+}

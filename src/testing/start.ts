@@ -1,0 +1,120 @@
+/** Starts members for tests. */
+import { Channel } from '../client/channel/channel.js';
+import { Etcd } from '../client/etcd.js';
+import { expired, Lease } from '../client/lease/lease.js';
+import { AlarmRequestAlarmAction, AlarmType, maintenanceService } from '../gen/api.js';
+import type { EmbeddedMember } from '../host/embed.js';
+import { startEmbedded } from '../host/embedded.js';
+import { selfSigned } from '../net/tls/certificate.js';
+import { Fault } from './fault.js';
+import { Leaderless } from './leaderless.js';
+import { Relay } from './relay.js';
+import type { TestMember, TestMemberOptions } from './test-member.js';
+
+/** The shortest lease lasts one and a half elections. A member that is alone needs no time to win one. */
+const timing = { heartbeatMs: 50, electionMs: 500 };
+const dayMs = 24 * 60 * 60 * 1000;
+
+/**
+ * Starts a member in memory. It is ready within milliseconds and shares nothing with others. A process ends although a
+ * test has forgotten to close one.
+ */
+export async function testMember({ secure = false }: TestMemberOptions = {}): Promise<TestMember> {
+  const { ca, tls } = secure ? certificates() : {};
+  const { member, server } = await startEmbedded({ member: timing, isBackground: true, ...(tls && { tls }) });
+  return new RunningMember({
+    member,
+    ca,
+    network: await Relay.to(member.clientUrl),
+    leaderless: new Leaderless(server),
+  });
+}
+
+/** Made anew for each member. */
+function certificates() {
+  const validity = { notBefore: new Date(Date.now() - dayMs), notAfter: new Date(Date.now() + dayMs) };
+  const authority = selfSigned({ commonName: 'authority of a test', isAuthority: true, ...validity });
+  const { cert, key } = authority.issue({ commonName: 'member', hosts: ['localhost', '127.0.0.1'], ...validity });
+  return { ca: authority.cert, tls: { cert, key } };
+}
+
+interface Parts {
+  readonly member: EmbeddedMember;
+  readonly ca: string | undefined;
+  readonly network: Relay;
+  readonly leaderless: Leaderless;
+}
+
+class RunningMember implements TestMember {
+  readonly url: string;
+  readonly ca: string | undefined;
+  readonly client: Etcd;
+  readonly #member: EmbeddedMember;
+  readonly #network: Relay;
+  readonly #leaderless: Leaderless;
+  readonly #channel: Channel;
+
+  constructor({ member, ca, network, leaderless }: Parts) {
+    this.ca = ca;
+    this.#member = member;
+    this.#network = network;
+    this.#leaderless = leaderless;
+    this.#channel = new Channel({ endpoints: member.clientUrl, ...(ca !== undefined && { tls: { ca } }) });
+    this.client = new Etcd(this.#channel);
+    this.url = network.url;
+  }
+
+  dropConnections(): void {
+    this.#network.cut();
+  }
+
+  async disconnect(): Promise<Fault> {
+    this.#network.shut();
+    return new Fault(() => this.#network.open());
+  }
+
+  async hang(): Promise<Fault> {
+    this.#network.stick();
+    return new Fault(() => this.#network.resume());
+  }
+
+  async slowDown(ms: number): Promise<Fault> {
+    this.#network.delayAnswers(ms);
+    return new Fault(() => this.#network.delayAnswers(0));
+  }
+
+  async loseLeader(): Promise<Fault> {
+    this.#leaderless.begin();
+    return new Fault(() => this.#leaderless.end());
+  }
+
+  async fillUp(): Promise<Fault> {
+    const { memberId } = await this.client.maintenance.status();
+    const alarm = { memberID: memberId, alarm: AlarmType.NOSPACE };
+    await this.#channel.call(maintenanceService.alarm, { action: AlarmRequestAlarmAction.ACTIVATE, ...alarm });
+    return new Fault(() => this.client.maintenance.disarm({ memberId, kind: 'noSpace' }));
+  }
+
+  async expire(lease?: bigint | { readonly id: bigint }): Promise<void> {
+    // Clients count the time themselves, so they know before the member does.
+    if (lease instanceof Lease) lease.end(expired());
+    const ids = lease === undefined ? await this.client.leases.list() : [typeof lease === 'bigint' ? lease : lease.id];
+    for (const id of ids) await this.client.leases.revoke(id);
+  }
+
+  async compact(): Promise<number> {
+    const { revision } = await this.client.list({ prefix: '' }, { limit: 1 });
+    await this.client.compact(revision, { physical: true });
+    return revision;
+  }
+
+  async close(): Promise<void> {
+    await this.client.close();
+    this.#network.close();
+    await this.#member.close();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}

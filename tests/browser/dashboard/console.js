@@ -1,0 +1,64 @@
+/** People type commands into the page. */
+
+import { deepEqual, equal } from 'node:assert/strict';
+import { closePage, openPage } from '../../harness/browser.js';
+import { end, picture, visit } from './visitor.js';
+
+async function type(page, line, answer) {
+  await page.getByRole('textbox', { name: 'quoratectl' }).fill(line);
+  await page.getByRole('button', { name: 'Run' }).click();
+  await page.getByRole('log').filter({ hasText: answer }).waitFor();
+  // It takes the next line when it has answered.
+  await page.getByRole('button', { name: 'Run' }).waitFor();
+}
+
+export const commands = {
+  async 'the console runs commands of quoratectl, with the rights of its user and of the page'(given) {
+    const opened = await visit(given, 'root', '#/console');
+    await type(opened.page, 'put typed "a b"', /OK/);
+    equal(await given.root.get('typed'), 'a b');
+    await type(opened.page, 'member list -w table', 'IS LEARNER');
+    await type(opened.page, 'endpoint status -w table', 'RAFT APPLIED INDEX');
+    await type(opened.page, 'endpoint health', 'is healthy');
+    await type(opened.page, 'endpoint hashkv --endpoints 127.0.0.1:1', 'this page only reaches');
+    await type(opened.page, 'alarm list', '$ quoratectl alarm list');
+    await type(opened.page, 'role add typist', 'Role typist created');
+    await type(opened.page, 'role grant-permission typist read typed', 'Role typist updated');
+    await type(opened.page, 'user add tim:tim', 'User tim created');
+    await type(opened.page, 'user grant-role tim typist', 'Role typist is granted to user tim');
+    await picture(opened.page, given.shots, 'console');
+    await end(opened);
+    const other = await visit(given, 'tim', '#/console');
+    await type(other.page, 'etcdctl get typed', 'a b');
+    await type(other.page, 'del typed', 'permission denied');
+    await end(other);
+    const shown = await openPage(given.browser, 'about:blank');
+    await shown.page.route('**/ui/settings.json', (route) => route.fulfill({ json: { canChange: false } }));
+    await shown.page.goto(`${given.lone.url}/ui/#/console`);
+    await type(shown.page, 'put a b', 'this page may only show');
+    await closePage(shown.page);
+  },
+
+  async 'pasted lines run up to one that fails, and none runs that was meant for a shell or another cluster'(given) {
+    const { root } = given;
+    const opened = await visit(given, 'root', '#/console');
+    const { page } = opened;
+    await type(page, `# two\nETCDCTL_API=3 etcdctl put "p/"1 \\\n 'a\nb'\nput\nput p/2 x`, 'after it were not run');
+    await type(page, 'put p/2 x | jq', '| needs a shell');
+    await type(page, 'put p/2 "x', 'A " is not closed');
+    await type(page, '--endpoints=127.0.0.1:1 put p/2 x', 'this page only reaches');
+    await type(page, '--user nobody:wrong put p/2 x', '--user cannot be used');
+    // The two seconds in which a deletion can be interrupted last until it is.
+    await page.evaluate(() => {
+      const usual = globalThis.setTimeout;
+      globalThis.setTimeout = (then, ms) => (ms === 2000 ? 0 : usual(then, ms));
+    });
+    await page.getByRole('textbox').fill('del p/ p0');
+    await page.keyboard.press('Enter');
+    await page.getByText('Please interrupt').waitFor();
+    await page.keyboard.press('Control+c');
+    await page.getByText('Stopped.').waitFor();
+    deepEqual([await root.get('p/1'), await root.get('p/2')], ['a\nb', undefined]);
+    await end(opened);
+  },
+};

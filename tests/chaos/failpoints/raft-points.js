@@ -1,0 +1,113 @@
+// @ts-check
+/** The failpoints of the log, of messages to peers, of applying entries, and of snapshots from the leader. */
+import fs from 'node:fs';
+import { MemberLog } from '../../../dist/disk/member-log.js';
+import { MemberValues } from '../../../dist/disk/member-values.js';
+import { Applier } from '../../../dist/member/applier.js';
+import { requestField } from '../../../dist/member/front.js';
+import { LogWriter } from '../../../dist/member/log-writer.js';
+import { PeerMessages } from '../../../dist/member/peer-messages.js';
+import { Replica } from '../../../dist/member/replica.js';
+import { Restoring } from '../../../dist/member/snapshot/restoring.js';
+import { StateCommitter } from '../../../dist/member/snapshot/state-committer.js';
+import { MemoryStorage } from '../../../dist/raft/memory-storage.js';
+import { entryType } from '../../../dist/wire/raftpb/types.js';
+import { WalWriter } from '../../../dist/wire/wal/writer.js';
+import { Failpoint } from './failpoint.js';
+import { around, during, surround } from './wrap.js';
+
+// The log. A sleep is a slow disk: the member goes on.
+
+const beforeSave = new Failpoint('raftBeforeSave');
+// The name is misspelled in etcd.
+const beforeSnapshotRecord = new Failpoint('raftBeforeWALSaveSnaphot');
+around(WalWriter.prototype, 'append', (proceed, [batch]) => {
+  if (batch.snapshot !== undefined) beforeSnapshotRecord.hit();
+  beforeSave.delay(proceed);
+});
+around(WalWriter.prototype, 'close', (proceed) => {
+  beforeSave.release();
+  proceed();
+});
+
+const afterSave = new Failpoint('raftAfterSave');
+around(MemberLog.prototype, 'onPersisted', (proceed, [listener]) => {
+  proceed((batches) => afterSave.delay(() => listener(batches)));
+});
+
+// Messages
+
+const beforeLeaderSend = new Failpoint('raftBeforeLeaderSend');
+const beforeFollowerSend = new Failpoint('raftBeforeFollowerSend');
+/** @type {Replica | undefined} */
+let replica;
+around(Replica.prototype, 'endTurn', (proceed, _, self) => {
+  replica = self;
+  proceed();
+});
+around(PeerMessages.prototype, 'flush', (proceed) => {
+  (replica?.isLeader ? beforeLeaderSend : beforeFollowerSend).hit();
+  proceed();
+});
+
+// As in etcd, this drops messages of all types.
+const dropHeartbeat = new Failpoint('raftDropHeartbeat');
+around(Replica.prototype, 'received', (proceed) => {
+  if (dropHeartbeat.hit() === undefined) proceed();
+});
+
+// Entries
+
+const beforePublishing = new Failpoint('beforePublishing');
+around(Replica.prototype, 'propose', (proceed, [field]) => {
+  if (field === requestField.clusterMemberAttrSet) beforePublishing.hit();
+  return proceed();
+});
+
+const beforeNormalEntry = new Failpoint('beforeApplyOneEntryNormal');
+const beforeConfChange = new Failpoint('beforeApplyOneConfChange');
+around(Applier.prototype, 'apply', (proceed, [entry]) => {
+  (entry.type === entryType.normal ? beforeNormalEntry : beforeConfChange).hit();
+  return proceed();
+});
+
+// A snapshot from the leader, in the order of its steps
+
+const afterDatabaseRename = new Failpoint('snapDBRenameBeforeDirSync');
+const directorySyncError = new Failpoint('snapDBDirSyncError');
+around(fs.promises, 'rename', async (proceed, [, to]) => {
+  await proceed();
+  if (!String(to).endsWith('.snap.db')) return;
+  afterDatabaseRename.hit();
+  directorySyncError.hitOrThrow();
+});
+
+const beforeSaveSnap = new Failpoint('raftBeforeSaveSnap');
+around(LogWriter.prototype, 'write', (proceed, [message]) => {
+  if (message.snapshot !== undefined) beforeSaveSnap.hit();
+  proceed();
+});
+
+surround(Restoring.prototype, 'begin', { before: new Failpoint('raftAfterSaveSnap') });
+
+const beforeOpenSnapshot = new Failpoint('applyBeforeOpenSnapshot');
+const afterOpenSnapshot = new Failpoint('applyAfterOpenSnapshot');
+around(MemberValues.prototype, 'restore', async (proceed) => {
+  beforeOpenSnapshot.hit();
+  await proceed();
+  afterOpenSnapshot.hit();
+});
+
+surround(StateCommitter.prototype, 'resume', { after: new Failpoint('raftAfterWALRelease') });
+
+const beforeApplySnap = new Failpoint('raftBeforeApplySnap');
+const afterApplySnap = new Failpoint('raftAfterApplySnap');
+const isRestoring = during(Restoring.prototype, 'step');
+around(MemoryStorage.prototype, 'applySnapshot', (proceed) => {
+  // A start also gives raft a snapshot, which is its own.
+  if (!isRestoring()) return proceed();
+  beforeApplySnap.hit();
+  const result = proceed();
+  afterApplySnap.hit();
+  return result;
+});

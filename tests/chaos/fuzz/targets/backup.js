@@ -1,0 +1,197 @@
+// @ts-check
+/** What backups read: their own files and names, the responses of S3, AWS's settings, and the member's log. */
+import { equal, ok } from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { dirname } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
+import { BackupError } from '../../../../dist/backup/errors.js';
+import { decodeChanges, encodeChanges } from '../../../../dist/backup/format/change-file.js';
+import { EncryptionKey } from '../../../../dist/backup/format/encryption.js';
+import * as names from '../../../../dist/backup/format/names.js';
+import { awsCredentials } from '../../../../dist/backup/store/aws-config.js';
+import { parsePlace } from '../../../../dist/backup/store/place.js';
+import { elementsOf, escapeXml, textOf } from '../../../../dist/backup/store/xml.js';
+import { LogGap, SegmentRecords } from '../../../../dist/backup/upload/segment-records.js';
+import { concatBytes, equalBytes, plainBytes, text, utf8 } from '../../../../dist/base/bytes.js';
+import { checksum } from '../../../../dist/disk/checksum.js';
+import { WalEncoder } from '../../../../dist/wire/wal/encoder.js';
+import { segmentName } from '../../../../dist/wire/wal/format.js';
+import { SegmentReader } from '../../../../dist/wire/wal/segment-reader.js';
+import { asFile } from '../memory-files.js';
+import { jsonTokens } from '../mutate.js';
+import { anyOf, chunksOf, same, some, written } from '../oracles.js';
+
+/** @import { Bytes } from '../../../../dist/base/bytes.js' */
+/** @import { Target } from '../engine.js' */
+
+const refusal = (/** @type {unknown} */ error) => error instanceof BackupError;
+const mark = { index: 9, revision: 5, timeMs: 1_800_000_000_000 };
+const settings = { heartbeatMs: 100, electionMs: 1000, learnersMax: 1, leaseCheckpointPersist: false };
+const magic = 'quorate-changes 1\n';
+
+/**
+ * A change file around this body, which is stored as one uncompressed block of Brotli (RFC 7932, section 9.2).
+ *
+ * @param {Bytes} body
+ */
+function changeFile(body) {
+  const stored = body.subarray(0, 2 ** 16);
+  const head = ((stored.length - 1) << 4) | (1 << 20);
+  // A few bodies are passed off as compressed data.
+  const packed =
+    body.length % 16 === 15 && body[0] !== 0x7b
+      ? [body]
+      : [Uint8Array.of(head, head >> 8, head >> 16), stored, Uint8Array.of(3)];
+  const summed = Buffer.concat([Buffer.from(magic), ...packed]);
+  return Buffer.concat([summed, createHash('sha256').update(summed).digest()]);
+}
+
+/** @type {Target} An input is the content of a change file, before compression and checksum. */
+const changeFiles = {
+  words: jsonTokens,
+  refusal,
+  valid(random) {
+    const entries = some(random, 3, (i) => ({
+      type: /** @type {const} */ (0),
+      term: 2,
+      index: 7 + i,
+      data: random.bytes(9),
+    }));
+    const file = encodeChanges('p', { settings, entries, marks: [mark] });
+    return plainBytes(brotliDecompressSync(file.subarray(magic.length, -32)));
+  },
+  parse(input) {
+    const { marks, settings } = decodeChanges('p', changeFile(input));
+    const numbers = [
+      ...marks.flatMap(Object.values),
+      settings?.heartbeatMs,
+      settings?.electionMs,
+      settings?.learnersMax,
+    ];
+    ok(numbers.every(Number.isFinite), 'marks and settings are numbers');
+    return true;
+  },
+};
+
+const key = new EncryptionKey('00'.repeat(32));
+const plain = utf8('some content');
+/** @type {Bytes} */
+let encrypted = new Uint8Array(0);
+
+/** @param {AsyncIterable<Uint8Array>} pieces */
+async function wholeOf(pieces) {
+  const parts = [];
+  for await (const piece of pieces) parts.push(plainBytes(piece));
+  return concatBytes(parts);
+}
+
+/** @type {Target} Each change is refused. */
+const encryptedFiles = {
+  corpusSize: 1,
+  refusal,
+  async valid() {
+    encrypted = await wholeOf(key.encrypt('p', [plain]));
+    return encrypted;
+  },
+  async parse(input) {
+    same(await wholeOf(key.decrypt('p', chunksOf(input))), plain);
+    ok(equalBytes(input, encrypted), 'only the unchanged file is decrypted');
+    return true;
+  },
+};
+
+/** @type {Target} */
+const fileNames = anyOf([
+  {
+    valid: () => names.changesName({ ...mark, first: 7, anchor: { index: 8, id: 'a1' } }),
+    parse(input) {
+      const span = names.parseChangesName(text(input));
+      if (span !== undefined) same(names.parseChangesName(names.changesName(span)), span);
+      return span !== undefined;
+    },
+  },
+  {
+    valid: () => `${names.snapshotName(mark)}.enc`,
+    parse(input) {
+      const found = names.parseSnapshotName(text(input));
+      if (found !== undefined) same(names.parseSnapshotName(names.snapshotName(found)), found);
+      return found !== undefined;
+    },
+  },
+  {
+    valid: () => 's3://bucket/a//b',
+    parse(input) {
+      const place = parsePlace(text(input));
+      if (place.ok && place.value.kind === 's3')
+        ok(!place.value.prefix.split('/').includes('..'), 'a prefix stays inside');
+      return place.ok;
+    },
+  },
+]);
+
+/** @type {Target} */
+const s3Responses = {
+  words: ['<Contents>', '</Contents>', '<Key>', '</Key>', '<Key ', '&#x', '&#', '&constructor;', '&amp;'],
+  valid: (random) =>
+    some(random, 2, () => '<Contents a="b"><Key>a&amp;&#47;&#xe9;</Key><Size>7</Size></Contents>').join(''),
+  parse(input) {
+    const objects = elementsOf(text(input), 'Contents');
+    for (const object of objects) {
+      const name = textOf(object, 'Key');
+      ok(name.length <= object.length, 'a text is not longer than its XML');
+      equal(textOf(`<Key>${escapeXml(name)}</Key>`, 'Key'), name);
+    }
+    return objects.length > 0;
+  },
+};
+
+/** @type {Target} No error shows the secret. */
+const awsFiles = {
+  words: ['[default]', '[profile a]', ' = '],
+  valid: () => '[default]\r\naws_access_key_id = a # b\naws_secret_access_key=hidden\n[c]\n',
+  refusal: (error) => refusal(error) && !error.message.includes('hidden'),
+  parse(input) {
+    const options = /** @type {any} */ ({ credentialsFile: asFile('credentials', input) });
+    const { accessKeyId, secretAccessKey } = awsCredentials(options, {});
+    ok(/^[^\r\n]+$/.test(accessKeyId + secretAccessKey), 'credentials have one line');
+    return true;
+  },
+};
+
+/** @type {Target} The reader of a growing log finds every record that the reader of a start finds. */
+const growingLog = {
+  inPlace: true,
+  valid: (random) =>
+    written((to) => {
+      const encoder = new WalEncoder(checksum, 0);
+      encoder.chain(to);
+      some(random, 3, (i) => encoder.entry(to, { type: 0, term: 2, index: 1 + i, data: random.bytes(5) }));
+    }),
+  refusal: (error) => error instanceof LogGap,
+  parse(input) {
+    const records = new SegmentRecords(dirname(asFile(segmentName(0, 0), input)), 1);
+    const reader = new SegmentReader(checksum);
+    reader.open(input, input.length, true);
+    while (reader.next()) {
+      try {
+        records.next();
+      } catch (cause) {
+        throw new Error('an intact record is refused', { cause });
+      }
+      same(records.bytes.subarray(records.start, records.end), input.subarray(reader.dataStart, reader.dataEnd));
+    }
+    if (reader.end?.kind === 'clean') return true;
+    records.next();
+    return false;
+  },
+};
+
+/** @type {Record<string, Target>} */
+export const targets = {
+  'backup-changes': changeFiles,
+  'backup-encryption': encryptedFiles,
+  'backup-names': { words: ['99', '.enc', '/../', '99999999999999999999999'], ...fileNames },
+  'backup-log-reader': growingLog,
+  's3-responses': s3Responses,
+  'aws-files': awsFiles,
+};

@@ -1,0 +1,34 @@
+/** Compares the outcomes of a command line, without times, sizes and the log. */
+import { withPlainSpaces } from '../../harness/go-text.js';
+
+export function differencesOf(theirs, ours) {
+  return ['end', 'stdout', 'stderr'].flatMap((name) => {
+    const [their, our] = [plain(theirs[name]), plain(ours[name])];
+    return their === our
+      ? []
+      : [`${name}: etcdctl    ${JSON.stringify(their)}`, `${name}: quoratectl ${JSON.stringify(our)}`];
+  });
+}
+
+function plain(text) {
+  if (typeof text !== 'string') return text;
+  // The log has a line for each call that failed, and the programs are right to log different things.
+  const lines = withPlainSpaces(text.replaceAll('quoratectl', 'etcdctl')).split('\n');
+  const masked = lines.filter((line) => !isLog.test(line) && !isOwn.test(line)).map(withoutFigures);
+  return masked.join('\n');
+}
+
+const isLog = /^\{"level":/;
+/** Help texts also list what only quoratectl has. */
+const isOwn = /^ *(--tree|backup|--decode|--show-secrets|diff|doctor|export|history|import|migrate|reconcile|top)[ \t]/;
+
+const withoutFigures = (line) =>
+  line
+    .replace(/\b\d+(\.\d+)?(ns|\xc2\xb5s|ms|s)\b/g, 'TIME')
+    .replace(/"(dbSize|dbSizeInUse|raftIndex|raftAppliedIndex)":\d+/g, '"$1":N')
+    .replace(/("(?:DBSize|DBSizeInUse|RaftIndex|RaftAppliedIndex)" :) \d+/g, '$1 N')
+    .replace(/("(?:ttl|TTL)" ?: ?)\d+/g, '$1N')
+    .replace(/\b[\d.]+ [kM]B\b|\b\d+%/g, 'SIZE')
+    // Cells are as wide as their content.
+    .replace(/(\xe2\x94\x80)+/g, '-')
+    .replace(/ +/g, ' ');

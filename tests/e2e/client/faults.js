@@ -1,0 +1,68 @@
+/**
+ * `node tests/e2e/client/faults.js [ROUNDS] [KIND] [SEED]`: our client while members are killed, hang, are cut off in one or
+ * both directions, are replaced, get other certificates and forget their users' tokens. By default each fault happens
+ * once, to a cluster of each kind. 200 rounds take about half an hour for each kind.
+ *
+ * A watch must lose and repeat nothing, nobody may believe in a lock or a lease that has ended, and an error of a write
+ * must tell truly whether it may have been applied. In the end, all clients are closed, and this process must end by
+ * itself.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Random } from '../../../dist/base/random.js';
+import { FaultStage } from './fault-stage.js';
+import { FaultUsers } from './fault-users.js';
+
+const [, , roundsGiven, kindGiven, seedGiven = `${Date.now() % 1_000_000}`] = process.argv;
+const exitMsMax = 30_000;
+
+const work = mkdtempSync(join(tmpdir(), 'quorate-faults-'));
+
+/** Resolves to a list of what went wrong. */
+async function run(kind) {
+  const random = new Random(Number(seedGiven));
+  const stage = await FaultStage.open(kind, { dir: join(work, kind) });
+  const users = new FaultUsers(() => stage.client(), { mayRevokeEarly: kind === 'etcd' });
+  const names = Object.keys(stage.faults);
+  const rounds = Number(roundsGiven ?? names.length);
+  try {
+    await users.begin();
+    for (let round = 0; round < rounds && users.problems.length === 0; round++) {
+      // Without a choice of rounds, each fault has its turn.
+      const name = roundsGiven === undefined ? names[round] : random.pick(names);
+      // Clients stay together with the members that have not failed.
+      const at = random.oneIn(3) ? random.below(stage.members.length) : stage.busiest;
+      const began = Date.now();
+      await stage.faults[name](users, at);
+      await stage.settle();
+      console.log(`  ${kind} ${round + 1}/${rounds}: member ${at} ${name}, ${Date.now() - began} ms`);
+    }
+    await users.judge();
+  } catch (cause) {
+    users.problems.push(cause.stack);
+  }
+  await users.close();
+  await stage.close();
+  const { writes, turns, leases, revokedEarly } = users;
+  console.log(
+    `  ${writes} writes, ${turns} turns of a lock, ${leases} leases, ${revokedEarly} of them revoked too early`,
+  );
+  return users.problems;
+}
+
+let failed = 0;
+const kinds = kindGiven === undefined ? ['etcd', 'quorate'] : [kindGiven];
+for (const kind of kinds) {
+  const problems = await run(kind);
+  console.log(`${problems.length === 0 ? 'ok    ' : 'FAILED'}  ${kind}, seed ${seedGiven}`);
+  for (const problem of problems.slice(0, 10)) console.log(`  ${problem}`);
+  if (problems.length > 0) failed++;
+}
+rmSync(work, { recursive: true, force: true });
+console.log(`client faults: ${kinds.length - failed} passed, ${failed} failed`);
+process.exitCode = failed === 0 ? 0 : 1;
+setTimeout(() => {
+  console.log(`FAILED  something keeps this process alive: ${process.getActiveResourcesInfo()}`);
+  process.exit(1);
+}, exitMsMax).unref();

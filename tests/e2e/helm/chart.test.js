@@ -1,0 +1,142 @@
+// @ts-check
+// Proves: the generated files are current, wrong values are refused by name, and the server accepts the settings that
+// the chart renders.
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { parse, parseAllDocuments } from 'yaml';
+import { outputOf, run } from '../../harness/processes.js';
+import { root } from '../../harness/programs.js';
+import { tempDir } from '../../harness/scope.js';
+
+const chart = join(root, 'deploy', 'helm', 'quorate');
+const read = (/** @type {string} */ path) => readFileSync(join(root, path), 'utf8');
+
+/** @param {object} values */
+const template = (values) =>
+  run(['helm', 'template', 'db', chart, '--namespace=shop', '--values=-'], { input: JSON.stringify(values) });
+
+/**
+ * Returns a function that finds the first object of a kind.
+ *
+ * @param {object} values
+ */
+async function render(values) {
+  const { code, stdout, stderr } = await template(values);
+  equal(code, 0, stderr);
+  const objects = parseAllDocuments(stdout).map((document) => document.toJS());
+  return (/** @type {string} */ kind) => objects.find((object) => object?.kind === kind);
+}
+
+const withAuth = { enabled: true, rootPasswordSecret: { name: 'root' } };
+const everything = {
+  replicaCount: 5,
+  advertiseFullNames: true,
+  compaction: { mode: 'revision', retention: 1_000_000 },
+  quotaBackendBytes: 8_589_934_592,
+  tls: { enabled: true, clientCertAuth: false, certManager: { enabled: true } },
+  auth: withAuth,
+  backup: {
+    ...{ to: 's3://bucket/db', credentialsSecret: 'aws', encryptionKeySecret: { name: 'key' } },
+    ...{ interval: '5s', snapshotInterval: '1h', retention: 0, verifyInterval: '12h' },
+    s3: { endpoint: 'https://s3.test', region: 'here', addressingStyle: 'path' },
+  },
+  monitoring: { podMonitor: { enabled: true }, prometheusRule: { enabled: true } },
+};
+
+test('the manifests, the alerts and the version are current', async () => {
+  await outputOf([process.execPath, join(root, 'tools', 'manifests.js'), '--check']);
+  const { version } = JSON.parse(read('package.json'));
+  const listed = parse(read('deploy/helm/quorate/Chart.yaml'));
+  deepEqual([listed.version, listed.appVersion], [version, version]);
+});
+
+test('helm lint finds nothing', async (t) => {
+  const values = join(tempDir(t), 'values.json');
+  writeFileSync(values, JSON.stringify(everything));
+  for (const flags of [[], [`--values=${values}`]]) await outputOf(['helm', 'lint', '--strict', chart, ...flags]);
+});
+
+test('the server knows each variable, and numbers keep their digits', async () => {
+  const { env } = (await render(everything))('StatefulSet').spec.template.spec.containers[0];
+  const values = Object.fromEntries(env.map((/** @type {Record<string, string>} */ each) => [each.name, each.value]));
+  const { environmentNames, anyOption, optionNames } = await import('../../../dist/cli/server/options.js');
+  const known = optionNames.flatMap((name) => environmentNames(anyOption(name).flag));
+  deepEqual(
+    Object.keys(values).filter((name) => /^(ETCD|QUORATE)_/.test(name) && !known.includes(name)),
+    [],
+  );
+  equal(values.ETCD_AUTO_COMPACTION_RETENTION, '1000000');
+  equal(values.ETCD_QUOTA_BACKEND_BYTES, '8589934592');
+  equal(values.QUORATE_BACKUP_RETENTION, '0');
+});
+
+test('the number of replicas does not change the pods', async () => {
+  const [one, five] = [await render({ replicaCount: 1 }), await render({ replicaCount: 5 })];
+  deepEqual(one('StatefulSet').spec.template, five('StatefulSet').spec.template);
+  equal(five('ConfigMap').data['initial-cluster'].split(',').length, 5);
+});
+
+test('both monitors give a job that the alerts match', async () => {
+  const alerts = parse(read('deploy/prometheus/alerts.yml'));
+  const found = await render({ ...everything, fullnameOverride: 'store' });
+  deepEqual(found('PrometheusRule').spec, alerts);
+  const other = await render({ fullnameOverride: 'store', monitoring: { serviceMonitor: { enabled: true } } });
+  const patterns = [...read('deploy/prometheus/alerts.yml').matchAll(/job=~"([^"]+)"/g)];
+  ok(patterns.length > 0);
+  for (const [{ relabelings }] of [
+    found('PodMonitor').spec.podMetricsEndpoints,
+    other('ServiceMonitor').spec.endpoints,
+  ]) {
+    deepEqual(relabelings[0], { targetLabel: 'job', replacement: 'quorate/shop/store' });
+    for (const [, pattern] of patterns) match(relabelings[0].replacement, new RegExp(`^(${pattern})$`));
+  }
+});
+
+/** @type {[object, RegExp][]} */
+const refusals = [
+  [{ replicaCount: 2 }, /replicaCount.*1, 3, 5/],
+  [{ replicas: 5 }, /replicas.* not allowed/],
+  [{ persistence: { size: '10' } }, /persistence.size/],
+  [{ fullnameOverride: 'x'.repeat(53) }, /at most 52/],
+  [{ compaction: { mode: 'revision' } }, /must be a number of revisions/],
+  [{ compaction: { retention: '1d' } }, /compaction.retention.*168h/],
+  [{ backup: { interval: 5 } }, /backup.interval needs a unit/],
+  [{ backup: { retention: '7d' } }, /backup.retention.*168h/],
+  [{ image: { repository: 'registry:5000/quorate:0.2.0' } }, /image.repository ends with a tag/],
+  [{ resources: { limits: { memory: '256Mi' } } }, /below the request of 512Mi/],
+  [{ resources: { limits: { memory: '0.2Gi' }, requests: { memory: '128M' } } }, /at least 256Mi/],
+  [{ auth: { rootPasswordSecret: { name: 'root' } } }, /auth.enabled is false/],
+  [{ extraArgs: ['--snapshot-count 5'] }, /join a flag and its value/],
+  [{ extraEnv: [{ name: 'QUORATE_AUTO_COMPACTION_RETENTION', value: '2h' }] }, /extraEnv has QUORATE_AUTO/],
+  [{ tls: { secretName: 'mine' } }, /tls.enabled is false/],
+  [{ auth: { enabled: true } }, /needs auth.rootPasswordSecret.name/],
+  [{ auth: { roles: [{ name: 'a' }] } }, /auth.enabled is false/],
+  [{ auth: { ...withAuth, users: [{ name: 'a', roles: ['b'] }] } }, /role "b", which is not in auth.roles/],
+  [{ auth: { ...withAuth, users: [{ name: 'a' }] } }, /cannot log in/],
+  [{ auth: { ...withAuth, roles: [{ name: 'a', permissions: [{ access: 'read' }] }] } }, /permissions/],
+  [{ backup: { to: 's3://bucket' } }, /needs backup.credentialsSecret/],
+  [{ backup: { to: '/backups' } }, /in none of extraVolumeMounts/],
+  [{ extraArgs: ['--auto-compaction-retention=5m'] }, /extraArgs has --auto-compaction-retention/],
+  [{ monitoring: { podMonitor: { enabled: true }, serviceMonitor: { enabled: true } } }, /only one of/],
+];
+
+test('values that only resemble mistakes are taken', async () => {
+  const find = await render({
+    image: { repository: 'registry:5000/quorate' },
+    resources: { limits: { memory: 2_000_000_000 } },
+    backup: { retention: 0, interval: '1m30s' },
+    extraArgs: ['--cors=a b'],
+    extraEnv: [{ name: 'ETCD_AUTO_COMPACTION', value: '' }],
+  });
+  match(find('StatefulSet').spec.template.spec.containers[0].image, /^registry:5000\/quorate:\d/);
+});
+
+for (const [values, text] of refusals) {
+  test(`${JSON.stringify(values)} is refused`, async () => {
+    const { code, stderr } = await template(values);
+    notEqual(code, 0);
+    match(stderr, text);
+  });
+}

@@ -1,0 +1,278 @@
+// @ts-check
+// Proves: a real API server accepts the chart and the manifests. The pods that the real controllers create form a
+// cluster, and lose no write in a rolling restart, while scaling, or with a wiped volume. No kubelet runs them.
+import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect as connectSecurely } from 'node:tls';
+import { parseAllDocuments } from 'yaml';
+import { connect } from '../../../dist/client/index.js';
+import { Certificates } from '../../harness/certificates.js';
+import { outputOf } from '../../harness/processes.js';
+import { root } from '../../harness/programs.js';
+import { defer, tempDir } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
+import { ControlPlane, nodeAddress } from './control-plane.js';
+import { Node } from './node.js';
+
+/** @import { ConnectOptions, Etcd } from '../../../dist/client/index.js' */
+/** @import { Scope } from '../../harness/scope.js' */
+
+const chart = join(root, 'deploy', 'helm', 'quorate');
+const plane = await ControlPlane.start({ after });
+
+/**
+ * A client of the Service.
+ *
+ * @param {Scope} scope
+ * @param {ConnectOptions} [options]
+ */
+function clientOf(scope, options = {}) {
+  const url = `${options.tls ? 'https' : 'http'}://${nodeAddress}:2379`;
+  const etcd = connect(url, { requestTimeoutMs: 60_000, dialTimeoutMs: 60_000, ...options });
+  defer(scope, () => etcd.close());
+  return etcd;
+}
+
+/** @param {Etcd} etcd */
+async function idsOf(etcd) {
+  const members = await etcd.cluster.members();
+  return Object.fromEntries(members.map(({ name, id, isLearner }) => [isLearner ? `learner ${name}` : name, id]));
+}
+
+/**
+ * Writes new keys until the scope ends. Returns a check that waits for another write, and finds all acknowledged ones.
+ *
+ * @param {Scope} scope
+ * @param {Etcd} etcd
+ */
+function keepWriting(scope, etcd) {
+  /** @type {string[]} */
+  const acknowledged = [];
+  let isStopped = false;
+  defer(scope, () => (isStopped = true));
+  void (async () => {
+    for (let i = 0; !isStopped; i++, await sleep(50))
+      await etcd.put(`/app/${i}`, '', { timeoutMs: 3000 }).then(
+        () => acknowledged.push(`/app/${i}`),
+        () => {},
+      );
+  })();
+  return async () => {
+    const { length } = acknowledged;
+    await waitFor('another write', () => acknowledged.length > length);
+    const expected = [...acknowledged];
+    const stored = new Set((await etcd.list({ prefix: '/app/' })).pairs.map(({ key }) => key));
+    deepEqual(
+      expected.filter((key) => !stored.has(key)),
+      [],
+    );
+    return expected.length;
+  };
+}
+
+/**
+ * Writes the manifests of a release into a folder, and returns that.
+ *
+ * @param {Scope} scope
+ */
+async function releasedManifests(scope) {
+  const dir = tempDir(scope);
+  for (const file of ['plain/kustomization', 'plain/quorate', 'tls/kustomization', 'tls/statefulset']) {
+    mkdirSync(join(dir, file, '..'), { recursive: true });
+    const content = await outputOf(['git', 'show', `9825c776:deploy/kubernetes/${file}.yaml`], { cwd: root });
+    writeFileSync(join(dir, `${file}.yaml`), content);
+  }
+  return dir;
+}
+
+test('the manifests can be applied over those of the last release', async (t) => {
+  const old = await releasedManifests(t);
+  const current = join(root, 'deploy', 'kubernetes');
+  for (const how of ['--server-side=false', '--server-side=true']) {
+    const { kubectl } = await plane.createNamespace(`tls-${how.split('=')[1]}`);
+    for (const dir of [old, current]) await kubectl('apply', how, '--kustomize', join(dir, 'tls'));
+  }
+
+  const { kubectl } = await plane.createNamespace('plain');
+  const node = new Node(t, plane, { namespace: 'plain', service: 'quorate' });
+  await kubectl('apply', '--kustomize', join(old, 'plain'));
+  await node.settled();
+  const etcd = clientOf(t);
+  const [before, checkWrites] = [await idsOf(etcd), keepWriting(t, etcd)];
+  await checkWrites();
+  await kubectl('apply', '--kustomize', join(current, 'plain'));
+  await node.settled();
+  equal(node.pods.size, 6);
+  deepEqual(await idsOf(etcd), before);
+  await checkWrites();
+
+  // Without Helm's Job, the pods have to leave by themselves.
+  await kubectl('scale', 'statefulset/quorate', '--replicas=1');
+  await node.settled();
+  deepEqual(await idsOf(etcd), { 'quorate-0': before['quorate-0'] });
+  await checkWrites();
+  await kubectl('scale', 'statefulset/quorate', '--replicas=3');
+  await node.settled();
+  deepEqual(Object.keys(await idsOf(etcd)).sort(), Object.keys(before).sort());
+  t.diagnostic(`${await checkWrites()} writes`);
+});
+
+test('a release with TLS, users and backups', async (t) => {
+  const { helm, kubectl, putSecret } = await plane.createNamespace('shop');
+  const node = new Node(t, plane, { namespace: 'shop', service: 'db-quorate' });
+  const certificates = new Certificates(tempDir(t));
+  const read = (/** @type {string} */ name) => readFileSync(certificates.path(name), 'utf8');
+
+  // The certificate is the one that the chart would ask cert-manager for.
+  const asked = await helm('template', 'db', chart, '--set=tls.enabled=true,tls.certManager.enabled=true');
+  const objects = parseAllDocuments(asked).map((document) => document.toJS());
+  const { spec } = objects.find((object) => object?.kind === 'Certificate' && !object.spec.isCA);
+  const issue = async () => {
+    certificates.issue(spec.commonName, { hosts: [...spec.dnsNames, ...spec.ipAddresses] });
+    const [crt, key] = [read(`${spec.commonName}.crt`), read(`${spec.commonName}.key`)];
+    await putSecret(spec.secretName, { 'tls.crt': crt, 'tls.key': key, 'ca.crt': read('authority.crt') });
+    return crt;
+  };
+  await issue();
+  await putSecret('root-login', { password: 'root secret\n' });
+  await putSecret('app-login', { password: 'first' });
+  const values = join(tempDir(t), 'values.json');
+  const auth = {
+    ...{ enabled: true, rootPasswordSecret: { name: 'root-login' } },
+    roles: [{ name: 'app', permissions: [{ access: 'readwrite', prefix: '/app/' }] }],
+    users: [{ name: 'app', roles: ['app'], passwordSecret: { name: 'app-login' } }],
+  };
+  await putSecret('backup-key', { key: `${randomBytes(32).toString('hex')}\n` });
+  await plane.call('POST', '/api/v1/namespaces/shop/persistentvolumeclaims', {
+    metadata: { name: 'backups' },
+    spec: { accessModes: ['ReadWriteMany'], resources: { requests: { storage: '1Gi' } } },
+  });
+  const backups = {
+    backup: { to: '/backups/db', encryptionKeySecret: { name: 'backup-key' } },
+    extraVolumes: [{ name: 'backups', persistentVolumeClaim: { claimName: 'backups' } }],
+    extraVolumeMounts: [{ name: 'backups', mountPath: '/backups' }],
+  };
+  writeFileSync(values, JSON.stringify({ tls: { enabled: true, peerCommonName: spec.commonName }, auth, ...backups }));
+  const upgrade = async (/** @type {string[]} */ ...flags) => {
+    const notes = await helm('upgrade', '--install', 'db', chart, `--values=${values}`, ...flags);
+    await node.settled();
+    return notes;
+  };
+
+  match(await upgrade(), /https:\/\/db-quorate\.shop\.svc\.cluster\.local:2379/);
+  const secure = { tls: certificates.client('good'), serverName: 'db-quorate' };
+  const as = (/** @type {string} */ user, /** @type {string} */ password) =>
+    clientOf(t, { ...secure, auth: { user, password } });
+  const admin = as('root', 'root secret');
+  const checkWrites = keepWriting(t, admin);
+  const founders = await idsOf(admin);
+  const names = (/** @type {number} */ count) => Array.from({ length: count }, (_, i) => `db-quorate-${i}`);
+  const checkSize = async (/** @type {number} */ count) => {
+    deepEqual(Object.keys(await idsOf(admin)).sort(), names(count));
+    await checkWrites();
+  };
+
+  await t.test('has its users, and no others', async () => {
+    await checkSize(3);
+    await as('app', 'first').put('/app/own', '');
+    await rejects(as('app', 'first').put('/other', ''), /permission denied/);
+    await rejects(clientOf(t, secure).get('/app/own'), /permission denied/);
+    await rejects(upgrade('--set=tls.enabled=false'), /tls.enabled cannot be changed/);
+  });
+
+  await t.test('survives a rolling restart', async () => {
+    const before = node.members;
+    await kubectl('rollout', 'restart', 'statefulset/db-quorate');
+    await node.settled();
+    ok(node.members.every((pod) => !before.includes(pod)));
+    deepEqual(await idsOf(admin), founders);
+    await checkWrites();
+  });
+
+  await t.test('scales from three to five and back, and restarts no pod that stays', async () => {
+    const before = node.members;
+    await upgrade('--set=replicaCount=5');
+    await checkSize(5);
+    await putSecret('app-login', { password: 'second' });
+    await upgrade('--set=replicaCount=3');
+    deepEqual(await idsOf(admin), founders);
+    deepEqual(node.members, before);
+    await checkWrites();
+    await as('app', 'second').get('/app/own');
+  });
+
+  await t.test('replaces a member whose volume is wiped', async () => {
+    const lost = node.member('db-quorate-0');
+    await kubectl('delete', 'persistentvolumeclaim/data-db-quorate-0', '--wait=false');
+    await kubectl('delete', 'pod/db-quorate-0');
+    await waitFor('the pod to end', () => !node.members.includes(lost));
+    await node.settled();
+    await checkSize(3);
+    notEqual((await idsOf(admin))['db-quorate-0'], founders['db-quorate-0']);
+  });
+
+  await t.test('uses a renewed certificate without a restart', async () => {
+    const renewed = await issue();
+    const pod = node.member('db-quorate-1');
+    await pod.updateVolumes();
+    const { tls } = secure;
+    const presented = () =>
+      new Promise((resolve, reject) => {
+        const socket = connectSecurely(
+          { ...tls, host: pod.sandbox?.address, port: 2379, servername: 'db-quorate' },
+          () => {
+            resolve(socket.getPeerX509Certificate()?.toString());
+            socket.destroy();
+          },
+        ).on('error', reject);
+      });
+    await waitFor(
+      'the new certificate',
+      async () => (await presented()).replace(/\s/g, '') === renewed.replace(/\s/g, ''),
+    );
+  });
+
+  await t.test('rolls back to five on the old volumes, and scales down while the last pods are dead', async () => {
+    await helm('rollback', 'db', '2');
+    await node.settled();
+    await checkSize(5);
+    for (const name of names(5).slice(3)) {
+      const pod = node.member(name);
+      match(pod.process?.stderr ?? '', /its data is set aside/);
+      pod.isHalted = true;
+      await pod.process?.stop('SIGKILL');
+    }
+    await upgrade('--set=replicaCount=3');
+    await checkSize(3);
+  });
+
+  await t.test('has a verified backup of all that, which a pod restores', async () => {
+    const utl = async (/** @type {string[]} */ ...args) => {
+      const tool = node.member('db-quorate-0').exec(['quorateutl', 'backup', ...args]);
+      equal(await tool.exited, 0, tool.tail);
+      return tool.stdout;
+    };
+    const { revision } = await admin.maintenance.status();
+    const chains = await waitFor('the backup', async () => {
+      const { chains } = JSON.parse(await utl('list', '/backups/db', '--write-out=json'));
+      return chains.at(-1)?.ranges.at(-1)?.to.revision >= revision && chains.at(-1).verified && chains;
+    });
+    equal(chains.length, 1, JSON.stringify(chains));
+    const key = '--encryption-key-file=/backup-key/key';
+    match(await utl('verify', '/backups/db', key), /restored revision/);
+    const flags = [`--revision=${revision}`, key, '--data-dir=/backups/restored'];
+    match(await utl('restore', '/backups/db', ...flags), new RegExp(`^Restored revision ${revision} `));
+  });
+
+  await t.test('passes the check that its notes name', async () => {
+    const [, line = ''] = /-- (quoratectl .*)/.exec(await helm('get', 'notes', 'db')) ?? [];
+    const doctor = node.member('db-quorate-0').exec([...line.split(' '), '--password=root secret']);
+    await doctor.exited;
+    match(doctor.stdout, /3 members/, doctor.tail);
+    t.diagnostic(`${await checkWrites()} writes`);
+  });
+});

@@ -1,0 +1,17 @@
+// Proves: a program whose native binary is missing names the package at its start.
+import { equal, match, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { Member } from '../../harness/member.js';
+import { startWithout } from './without-binary.js';
+
+for (const name of ['bcrypt', 'lmdb']) {
+  test(`without ${name}, a member does not start`, { timeout: 60_000 }, async (t) => {
+    const { process: child } = startWithout(t, await Member.create(t), name);
+    equal(await child.exited, 1);
+    match(
+      child.stderr,
+      new RegExp(`the package \\S*${name}, which .* cannot load its binary .* Install Quorate again`),
+    );
+    ok(!/\n +at /.test(child.stderr), 'there is no stack trace');
+  });
+}

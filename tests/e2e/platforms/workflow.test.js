@@ -1,0 +1,44 @@
+// Proves: actionlint accepts the GitHub workflow, which names only scripts and files that exist. Docker Compose accepts
+// its file, in which one service builds the image. Neither is run.
+import { deepEqual, ok } from 'node:assert/strict';
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { outputOf } from '../../harness/processes.js';
+import { root } from '../../harness/programs.js';
+
+const workflow = join(root, '.github', 'workflows', 'ci.yml');
+
+/** Installs a program from conda-forge into `tmp/`, once, and returns its path. */
+async function condaProgram(name) {
+  const prefix = join(root, 'tmp', 'conda', name);
+  const path = join(prefix, 'bin', name);
+  const channel = ['--override-channels', '--channel', 'conda-forge'];
+  if (!existsSync(path)) await outputOf(['micromamba', 'create', '--yes', '--prefix', prefix, ...channel, name]);
+  return path;
+}
+
+test('actionlint accepts the workflow', async () => {
+  await outputOf([await condaProgram('actionlint'), workflow], { cwd: root });
+});
+
+test("the workflow's scripts and files exist", () => {
+  const text = readFileSync(workflow, 'utf8');
+  const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  for (const [, name] of text.matchAll(/npm run (\S+)/g)) ok(name in scripts, name);
+  for (const [path] of text.matchAll(/(?:tests|\.ci)\/\S+/g)) ok(existsSync(join(root, path)), path);
+});
+
+test('Compose builds the image once', async () => {
+  const command = [await condaProgram('docker-compose'), '-f', 'deploy/compose.yaml', 'config', '--format', 'json'];
+  const { services } = JSON.parse(await outputOf(command, { cwd: root }));
+  const namesOf = (wanted) => Object.keys(services).filter((name) => wanted(services[name]));
+  deepEqual(
+    namesOf(({ build }) => build !== undefined),
+    ['m1'],
+  );
+  deepEqual(
+    namesOf(({ image, pull_policy }) => image === 'quorate' && pull_policy === 'never'),
+    ['m1', 'm2', 'm3'],
+  );
+});

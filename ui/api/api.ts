@@ -1,0 +1,88 @@
+/** Requests to the member that serves this page, and to no other host. */
+import { pageHeader } from '../../src/http/page-requests';
+import { mustLogIn, token, user, wantsLogin } from '../app/session';
+import { Refused } from './refused';
+
+/** The page is at `.../ui/`, perhaps below the path of a proxy. The API is beside it. */
+const base = new URL('../', location.href.replace(/[?#].*/, ''));
+
+export async function ask<Answer>(path: string, body?: unknown, signal?: AbortSignal): Promise<Answer> {
+  const response = await send(path, body, signal);
+  return (await response.json()) as Answer;
+}
+
+export async function send(path: string, body?: unknown, signal?: AbortSignal, more = {}): Promise<Response> {
+  const sent = token.value;
+  const response = await fetch(new URL(path, base), {
+    method: body === undefined ? 'GET' : 'POST',
+    headers: { [pageHeader]: '1', ...(sent !== '' && { Authorization: sent }), ...more },
+    body: body === undefined ? null : JSON.stringify(body),
+    // With 'omit', a browser would present no client certificate.
+    credentials: 'same-origin',
+    cache: 'no-store',
+    signal: signal ?? null,
+  });
+  if (response.ok) return response;
+  const reason = reasonIn(await response.text());
+  // Somebody may have logged in since this request was sent.
+  const isOld = sent !== token.value;
+  // Every user may see the cluster, so this certificate names none.
+  const isStranger = path.startsWith('quorate/cluster') && reason.includes('permission denied');
+  const isEnded = /invalid auth token|user name is empty|revision of auth store is old/.test(reason);
+  // A login without a quorum is refused for most things, and has not ended because of that.
+  const isLimited = sent.startsWith('local-') && !path.startsWith('quorate/cluster');
+  if (!isOld && (isStranger || (isEnded && !isLimited))) mustLogIn.value = true;
+  throw new Refused(reason);
+}
+
+/** The messages of a stream, which has one on each line. */
+export async function* resultsIn<Result>(response: Response): AsyncGenerator<Result> {
+  const reader = response.body?.getReader();
+  const decoder = new TextDecoder();
+  for (let rest = ''; reader !== undefined; ) {
+    const { done, value } = await reader.read();
+    if (done) return;
+    const lines = (rest + decoder.decode(value, { stream: true })).split('\n');
+    rest = lines.pop() ?? '';
+    for (const line of lines.filter((each) => each !== '')) {
+      const { result } = JSON.parse(line) as { result?: Result };
+      if (result === undefined) throw new Refused(reasonIn(line));
+      yield result;
+    }
+  }
+}
+
+/** `/v3/` answers with JSON, the other endpoints with text. */
+function reasonIn(text: string): string {
+  try {
+    const { message, error } = JSON.parse(text) as { message?: string; error?: string | { message?: string } };
+    return message ?? (typeof error === 'string' ? error : error?.message) ?? text;
+  } catch {
+    return text.trim();
+  }
+}
+
+/** A leader that has lost its quorum takes seconds to notice. A busy cluster gets this long to answer. */
+const usualLogin = { 'Grpc-Metadata-Hasleader': 'true', 'Grpc-Timeout': '4S' };
+const withoutQuorum = /no leader|timed out|deadline exceeded|leader changed|not supported for learner/;
+
+/** A login is an entry of the log. If the cluster cannot write one, the member checks the password by itself. */
+async function tokenFor(account: { readonly name: string; readonly password: string }): Promise<string> {
+  const response = await send('v3/auth/authenticate', account, undefined, usualLogin).catch((cause) => {
+    if (cause instanceof Refused && withoutQuorum.test(cause.message))
+      return send('v3/auth/authenticate-locally', account);
+    throw cause;
+  });
+  return ((await response.json()) as { token: string }).token;
+}
+
+export async function logIn(name: string, password: string): Promise<void> {
+  const found = await tokenFor({ name, password });
+  const isOther = user.value === '' ? wantsLogin.value : user.value !== name;
+  token.value = found;
+  user.value = name;
+  // What the user before has seen must not stay in the page.
+  if (isOther) location.reload();
+  mustLogIn.value = false;
+  wantsLogin.value = false;
+}

@@ -1,0 +1,24 @@
+/** What a list of members says: who votes, how many are a quorum, and who leads. */
+import type { Member, View } from '../../src/http/ui-api/views';
+
+export { quorumOf } from '../../src/diagnosis/state';
+
+/** A member that was added and has not started yet has no name. */
+export const nameOf = ({ name, id }: Pick<Member, 'name' | 'id'>): string => name || id;
+export const votersAmong = (members: readonly Member[]): readonly Member[] =>
+  members.filter(({ isLearner }) => !isLearner);
+export const viewsOf = (members: readonly Member[]): readonly View[] =>
+  members.flatMap(({ view }) => (view === null ? [] : [view]));
+const quotaShareOf = ({ sizeBytes, quotaBytes }: View): number => (quotaBytes ? sizeBytes / quotaBytes : 0);
+/** The database that is closest to its quota, or the largest if none has one. */
+export const fullestOf = (members: readonly Member[]): View | undefined =>
+  viewsOf(members).toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a) || b.sizeBytes - a.sizeBytes)[0];
+
+export function leaderAmong(members: readonly Member[]): Member | undefined {
+  // A member that was cut off may still believe in an old leader. The highest term is right.
+  const views = viewsOf(members);
+  const newest = views.toSorted((a, b) => b.term - a.term).find((view) => view.leader !== null);
+  const isOver = views.some((view) => newest !== undefined && view.term > newest.term);
+  const found = isOver ? undefined : members.find(({ id }) => id === newest?.leader);
+  return found?.state === 'silent' && !members.some(({ view }) => view?.leader === found.id) ? undefined : found;
+}

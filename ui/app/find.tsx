@@ -1,0 +1,127 @@
+/** What `Ctrl K` and `?` open: a field that finds pages and keys, and the list of shortcuts. */
+import { signal } from '@preact/signals';
+import { useState } from 'preact/hooks';
+import { Dialog } from '../components/dialog';
+import { change } from '../keys/asked';
+import { pages } from './pages';
+import { go } from './place';
+import { areLettersOn, changeTheme, turnLetters } from './session';
+import { t } from './texts';
+
+export const opened = signal<'find' | 'shortcuts' | undefined>(undefined);
+const close = () => {
+  opened.value = undefined;
+};
+
+export function Opened() {
+  if (opened.value === 'find') return <Find />;
+  return opened.value === 'shortcuts' ? <Shortcuts /> : null;
+}
+
+interface Found {
+  readonly name: string;
+  readonly about: string;
+  run(): void;
+}
+
+function foundFor(text: string): readonly Found[] {
+  const wanted = text.toLowerCase();
+  const actions: readonly Found[] = [
+    ...pages.map(({ id, letter, name }) => ({ name: name(), about: `g ${letter}`, run: () => go(id) })),
+    { name: t('Dark or light'), about: 'Shift D', run: changeTheme },
+  ];
+  const matching = actions.filter(({ name }) => name.toLowerCase().includes(wanted));
+  if (text === '') return matching;
+  const search = () => {
+    change({ mode: 'begins', text });
+    go('keys');
+  };
+  return [...matching, { name: text, about: t('keys that begin so'), run: search }];
+}
+
+function Find() {
+  const [text, setText] = useState('');
+  const [at, setAt] = useState(0);
+  const found = foundFor(text);
+  const choose = (one: Found | undefined) => {
+    close();
+    one?.run();
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
+    if (step !== undefined) setAt((at + step + found.length) % Math.max(1, found.length));
+    else if (event.key === 'Enter') choose(found[at]);
+    else return;
+    event.preventDefault();
+  };
+  return (
+    <Dialog name={t('Find')} kind="palette" onClose={close}>
+      <input
+        type="text"
+        role="combobox"
+        aria-expanded="true"
+        aria-controls="found"
+        aria-activedescendant={`found-${at}`}
+        aria-label={t('A page, an action or the beginning of a key')}
+        placeholder={t('A page, an action or the beginning of a key')}
+        value={text}
+        onInput={(event) => {
+          setText(event.currentTarget.value);
+          setAt(0);
+        }}
+        onKeyDown={onKeyDown}
+      />
+      <div id="found" role="listbox" tabIndex={-1}>
+        {found.map((one, place) => (
+          <button
+            type="button"
+            tabIndex={-1}
+            role="option"
+            id={`found-${place}`}
+            key={`${one.about}${one.name}`}
+            aria-selected={place === at}
+            onClick={() => choose(one)}
+          >
+            <span class="cut">{one.name}</span>
+            <small>{one.about}</small>
+          </button>
+        ))}
+      </div>
+    </Dialog>
+  );
+}
+
+function Shortcuts() {
+  const list: readonly (readonly [string, string])[] = [
+    ['Ctrl K', t('Find')],
+    ...pages.map(({ letter, name }) => [`g ${letter}`, name()] as const),
+    ['/', t('Search on this page')],
+    ['Shift D', t('Dark or light')],
+    ['Esc', t('Close')],
+  ];
+  return (
+    <Dialog name={t('Shortcuts')} onClose={close}>
+      <div class="inside">
+        <h2>{t('Shortcuts')}</h2>
+        <dl class="shortcuts">
+          {list.map(([key, about]) => (
+            <div key={key}>
+              <dt>
+                <kbd>{key}</kbd>
+              </dt>
+              <dd>{about}</dd>
+            </div>
+          ))}
+        </dl>
+        <label>
+          <input
+            type="checkbox"
+            checked={areLettersOn()}
+            onChange={(event) => turnLetters(event.currentTarget.checked)}
+          />{' '}
+          {t('Single letters are shortcuts')}
+        </label>
+      </div>
+    </Dialog>
+  );
+}

@@ -1,0 +1,47 @@
+/** Asks for a user of etcd. The page can then do what that user may. */
+import { logIn } from '../api/api';
+import { useSubmission } from '../components/submission';
+import { takeFocus } from './focus';
+import { mustLogIn, user, wantsLogin } from './session';
+import { t } from './texts';
+
+export function Login() {
+  const { refusal, isSending, submit } = useSubmission((form) =>
+    logIn(String(form.get('name')), String(form.get('password'))),
+  );
+  return (
+    <div class="login" role="dialog" aria-modal="true" aria-label={t('Log in')}>
+      <form onSubmit={submit}>
+        <svg class="mark" width="40" height="40" viewBox="0 0 24 24" aria-hidden="true">
+          <path d="M2 6h5v16H2zM17 6h5v16h-5z" />
+          <path class="leads" d="M9.5 2h5v20h-5z" />
+        </svg>
+        <h1>{user.value === '' || !mustLogIn.value ? t('This cluster has users.') : t('The login has ended.')}</h1>
+        <p class="quiet">
+          {t('Log in with a name and a password of etcd. You see and change here what that user may.')}
+        </p>
+        <label>
+          {t('Name')}
+          <input type="text" name="name" autocomplete="username" required ref={takeFocus} defaultValue={user.value} />
+        </label>
+        <label>
+          {t('Password')}
+          <input type="password" name="password" autocomplete="current-password" required />
+        </label>
+        {refusal !== '' && (
+          <p class="bad" role="alert">
+            {t('Not logged in.')} <code>{refusal}</code>
+          </p>
+        )}
+        <button type="submit" class="main" aria-disabled={isSending}>
+          {t('Log in')}
+        </button>
+        {!mustLogIn.value && (
+          <button type="button" onClick={() => (wantsLogin.value = false)}>
+            {t('Cancel')}
+          </button>
+        )}
+      </form>
+    </div>
+  );
+}

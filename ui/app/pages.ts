@@ -1,0 +1,54 @@
+/** All pages in their order, with the letter that opens them after `g`, and the count beside their names. */
+import type { ComponentType } from 'preact';
+import { cluster, ownMember } from '../api/cluster';
+import { short } from '../components/format';
+import { Configuration } from '../configuration/configuration';
+import { Console } from '../console/console';
+import { Keys } from '../keys/keys';
+import { Leases } from '../leases/leases';
+import { Live } from '../live/live';
+import { Maintenance } from '../maintenance/maintenance';
+import { Members } from '../members/members';
+import { Slow } from '../slow/slow';
+import { Users } from '../users/users';
+import { Watch } from '../watch/watch';
+import { t } from './texts';
+
+export interface Page {
+  readonly id: string;
+  readonly letter: string;
+  readonly Content: ComponentType;
+  /** `login`: one that a quorum has confirmed, if there are users. `quorum`: such a login, and a quorum now. */
+  readonly needs?: 'login' | 'quorum';
+  name(): string;
+  count?(): string;
+}
+
+const counted = (value: number | undefined): string => (value === undefined ? '' : short(value));
+const ofOwn = (figure: 'keys' | 'leases') => counted(ownMember.value?.view?.[figure]);
+
+export const pages: readonly Page[] = [
+  { id: 'live', letter: 'l', Content: Live, name: () => t('Live') },
+  { id: 'keys', letter: 'k', Content: Keys, needs: 'login', name: () => t('Keys'), count: () => ofOwn('keys') },
+  { id: 'watch', letter: 'w', Content: Watch, needs: 'login', name: () => t('Watch') },
+  {
+    id: 'leases',
+    letter: 'e',
+    Content: Leases,
+    needs: 'quorum',
+    name: () => t('Leases and locks'),
+    count: () => ofOwn('leases'),
+  },
+  {
+    id: 'members',
+    letter: 'm',
+    Content: Members,
+    name: () => t('Members'),
+    count: () => counted(cluster.value?.members.length),
+  },
+  { id: 'users', letter: 'u', Content: Users, needs: 'quorum', name: () => t('Users and roles') },
+  { id: 'maintenance', letter: 't', Content: Maintenance, name: () => t('Maintenance') },
+  { id: 'slow', letter: 's', Content: Slow, needs: 'login', name: () => t('Slow requests') },
+  { id: 'configuration', letter: 'c', Content: Configuration, needs: 'login', name: () => t('Configuration') },
+  { id: 'console', letter: 'o', Content: Console, needs: 'login', name: () => t('Console') },
+];

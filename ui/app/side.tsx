@@ -1,0 +1,80 @@
+/** At the left of every page: how the cluster is, where to go, and who is asking. */
+import { cluster, ownMember } from '../api/cluster';
+import { verdict } from '../live/facts';
+import { opened } from './find';
+import { Mark } from './mark';
+import { pages } from './pages';
+import { linkTo, place } from './place';
+import { askForLogin, changeTheme, logOut, token } from './session';
+import { language, t } from './texts';
+
+export function Side() {
+  const { user = '', login } = cluster.value?.access ?? {};
+  return (
+    <>
+      <a class="brand" href={linkTo('live')}>
+        <Mark size={24} />
+        <span>
+          Quorate
+          <small data-mood={verdict.value?.mood}>{verdict.value?.short ?? t('waiting')}</small>
+        </span>
+      </a>
+      <button
+        type="button"
+        class="find"
+        onClick={() => {
+          opened.value = 'find';
+        }}
+      >
+        {t('Find')} <kbd>Ctrl K</kbd>
+      </button>
+      <nav aria-label={t('Pages')}>
+        {pages.map(({ id, name, count }) => (
+          <a key={id} href={linkTo(id)} aria-current={place.value.page === id ? 'page' : undefined}>
+            {name()} <span>{count?.()}</span>
+          </a>
+        ))}
+      </nav>
+      <div class="foot">
+        <span>
+          {t('Seen from {name}', { name: ownMember.value?.name || '–' })}
+          {user !== '' && `, ${user}`}
+        </span>
+        <div>
+          <button type="button" onClick={changeTheme}>
+            {t('Dark or light')}
+          </button>
+          <button
+            type="button"
+            onClick={() => {
+              opened.value = 'shortcuts';
+            }}
+          >
+            {t('Shortcuts')}
+          </button>
+        </div>
+        <div>
+          <button
+            type="button"
+            lang={language.value === 'zh' ? 'en' : 'zh'}
+            onClick={() => {
+              language.value = language.value === 'zh' ? 'en' : 'zh';
+            }}
+          >
+            {language.value === 'zh' ? 'English' : '中文'}
+          </button>
+          {login === 'certificate' && (
+            <button type="button" onClick={askForLogin}>
+              {t('Other user')}
+            </button>
+          )}
+          {token.value !== '' && (
+            <button type="button" onClick={logOut}>
+              {t('Log out')}
+            </button>
+          )}
+        </div>
+      </div>
+    </>
+  );
+}

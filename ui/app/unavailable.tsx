@@ -1,0 +1,36 @@
+/** Stands in for a page that cannot work without a quorum, or with a login that was made without one. */
+import type { ComponentChildren } from 'preact';
+import { cluster, leader } from '../api/cluster';
+import { hasQuorum } from '../live/facts';
+import type { Page } from './pages';
+import { linkTo } from './place';
+import { askForLogin } from './session';
+import { t } from './texts';
+
+export function IfAvailable({ page, children }: { page: Page; children: ComponentChildren }) {
+  const isLocal = cluster.value?.access.login === 'local';
+  const isBarred = page.needs !== undefined && (isLocal || (page.needs === 'quorum' && !hasQuorum.value));
+  if (!isBarred) return <>{children}</>;
+  const mayLogIn = isLocal && leader.value !== undefined && hasQuorum.value;
+  return (
+    <div class="page">
+      <header>
+        <h1>{page.name()}</h1>
+      </header>
+      <div class="empty unavailable">
+        <p>
+          {isLocal
+            ? t('This member checked your password without a quorum. Such a login shows only how the cluster is.')
+            : t('This page needs a quorum. It comes back by itself.')}
+        </p>
+        {mayLogIn ? (
+          <button type="button" class="main" onClick={askForLogin}>
+            {t('Log in again')}
+          </button>
+        ) : (
+          <a href={linkTo('live')}>{t('See what is wrong')}</a>
+        )}
+      </div>
+    </div>
+  );
+}

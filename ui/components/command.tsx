@@ -1,0 +1,52 @@
+import { useState } from 'preact/hooks';
+import { connection } from '../api/access';
+import { t } from '../app/texts';
+import { completed } from './connection';
+
+const thanksMs = 1500;
+
+/** Without TLS, browsers let a page copy only on localhost. There is no button then, and the text can be selected. */
+export function CopyButton({ text, kind = '' }: { text: string; kind?: string }) {
+  const [isCopied, setIsCopied] = useState(false);
+  if (navigator.clipboard === undefined) return null;
+  const copy = () =>
+    navigator.clipboard.writeText(text).then(
+      () => {
+        setIsCopied(true);
+        setTimeout(() => setIsCopied(false), thanksMs);
+      },
+      () => setIsCopied(false),
+    );
+  return (
+    <button type="button" class={kind} onClick={copy}>
+      {isCopied ? t('Copied') : t('Copy')}
+    </button>
+  );
+}
+
+/** A command line to copy. Each `quoratectl` in it gets the flags for this member and this user. */
+export function Command({ text }: { text: string }) {
+  // A shell would cut the word there, and so name another key.
+  if (/\$'[^']*\\x00/.test(text)) return <p class="quiet">{t('No shell can pass on a key with a zero byte.')}</p>;
+  const pieces = completed(text, connection.value);
+  return (
+    <div class="command">
+      <code>
+        {pieces.map((piece, at) => (
+          <span key={at} class={piece.isAdded ? 'added' : undefined}>
+            {piece.text.split(/(?<= )(--\S+)/).map((part, i) =>
+              i % 2 === 0 ? (
+                part
+              ) : (
+                <span key={i} class="word">
+                  {part}
+                </span>
+              ),
+            )}
+          </span>
+        ))}
+      </code>
+      <CopyButton text={pieces.map((piece) => piece.text).join('')} />
+    </div>
+  );
+}

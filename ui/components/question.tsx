@@ -1,0 +1,152 @@
+/** Asks before something is changed: what it costs, whom, and with which command it could be done as well. */
+import { signal } from '@preact/signals';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { t } from '../app/texts';
+import { Command } from './command';
+import { Dialog } from './dialog';
+import { useSubmission } from './submission';
+
+export interface Field {
+  readonly name: string;
+  readonly label: string;
+  readonly isSecret?: boolean;
+  readonly isFile?: boolean;
+  readonly isOptional?: boolean;
+  readonly value?: string;
+  readonly placeholder?: string;
+  readonly options?: readonly (readonly [value: string, shown: string])[];
+}
+
+export interface Asked {
+  readonly title: string;
+  /** What is lost, for whom, whether it can be taken back. */
+  readonly cost: string;
+  /** A function gets what is filled in so far. */
+  readonly command: string | ((form: FormData) => string);
+  /** The deed and its object: "Remove m3". */
+  readonly label: string;
+  readonly isDanger?: boolean;
+  /** To fill in. */
+  readonly fields?: readonly Field[];
+  /** Throws if it was refused. A text that it returns is shown. */
+  run(form: FormData, running: Running): Promise<unknown>;
+}
+
+export interface Running {
+  /** Somebody has pressed Stop, or has closed the question. */
+  readonly stopped: AbortSignal;
+  /** Shows how far it has come. From then on, it can be stopped. */
+  tell(progress: string): void;
+}
+
+export const textIn = (form: FormData, name: string): string => String(form.get(name) ?? '');
+
+const asked = signal<Asked | undefined>(undefined);
+const close = () => {
+  asked.value = undefined;
+};
+// The question belongs to the page that asked it.
+addEventListener('hashchange', close);
+
+/** Shows the question above the page. */
+export function askFirst(question: Asked): void {
+  asked.value = question;
+}
+
+export const Question = () => asked.value && <Shown {...asked.value} />;
+
+/** The deed of a question: how far it is, and how it has ended. */
+function useDeed(run: Asked['run']) {
+  const [done, setDone] = useState('');
+  const [progress, tell] = useState('');
+  const stopping = useRef<AbortController | undefined>(undefined);
+  const stop = () => stopping.current?.abort();
+  useEffect(() => stop, []);
+  const submission = useSubmission(async (form) => {
+    if (done !== '') return close();
+    stopping.current = new AbortController();
+    const stopped = stopping.current.signal;
+    try {
+      const told = await run(form, { stopped, tell });
+      if (typeof told === 'string') setDone(told);
+      else if (!stopped.aborted) close();
+    } catch (cause) {
+      if (!(cause instanceof DOMException && stopped.aborted)) throw cause;
+      setDone(t('Stopped.'));
+    } finally {
+      tell('');
+    }
+  });
+  return { ...submission, done, progress, stop };
+}
+
+function Shown({ title, cost, command, label, isDanger = false, fields = [], run }: Asked) {
+  const { refusal, isSending, submit, done, progress, stop } = useDeed(run);
+  const form = useRef<HTMLFormElement>(null);
+  const [filled, setFilled] = useState(new FormData());
+  const look = () => setFilled(new FormData(form.current ?? undefined));
+  useLayoutEffect(look, []);
+  return (
+    <Dialog name={title} onClose={close}>
+      <form class="inside" ref={form} onSubmit={submit} onInput={look}>
+        <h2>{title}</h2>
+        <p data-danger={isDanger}>{cost}</p>
+        {fields.map((field) => (
+          <Filling key={field.name} field={field} />
+        ))}
+        <Command text={typeof command === 'string' ? command : command(filled)} />
+        {refusal !== '' && (
+          <p class="bad" role="alert">
+            {t('It was refused.')} <code>{refusal}</code>
+          </p>
+        )}
+        {progress !== '' && <p class="quiet">{progress}</p>}
+        {done !== '' && <p role="status">{done}</p>}
+        <div class="ends">
+          {/* The harmless button has the focus, unless there is something to fill in. */}
+          <button type="button" autofocus={fields.length === 0} onClick={progress === '' ? close : stop}>
+            {progress !== '' ? t('Stop') : done === '' ? t('Cancel') : t('Close')}
+          </button>
+          {done === '' && (
+            <button type="submit" class={isDanger ? 'danger' : 'main'} aria-disabled={isSending}>
+              {label}
+            </button>
+          )}
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+function Filling({ field }: { field: Field }) {
+  const { name, label, isSecret = false, isFile = false, isOptional = false, value, placeholder, options } = field;
+  const id = `field-${name}`;
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      {options !== undefined ? (
+        <select id={id} name={name}>
+          {options.map(([value, shown]) => (
+            <option key={value} value={value}>
+              {shown}
+            </option>
+          ))}
+        </select>
+      ) : isSecret ? (
+        <input id={id} type="password" name={name} required autocomplete="new-password" />
+      ) : isFile ? (
+        <input id={id} type="file" name={name} required />
+      ) : (
+        <input
+          id={id}
+          type="text"
+          name={name}
+          required={!isOptional}
+          defaultValue={value}
+          placeholder={placeholder}
+          autocomplete="off"
+        />
+      )}
+    </div>
+  );
+}

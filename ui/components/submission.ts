@@ -1,0 +1,23 @@
+/** A form that is sent to the member: whether it is under way, and why it was refused. */
+import { useState } from 'preact/hooks';
+import { reasonOf } from '../api/refused';
+
+/** `send` throws if it was refused. */
+export function useSubmission(send: (form: FormData) => Promise<unknown>) {
+  const [refusal, setRefusal] = useState('');
+  const [isSending, setIsSending] = useState(false);
+  const submit = async (event: SubmitEvent) => {
+    event.preventDefault();
+    // Its button is not disabled meanwhile, because it would lose the focus.
+    if (isSending) return;
+    setIsSending(true);
+    setRefusal('');
+    try {
+      await send(new FormData(event.currentTarget as HTMLFormElement));
+    } catch (cause) {
+      setRefusal(reasonOf(cause));
+    }
+    setIsSending(false);
+  };
+  return { refusal, isSending, submit };
+}

@@ -1,0 +1,91 @@
+/** The options that the members run with, side by side, and what set each of them. */
+import { useState } from 'preact/hooks';
+import type { Setting, Told } from '../../src/http/ui-api/views';
+import { nameOf } from '../api/membership';
+import { useTold } from '../api/told';
+import { t } from '../app/texts';
+import { Refusal } from '../slow/slow';
+
+/** These differ from member to member. */
+const own = /^(name|data-dir|wal-dir|.*-urls|.*(cert|key|ca)-file|initial-cluster-state)$/;
+
+export function Configuration() {
+  const { members = [], refusal } = useTold<Setting>('configuration');
+  const [text, setText] = useState('');
+  const [isAll, setIsAll] = useState(false);
+  const telling = members.filter(({ told }) => told !== null && told.length > 0);
+  const rows = rowsOf(telling).filter(
+    ({ flag, about, settings, differs }) =>
+      (flag.includes(text) || about.toLowerCase().includes(text.toLowerCase())) &&
+      (isAll || text !== '' || differs || settings.some((each) => each?.origin !== 'default')),
+  );
+  return (
+    <div class="page">
+      <header>
+        <h1>{t('Configuration')}</h1>
+        <input
+          type="search"
+          aria-label={t('Search options')}
+          placeholder={t('Search options')}
+          value={text}
+          onInput={(event) => setText(event.currentTarget.value)}
+        />
+        <div class="pair">
+          <button type="button" aria-pressed={!isAll} onClick={() => setIsAll(false)}>
+            {t('set')}
+          </button>
+          <button type="button" aria-pressed={isAll} onClick={() => setIsAll(true)}>
+            {t('all')}
+          </button>
+        </div>
+        <span class="quiet">{t('Options are set when a member starts.')}</span>
+      </header>
+      {refusal !== '' && <Refusal reason={refusal} />}
+      {telling.length > 0 && (
+        <div class="scroll">
+          <table class="sheet settings">
+            <thead>
+              <tr>
+                <td />
+                {telling.map((member) => (
+                  <th key={member.id} scope="col">
+                    {nameOf(member)}
+                  </th>
+                ))}
+              </tr>
+            </thead>
+            <tbody>
+              {rows.map(({ flag, about, settings, differs }) => (
+                <tr key={flag}>
+                  <th scope="row">
+                    <code>{flag}</code>
+                    <small>{about}</small>
+                    {differs && <small class="warn">▲ {t('The members differ.')}</small>}
+                  </th>
+                  {settings.map((setting, at) => (
+                    <td key={telling[at]?.id}>
+                      <code>{plain(setting?.value ?? '')}</code>
+                      <small>{setting?.origin}</small>
+                    </td>
+                  ))}
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+    </div>
+  );
+}
+
+/** The value as in a flag, not as in a file. */
+const plain = (value: string): string => value.replace(/^"(.*)"$/, '$1') || '–';
+
+function rowsOf(members: Told<Setting>['members']) {
+  const [first] = members;
+  return (first?.told ?? []).map(({ flag, about }) => {
+    const settings = members.map(({ told }) => told?.find((each) => each.flag === flag));
+    const differs = !own.test(flag) && settings.some((each) => each?.value !== settings[0]?.value);
+    return { flag, about, settings, differs };
+  });
+}

@@ -1,0 +1,47 @@
+/** The commands of `quoratectl` that need no files and no other connections. They run in the browser. */
+import './around';
+import { type Command, runCommand } from '../../src/cli/command-tree';
+import { roleCommand } from '../../src/cli/ctl/access/role';
+import { userCommand } from '../../src/cli/ctl/access/user';
+import { alarmCommand } from '../../src/cli/ctl/cluster/alarm';
+import { endpointCommand } from '../../src/cli/ctl/cluster/endpoint';
+import { memberCommand } from '../../src/cli/ctl/cluster/member';
+import { globalFlags } from '../../src/cli/ctl/global-flags';
+import { groups } from '../../src/cli/ctl/groups';
+import { compactionCommand } from '../../src/cli/ctl/kv/compaction';
+import { delCommand } from '../../src/cli/ctl/kv/del';
+import { getCommand } from '../../src/cli/ctl/kv/get';
+import { putCommand } from '../../src/cli/ctl/kv/put';
+import { leaseCommand } from '../../src/cli/ctl/lease/lease';
+import { helpCommand } from '../../src/cli/help-command';
+import { running } from './around';
+import { ownEndpoint } from './connect';
+
+const commands: Command = {
+  use: 'quoratectl',
+  short: 'The commands that a browser can run.',
+  wording: { groups: Object.values(groups), helpEnd: 'All others need quoratectl itself.' },
+  flags: globalFlags.map((flag) => (flag.name === 'endpoints' ? { ...flag, fallback: ownEndpoint } : flag)),
+  commands: [
+    getCommand,
+    putCommand,
+    delCommand,
+    compactionCommand,
+    leaseCommand,
+    memberCommand,
+    endpointCommand,
+    alarmCommand,
+    userCommand,
+    roleCommand,
+    helpCommand('quoratectl', groups.utility),
+  ],
+};
+
+export { readScript } from './shell';
+
+export const run = (words: readonly string[], print: (text: string) => void, stopped: AbortSignal): Promise<number> => {
+  running.stopped = stopped;
+  const decoder = new TextDecoder();
+  const out = (text: string | Uint8Array) => print(typeof text === 'string' ? text : decoder.decode(text));
+  return runCommand(commands, words, { out, err: out });
+};

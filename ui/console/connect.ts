@@ -1,0 +1,146 @@
+/**
+ * Takes the place of `src/cli/ctl/connect.ts`: the commands call this member through its JSON gateway, as the user who is
+ * logged in.
+ */
+import type { FieldKind, Init, Method, Table } from '../../src/base/message-table';
+import { badArguments } from '../../src/cli/ctl/failure';
+import type { Session } from '../../src/cli/ctl/session';
+import type { Caller } from '../../src/client/caller';
+import { EtcdError } from '../../src/client/errors';
+import { AlarmRequestAlarmAction } from '../../src/gen/api';
+import { grpcCode } from '../../src/wire/grpc/service';
+import { ask } from '../api/api';
+import { fromBase64, toBase64 } from '../api/bytes';
+import { canChange } from '../api/can-change';
+import { reasonOf } from '../api/refused';
+import { running } from './around';
+
+const prefix = '/etcdserverpb.';
+/** Where the gateway has the methods that the commands use, and whether they change anything. */
+const paths: Readonly<Record<string, readonly [path: string, changes?: 'changes']>> = {
+  'KV/Range': ['kv/range'],
+  'KV/Put': ['kv/put', 'changes'],
+  'KV/DeleteRange': ['kv/deleterange', 'changes'],
+  'KV/Txn': ['kv/txn', 'changes'],
+  'KV/Compact': ['kv/compaction', 'changes'],
+  'Lease/LeaseGrant': ['lease/grant', 'changes'],
+  'Lease/LeaseRevoke': ['lease/revoke', 'changes'],
+  'Lease/LeaseTimeToLive': ['lease/timetolive'],
+  'Lease/LeaseLeases': ['lease/leases'],
+  'Cluster/MemberAdd': ['cluster/member/add', 'changes'],
+  'Cluster/MemberRemove': ['cluster/member/remove', 'changes'],
+  'Cluster/MemberUpdate': ['cluster/member/update', 'changes'],
+  'Cluster/MemberPromote': ['cluster/member/promote', 'changes'],
+  'Cluster/MemberList': ['cluster/member/list'],
+  'Maintenance/Status': ['maintenance/status'],
+  'Maintenance/HashKV': ['maintenance/hashkv'],
+  'Maintenance/Alarm': ['maintenance/alarm', 'changes'],
+  'Auth/UserAdd': ['auth/user/add', 'changes'],
+  'Auth/UserGet': ['auth/user/get'],
+  'Auth/UserList': ['auth/user/list'],
+  'Auth/UserDelete': ['auth/user/delete', 'changes'],
+  'Auth/UserChangePassword': ['auth/user/changepw', 'changes'],
+  'Auth/UserGrantRole': ['auth/user/grant', 'changes'],
+  'Auth/UserRevokeRole': ['auth/user/revoke', 'changes'],
+  'Auth/RoleAdd': ['auth/role/add', 'changes'],
+  'Auth/RoleGet': ['auth/role/get'],
+  'Auth/RoleList': ['auth/role/list'],
+  'Auth/RoleDelete': ['auth/role/delete', 'changes'],
+  'Auth/RoleGrantPermission': ['auth/role/grant', 'changes'],
+  'Auth/RoleRevokePermission': ['auth/role/revoke', 'changes'],
+};
+
+/** The page reaches no other member. */
+export const ownEndpoint = location.host;
+
+class GatewayCaller implements Caller {
+  async call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response> {
+    const [path, changes] = paths[method.path.replace(prefix, '')] ?? [];
+    if (path === undefined) throw new EtcdError(grpcCode.unimplemented, 'this needs quoratectl itself');
+    if (changes && !isQuestion(request as Json) && !canChange.value)
+      throw new EtcdError(grpcCode.permissionDenied, 'this page may only show: the member runs without --ui=on');
+    try {
+      return messageIn(
+        method.response,
+        await ask<Json>(`v3/${path}`, jsonOf(method.request, request), running.stopped),
+      );
+    } catch (cause) {
+      running.stopped.throwIfAborted();
+      throw new EtcdError(grpcCode.unknown, reasonOf(cause));
+    }
+  }
+
+  open(): never {
+    throw new EtcdError(grpcCode.unimplemented, 'this needs quoratectl itself');
+  }
+
+  close(): void {}
+}
+
+const identityFlags = ['user', 'password', 'auth-jwt-token', 'cert', 'key'];
+
+/** A command that was written for another cluster or another user must not run here. */
+export async function openChannel(session: Session): Promise<Caller> {
+  const isOwn = session.text('endpoints').replace(/^https?:\/\/|\/$/g, '') === ownEndpoint;
+  if (!isOwn || session.isOn('cluster') || session.isGiven('discovery-srv'))
+    throw badArguments(`this page only reaches ${ownEndpoint}`);
+  const identity = identityFlags.find((flag) => session.isGiven(flag));
+  if (identity !== undefined)
+    throw badArguments(`--${identity} cannot be used: commands run with the login of this page`);
+  return new GatewayCaller();
+}
+
+/** The page has a token, and never a password. */
+export const identityOf = () => Promise.resolve({});
+
+type Json = { readonly [name: string]: unknown };
+
+/** Alarms are read and ended by the same method. */
+const isQuestion = (request: Json): boolean => request.action === AlarmRequestAlarmAction.GET;
+
+/** The gateway takes the names of the tables as they are. */
+function jsonOf<T>(table: Table<T>, message: Init<T>): Json {
+  const values = message as Json;
+  const own = (value: unknown, of: Table<unknown> | undefined): unknown => {
+    if (Array.isArray(value)) return value.map((item) => own(item, of));
+    if (value instanceof Uint8Array) return toBase64(value);
+    if (typeof value === 'bigint') return String(value);
+    return of === undefined || value === undefined ? value : jsonOf(of, value as Init<unknown>);
+  };
+  return Object.fromEntries(table.fields().map(([name, , , , of]) => [name, own(values[name], of)]));
+}
+
+/** In its answers, names are in snake case, and what is zero is missing. */
+function messageIn<T>(table: Table<T>, json: Json): T {
+  const values = new Map(Object.entries(json).map(([name, value]) => [camelCase(name), value]));
+  const fields = table.fields().map(([name, , kind, label, of]) => {
+    const value = values.get(name);
+    const one = (item: unknown) => (of === undefined ? valueIn(kind, item) : messageIn(of, item as Json));
+    if (label === 'list') return [name, ((value as readonly unknown[] | undefined) ?? []).map(one)];
+    if (value === undefined && (label === 'optional' || of !== undefined)) return [name, undefined];
+    return [name, one(value)];
+  });
+  return Object.fromEntries(fields) as T;
+}
+
+const camelCase = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+
+/** The gateway writes these as words. */
+const enums: Readonly<Record<string, number>> = { WRITE: 1, READWRITE: 2, DELETE: 1, NOSPACE: 1, CORRUPT: 2 };
+
+function valueIn(kind: FieldKind, value: unknown): unknown {
+  switch (kind) {
+    case 'int':
+    case 'count':
+      return typeof value === 'string' && !/^-?\d+$/.test(value) ? (enums[value] ?? 0) : Number(value ?? 0);
+    case 'id':
+    case 'uid':
+      return BigInt(String(value ?? 0));
+    case 'bytes':
+      return fromBase64(String(value ?? ''));
+    case 'bool':
+      return value === true;
+    default:
+      return value ?? '';
+  }
+}

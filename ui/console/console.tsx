@@ -1,0 +1,126 @@
+/** A line for commands of `quoratectl`. They do what the user who is logged in may do, and nothing else. */
+import { signal } from '@preact/signals';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { connection } from '../api/access';
+import { reasonOf } from '../api/refused';
+import { takeFocus } from '../app/focus';
+import { t } from '../app/texts';
+import { withoutConnection } from '../components/connection';
+
+/** Long answers would make the page slow. */
+const lettersMax = 200_000;
+const rowsMax = 8;
+
+/** What was typed and answered. It stays while other pages are open. */
+const transcript = signal('');
+const typedLines: string[] = [];
+
+const print = (text: string): void => {
+  transcript.value = (transcript.value + text).slice(-lettersMax);
+};
+
+/** Of the commands that are running. */
+const stopping = signal<AbortController | undefined>(undefined);
+const program = /^(?:ETCDCTL_API=3\s+)?(?:quorate|etcd)ctl(?:\s+|$)/;
+
+function echo(text: string): void {
+  print(`${transcript.value === '' ? '' : '\n'}$ quoratectl ${text.replace(program, '')}\n`);
+}
+
+/** Runs one command after the other, up to one that fails. */
+async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
+  // Most people never open this page, so it is loaded then.
+  const { run, readScript } = await import('./commands');
+  const script = readScript(typed);
+  if (!script.ok) {
+    echo(typed);
+    const { sign } = script;
+    const isOpen = `'"\\`.includes(sign);
+    throw new Error(
+      t(
+        isOpen
+          ? 'A {sign} is not closed. Nothing was run.'
+          : "{sign} needs a shell. Within '…' it is plain text. Nothing was run.",
+        { sign },
+      ),
+    );
+  }
+  for (const [at, { text, words }] of script.commands.entries()) {
+    echo(text);
+    const first = program.test(text) ? words.findIndex((word) => program.test(word)) + 1 : 0;
+    const code = await run(withoutConnection(words.slice(first), connection.value), print, stopped);
+    if (code !== 0 && at < script.commands.length - 1) throw new Error(t('The commands after it were not run.'));
+  }
+}
+
+async function start(typed: string): Promise<void> {
+  stopping.value = new AbortController();
+  const stopped = stopping.value.signal;
+  await runAll(typed, stopped).catch((cause) => print(`${stopped.aborted ? t('Stopped.') : reasonOf(cause)}\n`));
+  stopping.value = undefined;
+}
+
+export function Console() {
+  const [line, setLine] = useState('');
+  const [at, setAt] = useState(0);
+  const output = useRef<HTMLPreElement>(null);
+  useEffect(() => void output.current?.scrollTo(0, output.current.scrollHeight), [transcript.value]);
+  const submit = () => {
+    if (line.trim() === '' || stopping.value !== undefined) return;
+    typedLines.push(line);
+    setAt(0);
+    setLine('');
+    void start(line);
+  };
+  const goBack = (step: number) => {
+    const next = Math.min(Math.max(0, at + step), typedLines.length);
+    setAt(next);
+    setLine(next === 0 ? '' : (typedLines.at(-next) ?? ''));
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    const { key, ctrlKey, shiftKey, isComposing } = event;
+    // In several lines that somebody is writing, arrows move the cursor.
+    const isBrowsing = !line.includes('\n') || (at > 0 && line === typedLines.at(-at));
+    if (isComposing) return;
+    if (key === 'Enter' && !shiftKey) submit();
+    else if (stopping.value !== undefined && (key === 'Escape' || (ctrlKey && key === 'c'))) stopping.value.abort();
+    else if (isBrowsing && (key === 'ArrowUp' || key === 'ArrowDown')) goBack(key === 'ArrowUp' ? 1 : -1);
+    else return;
+    event.preventDefault();
+  };
+  return (
+    <div class="console">
+      <header>
+        <h1>{t('Console')}</h1>
+        <span class="quiet">{t('Commands of quoratectl, with your rights. Try "help".')}</span>
+      </header>
+      {/* It scrolls, so the keyboard must reach it. */}
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: see above. */}
+      <pre ref={output} role="log" aria-label={t('Answers')} tabIndex={0}>
+        {transcript.value}
+      </pre>
+      <form>
+        <label for="line">quoratectl</label>
+        <textarea
+          id="line"
+          ref={takeFocus}
+          rows={Math.min(rowsMax, line.split('\n').length)}
+          autocapitalize="off"
+          autocomplete="off"
+          spellcheck={false}
+          placeholder="get --prefix config/"
+          value={line}
+          onInput={(event) => setLine(event.currentTarget.value)}
+          onKeyDown={onKeyDown}
+        />
+        <button
+          type="button"
+          class="main"
+          onClick={() => (stopping.value === undefined ? submit() : stopping.value.abort())}
+        >
+          {stopping.value === undefined ? t('Run') : t('Stop')}
+        </button>
+      </form>
+    </div>
+  );
+}

@@ -1,0 +1,66 @@
+/**
+ * Splits what was typed into commands and words, as a shell would. People paste lines that were written for one, and a word
+ * that is split differently deletes other keys. So what only a shell can do, such as a pipe or a variable, is refused.
+ */
+import { unquote } from '../../src/cli/ctl/kv/words';
+
+export interface ShellCommand {
+  /** As it was typed. */
+  readonly text: string;
+  readonly words: readonly string[];
+}
+
+export type Script =
+  | { readonly ok: true; readonly commands: readonly ShellCommand[] }
+  /** `sign` is a quote that is not closed, or a character that needs a shell. */
+  | { readonly ok: false; readonly sign: string };
+
+/** A word is a row of these: `'single'`, `"double"`, `$'with escapes'`, an escaped character, or plain characters. */
+const piece = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\$'((?:[^'\\]|\\.)*)'|\\(.)|([^ \t\n'"\\$`|&;<>()]+)/sy;
+/** Between words: spaces, line ends that are escaped, and a comment. */
+const gap = /(?:[ \t]|\\\n)*(?:#[^\n]*)?/y;
+
+export function readScript(typed: string): Script {
+  const commands: ShellCommand[] = [];
+  let words: string[] = [];
+  for (let [start, at] = [0, 0]; at <= typed.length; ) {
+    at += matchAt(gap, typed, at)?.[0].length ?? 0;
+    const sign = typed[at] ?? '\n';
+    if (sign === '\n' || sign === ';') {
+      if (words.length > 0) commands.push({ text: typed.slice(start, at).trim(), words });
+      [words, start] = [[], ++at];
+      continue;
+    }
+    const word = wordAt(typed, at);
+    if (word === undefined) return { ok: false, sign: '$' };
+    if (word.end === at) return { ok: false, sign };
+    words.push(word.text);
+    at = word.end;
+  }
+  return { ok: true, commands };
+}
+
+/** Undefined if a shell would put something into it. */
+function wordAt(typed: string, start: number): { readonly text: string; readonly end: number } | undefined {
+  const word = { text: '', end: start };
+  for (let found = matchAt(piece, typed, start); found !== null; found = matchAt(piece, typed, word.end)) {
+    const text = textOf(found);
+    if (text === undefined) return undefined;
+    word.text += text;
+    word.end += found[0].length;
+  }
+  return word;
+}
+
+function textOf([, single, double, withEscapes, escaped, plain]: RegExpExecArray): string | undefined {
+  if (withEscapes !== undefined)
+    return unquote(`"${withEscapes.replace(/\\./gs, (pair) => (pair === "\\'" ? "'" : pair))}"`);
+  if (double === undefined) return single ?? plain ?? (escaped === '\n' ? '' : escaped);
+  if (/`|\$./s.test(double.replace(/\\./gs, '_'))) return undefined;
+  return double.replace(/\\([$`"\\])|\\\n/g, '$1');
+}
+
+function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {
+  pattern.lastIndex = at;
+  return pattern.exec(text);
+}

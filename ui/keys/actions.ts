@@ -1,0 +1,72 @@
+/** What can be done with a key without an editor. Each deed happens only if the key is still as it is shown. */
+import { ask } from '../api/api';
+import { shownKey } from '../api/bytes';
+import { t } from '../app/texts';
+import { whole } from '../components/format';
+import { type Asked, textIn } from '../components/question';
+import { showNewest } from './open-key';
+import { keyArgument, quoted } from './quoted';
+import { attach, isDeletion, put, remove, type Version, type Written } from './store';
+
+export function deletion({ key, revision }: Version, onGone: () => void): Asked {
+  const name = shownKey(key);
+  return {
+    title: t('Delete {name}?', { name }),
+    cost: t('Programs that read it find nothing from then on. Its old values stay readable until the next compaction.'),
+    command: `quoratectl del ${keyArgument(name)}`,
+    label: t('Delete key'),
+    isDanger: true,
+    async run() {
+      const done = await remove(key, revision);
+      if (!done.ok) throw new Error(t('Somebody has changed it meanwhile. Nothing was deleted.'));
+      onGone();
+    },
+  };
+}
+
+export function restoring(old: Version, now: Version): Asked {
+  const name = keyArgument(shownKey(now.key));
+  const value = `quoratectl get --rev=${old.revision} -w json ${name} | jq -j '.kvs[0].value // ""' | base64 -d`;
+  return {
+    title: t('Put back the value of revision {n}?', { n: whole(old.revision) }),
+    cost: isDeletion(now)
+      ? t('The key is created again, without a lease.')
+      : t('It becomes a new version, to the byte. The present value stays in the history.'),
+    command: `${value} | quoratectl put${now.lease === '0' ? '' : ' --ignore-lease'} ${name}`,
+    label: t('Put it back'),
+    run: async () => show(await put(now.key, old.value, isDeletion(now) ? 0 : now.revision)),
+  };
+}
+
+export function expiry(now: Version): Asked {
+  const name = shownKey(now.key);
+  const secondsIn = (form: FormData) =>
+    textIn(form, 'seconds')
+      .trim()
+      .replace(/^0+(?=\d)/, '');
+  return {
+    title: t('When shall {name} be deleted?', { name }),
+    cost: t(
+      'It gets a lease of its own that nobody renews, and leaves the one that it has. Without a time, it stays for good.',
+    ),
+    command(form) {
+      const lease = ` --lease=$(quoratectl lease grant ${quoted(secondsIn(form))} | cut -d' ' -f2)`;
+      return `quoratectl put --ignore-value${secondsIn(form) === '' ? '' : lease} ${keyArgument(name)}`;
+    },
+    label: t('Set TTL'),
+    fields: [{ name: 'seconds', label: t('Seconds from now'), isOptional: true }],
+    async run(form) {
+      const TTL = secondsIn(form);
+      if (!/^([1-9]\d*)?$/.test(TTL)) throw new Error(t('{text} is not a number of seconds.', { text: TTL }));
+      const { ID } = TTL === '' ? { ID: '0' } : await ask<{ ID: string }>('v3/lease/grant', { TTL });
+      const done = await attach(now.key, ID, now.revision);
+      if (!done.ok && ID !== '0') await ask('v3/lease/revoke', { ID });
+      await show(done);
+    },
+  };
+}
+
+async function show({ ok }: Written): Promise<void> {
+  if (!ok) throw new Error(t('Somebody has changed it meanwhile. Nothing was saved.'));
+  await showNewest();
+}

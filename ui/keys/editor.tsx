@@ -1,0 +1,223 @@
+/**
+ * Changes a value, or creates a key. It is saved only over the revision that was read. If somebody was quicker, both
+ * changes are joined where that is possible, and otherwise the person decides. Typed text is never lost.
+ */
+import { useState } from 'preact/hooks';
+import { bytesOf, shownKey, textOf, typedKey } from '../api/bytes';
+import { cluster } from '../api/cluster';
+import { takeFocus } from '../app/focus';
+import { t } from '../app/texts';
+import { Command } from '../components/command';
+import { whole } from '../components/format';
+import { useSubmission } from '../components/submission';
+import { drafts, ofNewKey } from './drafts';
+import { Joining } from './joining';
+import { compact, faultOf, isJson, laidOut } from './json';
+import { isHidden } from './kubernetes';
+import { mergedLines } from './line-merge';
+import { type Merge, merged } from './merge';
+import { RevealButton } from './object';
+import { keyArgument } from './quoted';
+import { put, type Version } from './store';
+import { ValueText } from './value-text';
+
+export interface EditorProps {
+  /** Undefined for a new key. */
+  readonly version: Version | undefined;
+  /** The beginning of a new key. */
+  readonly folder?: string;
+  readonly onSaved: (key: Uint8Array) => void | Promise<void>;
+  readonly onClose: () => void;
+}
+
+/** The text to begin with: JSON is laid out, and lines end as in every text field. */
+const editable = (value: Uint8Array): string => {
+  const text = textOf(value) ?? '';
+  return isJson(text) ? laidOut(text) : text.replace(/\r\n?/g, '\n');
+};
+
+export function Editor({ version: newest, folder = '', onSaved, onClose }: EditorProps) {
+  const id = newest === undefined ? ofNewKey : shownKey(newest.key);
+  const [begun] = useState(drafts.get(id));
+  const [version, setVersion] = useState(begun?.version ?? newest);
+  const [name, setName] = useState(folder);
+  const [text, setText] = useState(begun?.text ?? (version === undefined ? '' : editable(version.value)));
+  const write = (typed: string, over = version) => {
+    setText(typed);
+    drafts.set(id, { text: typed, version: over });
+  };
+  const close = () => {
+    drafts.delete(id);
+    onClose();
+  };
+  /** What somebody else saved meanwhile. The next attempt goes over that. */
+  const [theirs, setTheirs] = useState<Version | undefined>(undefined);
+  const [isGone, setIsGone] = useState(false);
+  /** Both changes, until somebody types again. */
+  const [merge, setMerge] = useState<(Merge & { readonly typed: string }) | undefined>(undefined);
+  /** What was typed before somebody went on from the other value. */
+  const [earlier, setEarlier] = useState<string | undefined>(undefined);
+  const wasJson = version !== undefined && isJson(textOf(version.value) ?? '');
+  const fault = wasJson || /^\s*[{[]/.test(text) ? faultOf(text) : undefined;
+  const isFull = cluster.value?.alarms.some(({ alarm }) => alarm === 'NOSPACE') === true;
+  const isBlocked = isFull || (fault !== undefined && wasJson);
+  const over = isGone ? 0 : ((theirs ?? version)?.revision ?? 0);
+
+  const { refusal, isSending, submit } = useSubmission(async () => {
+    if (isBlocked) return;
+    const key = version?.key ?? typedKey(name);
+    const done = await put(key, bytesOf(asBefore(text, version)), over);
+    if (done.ok) {
+      drafts.delete(id);
+      return onSaved(key);
+    }
+    setTheirs(done.theirs);
+    setIsGone(done.theirs === undefined);
+    const found = version && done.theirs && mergeOf(version, text, done.theirs);
+    if (found === undefined) return setMerge(undefined);
+    // From now on, the text is made from their value.
+    setVersion(done.theirs);
+    setMerge({ ...found, typed: text });
+    write(found.text(new Set()), done.theirs);
+  });
+
+  return (
+    <form class="editor" onSubmit={submit}>
+      {version === undefined && (
+        <label class="name">
+          {t('New key')}
+          <input
+            type="text"
+            value={name}
+            required
+            ref={takeFocus}
+            spellcheck={false}
+            onInput={(event) => {
+              setName(event.currentTarget.value);
+              // What was found belongs to the key of the other name.
+              setTheirs(undefined);
+              setIsGone(false);
+            }}
+          />
+        </label>
+      )}
+      {merge !== undefined && (
+        <Joining
+          key={theirs?.revision}
+          merge={merge}
+          revision={theirs?.revision ?? 0}
+          onText={(joint) => write(joint)}
+          onUndo={() => {
+            write(merge.typed);
+            setMerge(undefined);
+          }}
+        />
+      )}
+      {theirs !== undefined && theirs !== version && (
+        <div class="theirs" role="alert">
+          <b>
+            {version === undefined
+              ? t('This key exists already. Nothing was saved.')
+              : t('Somebody was quicker. Nothing was saved. Their value, at revision {n}:', {
+                  n: whole(theirs.revision),
+                })}
+          </b>
+          {isHidden(shownKey(theirs.key), theirs.value) ? (
+            <RevealButton name={shownKey(theirs.key)} />
+          ) : (
+            <ValueText value={theirs.value} changes={new Map()} />
+          )}
+          <button
+            type="button"
+            hidden={isHidden(shownKey(theirs.key), theirs.value)}
+            onClick={() => {
+              setEarlier(text);
+              setVersion(theirs);
+              write(editable(theirs.value), theirs);
+            }}
+          >
+            {t('Go on from their value')}
+          </button>
+        </div>
+      )}
+      {earlier !== undefined && (
+        <div class="theirs">
+          <b>{t('What you had typed:')}</b>
+          <ValueText value={bytesOf(earlier)} changes={new Map()} />
+        </div>
+      )}
+      {hasMixedLineEnds(version) && (
+        <p class="theirs">{t('Its lines end in different ways. Saving makes all of them LF.')}</p>
+      )}
+      {isGone && (
+        <p class="theirs" role="alert">
+          {t('Somebody has deleted this key meanwhile. Saving creates it again.')}
+          {version?.lease !== '0' && ` ${t('It had a lease, and would then stay for good.')}`}
+        </p>
+      )}
+      <textarea
+        aria-label={t('Value')}
+        aria-invalid={fault !== undefined}
+        spellcheck={false}
+        ref={newest === undefined ? null : takeFocus}
+        value={text}
+        onInput={(event) => {
+          write(event.currentTarget.value);
+          setMerge(undefined);
+        }}
+        onKeyDown={(event) => {
+          if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.form?.requestSubmit();
+        }}
+      />
+      <div class="under">
+        <Command text={putCommand(version === undefined ? name : shownKey(version.key), over)} />
+      </div>
+      <div class="under">
+        <span class={fault === undefined ? 'quiet grow' : 'bad grow'} role="status">
+          {isFull
+            ? t('Out of space: nothing can be saved now.')
+            : refusal || (fault === undefined ? savedHow(over) : `${t('Not JSON:')} ${fault}`)}
+        </span>
+        <button type="button" onClick={close}>
+          {t('Cancel')}
+        </button>
+        <button type="submit" class="main" disabled={isBlocked} aria-disabled={isSending}>
+          {theirs === undefined
+            ? version === undefined
+              ? t('Create key')
+              : t('Save')
+            : t('Save over revision {n}', { n: whole(theirs.revision) })}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+/** Undefined if the two changes cannot be joined. */
+function mergeOf(base: Version, mine: string, theirs: Version): Merge | undefined {
+  if (textOf(theirs.value) === undefined) return undefined;
+  const before = editable(base.value);
+  return (isJson(before) ? merged : mergedLines)(before, mine, editable(theirs.value));
+}
+
+const storedText = (version: Version | undefined): string => (version && textOf(version.value)) ?? '';
+
+function hasMixedLineEnds(version: Version | undefined): boolean {
+  const text = storedText(version);
+  return text.includes('\r') && /[\r\n]/.test(text.replaceAll('\r\n', ''));
+}
+
+/** A value that was in one line goes back into one line, and lines end as they did. */
+function asBefore(text: string, version: Version | undefined): string {
+  const before = storedText(version);
+  if (isJson(before) && isJson(text) && compact(before) === before) return compact(text);
+  return before.includes('\r\n') && !hasMixedLineEnds(version) ? text.replaceAll('\n', '\r\n') : text;
+}
+
+const putCommand = (key: string, over: number): string =>
+  `quoratectl put${over === 0 ? '' : ' --ignore-lease'} ${keyArgument(key)} < value  # ${t('overwrites without a check')}`;
+
+const savedHow = (revision: number): string =>
+  revision === 0
+    ? t('It is created only if it does not exist.')
+    : t('Saved only over revision {n}.', { n: whole(revision) });

@@ -1,0 +1,99 @@
+/**
+ * The tree of keys as far as somebody has opened it, or the keys that a search found. A folder is read in pages, each when
+ * it scrolls into view, so the tree stands at once however many keys there are.
+ */
+import { computed, effect, signal } from '@preact/signals';
+import { ask } from '../api/api';
+import { fromBase64, percentEncoded, shownKey } from '../api/bytes';
+import { reasonOf } from '../api/refused';
+import { type Asked, asked, isSearch, queryFor } from './asked';
+import { type Entry, type Folder, foldersAbove, rowsOf, top } from './tree-rows';
+
+interface Answer {
+  readonly keys?: number;
+  readonly entries: readonly (Omit<Entry, 'bytes'> & { readonly key: string })[];
+  readonly next?: string;
+}
+
+const pageEntries = 200;
+const entriesMax = 1000;
+
+const folders = signal<ReadonlyMap<string, Folder>>(new Map());
+/** The open folders by their names. */
+const open = signal<ReadonlyMap<string, Uint8Array>>(new Map());
+export const refusal = signal('');
+let loading = new Set<string>();
+
+// What was read for another question does not answer this one.
+effect(() => {
+  asked.value;
+  folders.value = new Map();
+  refusal.value = '';
+  loading = new Set();
+});
+
+async function read(about: Asked, name: string, from: Uint8Array | undefined, limit: number): Promise<Folder> {
+  const start = from === undefined ? '' : `&from=${percentEncoded(from)}`;
+  const query = queryFor(about, name === top ? undefined : open.value.get(name));
+  const answer = await ask<Answer>(`quorate/keys?${query}&limit=${limit}${start}`);
+  const entries = answer.entries.map(({ key, ...facts }) => {
+    const own = fromBase64(key);
+    return { bytes: own, key: shownKey(own), ...facts };
+  });
+  return { entries, keys: answer.keys, next: answer.next === undefined ? undefined : fromBase64(answer.next) };
+}
+
+/** Reads the next page of a folder, or the first. */
+export async function loadMore(name = top): Promise<void> {
+  const [about, under] = [asked.value, loading];
+  const known = folders.value.get(name);
+  if (under.has(name) || (known !== undefined && known.next === undefined)) return;
+  under.add(name);
+  try {
+    const page = await read(about, name, known?.next, known === undefined ? pageEntries : entriesMax);
+    if (asked.value !== about) return;
+    folders.value = new Map(folders.value).set(name, {
+      ...page,
+      entries: [...(known?.entries ?? []), ...page.entries],
+    });
+    refusal.value = '';
+  } catch (cause) {
+    if (asked.value === about) refusal.value = reasonOf(cause);
+  } finally {
+    under.delete(name);
+  }
+}
+
+export function toggle({ key, bytes }: Pick<Entry, 'key' | 'bytes'>, isOpen = !open.value.has(key)): void {
+  const changed = new Map(open.value);
+  if (isOpen) changed.set(key, bytes);
+  else changed.delete(key);
+  open.value = changed;
+}
+
+/** Opens the folders above a key. */
+export function reveal(bytes: Uint8Array): void {
+  for (const folder of foldersAbove(bytes)) toggle({ key: shownKey(folder), bytes: folder }, true);
+}
+
+/** Reads again what is shown. Long folders, searches and what was long ago stay as they are. */
+export async function refresh(): Promise<void> {
+  const about = asked.value;
+  if (isSearch(about) || about.revision !== 0) return;
+  for (const [name, { entries }] of folders.value) {
+    if (entries.length > entriesMax || loading.has(name) || (name !== top && !open.value.has(name))) continue;
+    try {
+      const fresh = await read(about, name, undefined, Math.max(pageEntries, entries.length));
+      // A further page may have come meanwhile, or another question.
+      if (folders.value.get(name)?.entries === entries) folders.value = new Map(folders.value).set(name, fresh);
+    } catch {
+      return;
+    }
+  }
+}
+
+/** Scrolling draws the tree for each frame, so this must not be worked out each time. */
+export const rows = computed(() => rowsOf(folders.value, open.value));
+
+/** What is shown, with how many keys there are. */
+export const shown = (): Folder | undefined => folders.value.get(top);

@@ -1,0 +1,46 @@
+/** All versions of the open key that no compaction has removed, newest first. */
+
+import { t } from '../app/texts';
+import { whole } from '../components/format';
+import { summary } from './changes';
+import { type OpenKey, readOlder, shownRevision } from './open-key';
+import { timeAgoOf } from './value-text';
+
+export function History({ opened: { versions, end, refusal } }: { opened: OpenKey }) {
+  const [now] = versions;
+  const chosen = shownRevision.value ?? now?.revision;
+  const oldest = versions.at(-1);
+  // The oldest version read is only described once it is known that none is older.
+  const described = end === 'more' || end === 'reading' ? versions.slice(0, -1) : versions;
+  return (
+    <section class="history" aria-label={t('History')}>
+      <h2>{t('History')}</h2>
+      <ol>
+        {described.map((version, at) => (
+          <li key={version.revision}>
+            <button
+              type="button"
+              aria-pressed={version.revision === chosen}
+              onClick={() => {
+                shownRevision.value = at === 0 ? undefined : version.revision;
+              }}
+            >
+              <code>{summary(version, versions[at + 1])}</code>
+              <span>{timeAgoOf(version.revision)}</span>
+              <small>{t('revision {n}', { n: whole(version.revision) })}</small>
+            </button>
+          </li>
+        ))}
+      </ol>
+      {refusal !== '' && <p class="bad">{refusal}</p>}
+      {end === 'more' && (
+        <button type="button" class="plain" onClick={() => void readOlder()}>
+          {t('Older versions')}
+        </button>
+      )}
+      {end === 'all' && oldest !== undefined && oldest.version > 1 && (
+        <p class="quiet">{t('{n} older versions were forgotten by compaction.', { n: whole(oldest.version - 1) })}</p>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,94 @@
+// Proves: an import puts keys in their order, retries what may pass, and says how far it came however it ends.
+import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { bytesOf, shownKey } from '../api/bytes';
+import { Refused } from '../api/refused';
+import { Import } from './import';
+
+const numbered = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
+
+/** A store that keeps existing keys. `before` sees each transaction first, and may throw. */
+function importOf(keys: readonly string[], before: (batch: readonly string[]) => void = () => {}) {
+  const [stored, stop] = [new Set(['exists']), new AbortController()];
+  const batches: number[] = [];
+  const progress: string[] = [];
+  const job = new Import(
+    keys.map((key) => ({ key: bytesOf(key), value: bytesOf(''), hasLease: key === 'leased' })),
+    async (pairs) => {
+      const [batch, size] = [pairs.map(({ key }) => shownKey(key)), stored.size];
+      batches.push(batch.length);
+      before(batch);
+      for (const key of batch) stored.add(key);
+      return stored.size - size;
+    },
+    { stopped: stop.signal, tell: (text) => progress.push(text) },
+  );
+  return { run: () => job.run(), stop: () => stop.abort(), stored: () => [...stored].slice(1), batches, progress };
+}
+
+/** Runs `work` without waiting out the pauses between attempts. */
+async function withoutPauses<T>({ mock }: TestContext, work: () => Promise<T>): Promise<T> {
+  mock.timers.enable({ apis: ['setTimeout'] });
+  const result = work();
+  const settled = Promise.allSettled([result]);
+  while ((await Promise.race([settled, nextTurn()])) === undefined) mock.timers.runAll();
+  return result;
+}
+
+test('all keys are put, in transactions that a member accepts', async () => {
+  const job = importOf(numbered(300));
+  equal(await job.run(), '300 of 300 keys were put.');
+  deepEqual(job.stored(), numbered(300));
+  deepEqual(job.batches, [127, 127, 46]);
+  deepEqual(job.progress, ['0 / 300', '127 / 300', '254 / 300']);
+});
+
+test('an empty file sends nothing', async () => {
+  const job = importOf([]);
+  equal(await job.run(), '0 of 0 keys were put.');
+  deepEqual(job.batches, []);
+});
+
+test('keys that exist and keys that had a lease are counted apart', async () => {
+  const job = importOf(['a', 'leased', 'exists']);
+  equal(await job.run(), '1 of 3 keys were put. 1 existed already. 1 had a lease.');
+  deepEqual(job.stored(), ['a']);
+});
+
+test('a stopped import sends no further transaction', async () => {
+  const job = importOf(numbered(1000), () => job.stop());
+  equal(await job.run(), 'Stopped. 127 of 1,000 keys were put.');
+  deepEqual(job.batches, [127]);
+});
+
+test('the key that is refused is named, and all before it are put', async () => {
+  for (const at of [0, 1, 126, 127, 199]) {
+    const job = importOf(numbered(200), (batch) => {
+      if (batch.includes(`k${at}`)) throw new Refused('etcdserver: permission denied');
+    });
+    await rejects(job.run(), new RegExp(`^Error: k${at}: etcdserver: permission denied. ${at} of 200 keys were put.`));
+    deepEqual(job.stored(), numbered(at));
+  }
+});
+
+test('an election and a lost connection are outlasted', async (t) => {
+  const failures = [new Refused('etcdserver: request timed out'), new TypeError('Failed to fetch')];
+  const job = importOf(['a', 'b'], () => {
+    if (failures.length > 0) throw failures.shift();
+  });
+  equal(await withoutPauses(t, job.run), '2 of 2 keys were put.');
+  deepEqual(job.batches, [2, 2, 2]);
+});
+
+for (const [reason, attempts] of [
+  ['no leader', 10],
+  ['mvcc: database space exceeded', 1],
+] as const)
+  test(`"${reason}" ends the import at attempt ${attempts}`, async (t) => {
+    const job = importOf(['a', 'b'], () => {
+      throw new Refused(`etcdserver: ${reason}`);
+    });
+    await rejects(withoutPauses(t, job.run), new RegExp(`a: etcdserver: ${reason}. 0 of 2 keys were put.`));
+    equal(job.batches.length, attempts);
+  });

@@ -1,0 +1,75 @@
+/** Puts the keys of a file into the cluster, in their order. However that ends, it says how far it has come. */
+import { batchesOf, type ReadPair } from '../../src/cli/ctl/data/pair-file';
+import { shownKey } from '../api/bytes';
+import { Refused, reasonOf } from '../api/refused';
+import { t } from '../app/texts';
+import { whole } from '../components/format';
+import type { Running } from '../components/question';
+
+/** Enough to outlast an election. */
+const attemptsMax = 10;
+const retryMs = 1000;
+const passing = /timed out|no leader|leader changed|too many requests|proposal dropped/;
+/** Refusals that concern one pair, and not the cluster. */
+const particular = /permission denied|too large|larger than max|too many operations/;
+
+/** Sends one transaction. Returns how many pairs were put; the others existed already. */
+export type PutBatch = (batch: readonly ReadPair[]) => Promise<number>;
+
+export class Import {
+  readonly #pairs: readonly ReadPair[];
+  readonly #leased: number;
+  readonly #putBatch: PutBatch;
+  readonly #running: Running;
+  #put = 0;
+  #kept = 0;
+
+  constructor(pairs: readonly ReadPair[], putBatch: PutBatch, running: Running) {
+    this.#pairs = pairs.filter(({ hasLease }) => !hasLease);
+    this.#leased = pairs.length - this.#pairs.length;
+    this.#putBatch = putBatch;
+    this.#running = running;
+  }
+
+  async run(): Promise<string> {
+    try {
+      for await (const batch of batchesOf(this.#pairs)) {
+        if (this.#running.stopped.aborted) return `${t('Stopped.')} ${this.#account()}`;
+        this.#running.tell(`${whole(this.#put + this.#kept)} / ${whole(this.#pairs.length)}`);
+        await this.#send(batch);
+      }
+      return this.#account();
+    } catch (cause) {
+      const key = shownKey(this.#pairs[this.#put + this.#kept]?.key ?? new Uint8Array());
+      throw new Error(`${key}: ${reasonOf(cause)}. ${this.#account()} ${t('The same file can be imported again.')}`);
+    }
+  }
+
+  async #send(batch: readonly ReadPair[], attempt = 1): Promise<void> {
+    try {
+      const put = await this.#putBatch(batch);
+      this.#put += put;
+      this.#kept += batch.length - put;
+    } catch (cause) {
+      if (batch.length > 1 && particular.test(reasonOf(cause))) {
+        // Halving finds the pair that is refused.
+        await this.#send(batch.slice(0, batch.length >> 1));
+        return this.#send(batch.slice(batch.length >> 1));
+      }
+      const mayPass = !(cause instanceof Refused) || passing.test(cause.message);
+      if (!mayPass || attempt === attemptsMax) throw cause;
+      await new Promise((resolve) => setTimeout(resolve, retryMs));
+      if (this.#running.stopped.aborted) throw cause;
+      await this.#send(batch, attempt + 1);
+    }
+  }
+
+  #account(): string {
+    const sentences = [
+      t('{n} of {all} keys were put.', { n: whole(this.#put), all: whole(this.#pairs.length + this.#leased) }),
+    ];
+    if (this.#kept > 0) sentences.push(t('{n} existed already.', { n: whole(this.#kept) }));
+    if (this.#leased > 0) sentences.push(t('{n} had a lease.', { n: whole(this.#leased) }));
+    return sentences.join(' ');
+  }
+}

@@ -1,0 +1,73 @@
+/** The objects of Kubernetes among the values. Their decoder is loaded when the first one is seen. */
+import { signal } from '@preact/signals';
+import { encodingOf, isSecretKey } from '../../src/kubernetes/encoding';
+import type { FieldChange, Stored, StoredObject } from '../../src/kubernetes/stored';
+import { t } from '../app/texts';
+
+type Decoder = typeof import('./kubernetes-decoder');
+const decoder = signal<Decoder | undefined>(undefined);
+let isLoading = false;
+const retryMs = 3000;
+
+function load(): void {
+  if (isLoading) return;
+  isLoading = true;
+  import('./kubernetes-decoder').then(
+    (loaded) => {
+      decoder.value = loaded;
+    },
+    () => setTimeout(() => (isLoading = false), retryMs),
+  );
+}
+
+/** Until it is known what a value is, it may be a Secret. */
+export type Recognized = Stored | { readonly state: 'loading'; readonly isSecret: true };
+const loading: Recognized = { state: 'loading', isSecret: true };
+const known = new WeakMap<Uint8Array, Stored | undefined>();
+
+/** Undefined if the value is not one of Kubernetes. A component that calls this is drawn again when the decoder is there. */
+export function recognized(key: string, value: Uint8Array): Recognized | undefined {
+  if (known.has(value)) return known.get(value);
+  const isCandidate = value.length > 0 && (isSecretKey(key) || encodingOf(value) !== undefined);
+  if (isCandidate && decoder.value === undefined) {
+    load();
+    return loading;
+  }
+  known.set(value, isCandidate ? decoder.value?.readStored(key, value) : undefined);
+  return known.get(value);
+}
+
+/** The key whose Secret somebody has asked to see. It is hidden again when they move on. */
+export const revealedKey = signal<string | undefined>(undefined);
+addEventListener('hashchange', () => {
+  revealedKey.value = undefined;
+});
+export const showsManagedFields = signal(false);
+
+export const isHidden = (key: string, value: Uint8Array): boolean =>
+  recognized(key, value)?.isSecret === true && revealedKey.value !== key;
+
+const showing = (key: string) => ({ secrets: revealedKey.value === key, managedFields: showsManagedFields.value });
+
+export const objectText = (key: string, object: StoredObject): string =>
+  decoder.value?.jsonOf(decoder.value.shownFields(object, showing(key))) ?? '';
+
+export const objectChanges = (key: string, old: StoredObject, fresh: StoredObject): readonly FieldChange[] =>
+  decoder.value?.changedFields(old, fresh, showing(key)) ?? [];
+
+export const objectFields = (key: string, object: StoredObject): ReadonlyMap<string, string> =>
+  decoder.value?.leavesOf(decoder.value.shownFields(object, showing(key))) ?? new Map();
+
+/** `Pod default/web`. It tells nothing that is secret. */
+export function labelOf(found: Recognized): string {
+  switch (found.state) {
+    case 'object':
+      return `${found.kind} ${found.name}`.trim();
+    case 'encrypted':
+      return t('Encrypted by Kubernetes');
+    case 'malformed':
+      return t('Not readable as a Kubernetes object');
+    case 'loading':
+      return '…';
+  }
+}

@@ -1,0 +1,70 @@
+/** The key that is open: its versions as far as they were read, and which of them is shown. */
+import { signal } from '@preact/signals';
+import { reasonOf } from '../api/refused';
+import { get, type Past, pastOf, type Version } from './store';
+
+const readAtOnce = 8;
+
+export interface OpenKey {
+  readonly key: Uint8Array;
+  /** 0 for the key as it is, otherwise as it was. */
+  readonly revision: number;
+  /** Newest first. Empty if nothing is known of the key. */
+  readonly versions: readonly Version[];
+  readonly end: Past['end'] | 'reading';
+  readonly refusal: string;
+}
+
+export const openKey = signal<OpenKey | undefined>(undefined);
+/** The revision of an older version that somebody looks at. */
+export const shownRevision = signal<number | undefined>(undefined);
+
+export async function openAt(key: Uint8Array, revision = 0): Promise<void> {
+  openKey.value = { key, revision, versions: [], end: 'reading', refusal: '' };
+  shownRevision.value = undefined;
+  await reread(key);
+}
+
+/** Shows what was just done to the open key. */
+export async function showNewest(): Promise<void> {
+  shownRevision.value = undefined;
+  if (openKey.value !== undefined) await reread(openKey.value.key);
+}
+
+/** Reads the key again, and its history if it has changed. */
+export async function reread(key: Uint8Array): Promise<void> {
+  try {
+    const revision = openKey.value?.revision ?? 0;
+    const now = (await get(key, revision)) ?? (await pastOf(key, revision, 1)).versions[0];
+    const opened = openKey.value;
+    if (opened?.key !== key) return;
+    if (now === undefined) openKey.value = { ...opened, versions: [], end: 'all', refusal: '' };
+    else if (now.revision !== opened.versions[0]?.revision) {
+      openKey.value = { ...opened, versions: [now], end: 'reading', refusal: '' };
+      await readOlder();
+    } else if (opened.refusal !== '') openKey.value = { ...opened, refusal: '' };
+  } catch (cause) {
+    refused(key, cause);
+  }
+}
+
+export async function readOlder(): Promise<void> {
+  const opened = openKey.value;
+  const oldest = opened?.versions.at(-1);
+  if (opened === undefined || oldest === undefined) return;
+  try {
+    const past = await pastOf(oldest.key, oldest.revision - 1, readAtOnce);
+    if (openKey.value?.key === opened.key && openKey.value.versions.at(-1) === oldest)
+      openKey.value = { ...opened, versions: [...opened.versions, ...past.versions], end: past.end, refusal: '' };
+  } catch (cause) {
+    refused(opened.key, cause);
+  }
+}
+
+/** What was read before stays, and the rest can be asked for again. */
+function refused(key: Uint8Array, cause: unknown): void {
+  const opened = openKey.value;
+  // An answer for a key that is no longer open is ignored.
+  if (opened?.key !== key) return;
+  openKey.value = { ...opened, end: opened.end === 'reading' ? 'more' : opened.end, refusal: reasonOf(cause) };
+}

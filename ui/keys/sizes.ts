@@ -1,0 +1,45 @@
+/** The sizes of large folders. The member visits all their keys for that, so each is asked for rarely, and one at a time. */
+import { signal } from '@preact/signals';
+import { ask } from '../api/api';
+import { percentEncoded } from '../api/bytes';
+import type { Entry } from './tree-rows';
+
+const freshMs = 300_000;
+/** A folder is measured again sooner if the number of its keys has changed by this share. */
+const changeMax = 0.1;
+
+interface Measured {
+  readonly keys: number;
+  /** Missing if the member did not tell. */
+  readonly storedBytes?: number;
+  readonly atMs: number;
+}
+
+const measured = signal<ReadonlyMap<string, Measured>>(new Map());
+let isAsking = false;
+
+/** Large folders of the past are not counted, and have no size either. */
+export const sizeOf = ({ key, keys, storedBytes }: Entry): number | undefined =>
+  storedBytes ?? (keys == null ? undefined : measured.value.get(key)?.storedBytes);
+
+/** Measures the first of these that needs it. */
+export async function measure(entries: readonly Entry[]): Promise<void> {
+  const folder = entries.find(isDue);
+  if (folder === undefined || isAsking) return;
+  isAsking = true;
+  const found = await ask<object>(`quorate/size?under=${percentEncoded(folder.bytes)}`).catch(() => ({}));
+  isAsking = false;
+  measured.value = new Map(measured.value).set(folder.key, {
+    ...found,
+    keys: folder.keys ?? 0,
+    atMs: performance.now(),
+  });
+}
+
+function isDue({ key, keys, storedBytes }: Entry): boolean {
+  if (storedBytes !== undefined || keys == null) return false;
+  const known = measured.value.get(key);
+  return (
+    known === undefined || performance.now() - known.atMs > freshMs || Math.abs(keys - known.keys) > changeMax * keys
+  );
+}

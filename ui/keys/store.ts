@@ -1,0 +1,148 @@
+/** Reads and writes keys through `/v3/`, with the permissions of the user. */
+import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import type { KeyHistory } from '../../src/http/ui-api/views';
+import { ask } from '../api/api';
+import { fromBase64, percentEncoded, toBase64 } from '../api/bytes';
+import { reasonOf } from '../api/refused';
+import { hasQuorum } from '../live/facts';
+
+export interface Version {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+  readonly revision: number;
+  /** How often the key was put since it was created; 0 stands for its deletion. */
+  readonly version: number;
+  readonly lease: string;
+}
+
+export const isDeletion = ({ version }: Version): boolean => version === 0;
+
+/** 64-bit numbers are text in the gateway's JSON, and fields that are 0 or empty are missing. */
+interface KeyValue {
+  readonly key: string;
+  readonly value?: string;
+  readonly mod_revision: string;
+  readonly version: string;
+  readonly lease?: string;
+}
+
+interface RangeAnswer {
+  readonly header?: { readonly revision?: string };
+  readonly kvs?: readonly KeyValue[];
+  readonly more?: boolean;
+}
+
+const versionOf = (kv: KeyValue): Version => ({
+  key: fromBase64(kv.key),
+  value: fromBase64(kv.value ?? ''),
+  revision: Number(kv.mod_revision),
+  version: Number(kv.version),
+  lease: kv.lease ?? '0',
+});
+
+/** Without a quorum, this member tells what it has, and the page says that it may be old. */
+const range = (request: object) => ask<RangeAnswer>('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
+
+/** The key as it was at a revision, or as it is. Undefined if there was none. */
+export async function get(key: Uint8Array, revision = 0): Promise<Version | undefined> {
+  const { kvs } = await range({ key: toBase64(key), revision: String(revision) });
+  return kvs?.[0] && versionOf(kvs[0]);
+}
+
+/** Pages grow while their values are small, because a thousand large ones would be more than a browser can parse. */
+const pageKeysMin = 16;
+const pageKeysMax = 1024;
+const pageBytes = 4 << 20;
+
+/** All keys that begin with the prefix, in pages, as they were at one revision. 0 is that of the first page. */
+export async function* rangeOf(prefix: Uint8Array, revision: number): AsyncIterable<readonly Version[]> {
+  let [key, at]: [Uint8Array, string] = [prefix.length === 0 ? Uint8Array.of(0) : prefix, String(revision)];
+  const end = toBase64(rangeEndOfPrefix(prefix));
+  let pageKeys = pageKeysMin;
+  for (let isMore = true; isMore; ) {
+    const request = { key: toBase64(key), range_end: end, limit: String(pageKeys), revision: at };
+    const { header, kvs = [], more = false } = await range(request);
+    const page = kvs.map(versionOf);
+    yield page;
+    const bytes = page.reduce((sum, { value }) => sum + value.length, 0);
+    pageKeys = bytes > pageBytes ? pageKeysMin : Math.min(2 * pageKeys, pageKeysMax);
+    const last = page.at(-1);
+    if (at === '0') at = header?.revision ?? '0';
+    isMore = more && last !== undefined;
+    if (last !== undefined) key = Uint8Array.of(...last.key, 0);
+  }
+}
+
+interface TxnAnswer {
+  readonly succeeded?: boolean;
+  readonly responses?: readonly {
+    readonly response_range?: RangeAnswer;
+    readonly response_txn?: { readonly succeeded?: boolean };
+  }[];
+}
+
+/** Puts all pairs in one transaction, or those whose keys do not exist. Returns how many. */
+export async function putAll(
+  pairs: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[],
+  isCareful: boolean,
+): Promise<number> {
+  const success = pairs.map(({ key, value }) => {
+    const put = { request_put: { key: toBase64(key), value: toBase64(value) } };
+    const isNew = { key: toBase64(key), target: 'VERSION', result: 'EQUAL', version: '0' };
+    return isCareful ? { request_txn: { compare: [isNew], success: [put] } } : put;
+  });
+  const { responses = [] } = await ask<TxnAnswer>('v3/kv/txn', { success });
+  return responses.filter(({ response_txn: inner }) => inner === undefined || inner.succeeded === true).length;
+}
+
+export type Written = { readonly ok: true } | { readonly ok: false; readonly theirs: Version | undefined };
+
+/**
+ * Changes the key only if it still has the revision that was read: 0 if it did not exist. Otherwise returns what
+ * somebody else made of it.
+ */
+async function change(key: Uint8Array, revision: number, request: object): Promise<Written> {
+  const name = toBase64(key);
+  const answer = await ask<TxnAnswer>('v3/kv/txn', {
+    compare: [{ key: name, target: 'MOD', result: 'EQUAL', mod_revision: String(revision) }],
+    success: [request],
+    failure: [{ request_range: { key: name } }],
+  });
+  if (answer.succeeded === true) return { ok: true };
+  const theirs = answer.responses?.[0]?.response_range?.kvs?.[0];
+  return { ok: false, theirs: theirs && versionOf(theirs) };
+}
+
+export const put = (key: Uint8Array, value: Uint8Array, revision: number): Promise<Written> =>
+  // A key keeps the lease that it is attached to.
+  change(key, revision, { request_put: { key: toBase64(key), value: toBase64(value), ignore_lease: revision !== 0 } });
+
+/** The lease `0` is none. */
+export const attach = (key: Uint8Array, lease: string, revision: number): Promise<Written> =>
+  change(key, revision, { request_put: { key: toBase64(key), lease, ignore_value: true } });
+
+export const remove = (key: Uint8Array, revision: number): Promise<Written> =>
+  change(key, revision, { request_delete_range: { key: toBase64(key) } });
+
+export interface Past {
+  readonly versions: readonly Version[];
+  /** `all`: nothing older is kept. `more`: there is more to read. */
+  readonly end: 'all' | 'more';
+}
+
+/** The versions and deletions of a key up to a revision, newest first. */
+export async function pastOf(key: Uint8Array, until: number, count: number): Promise<Past> {
+  const versions: Version[] = [];
+  try {
+    const query = `key=${percentEncoded(key)}&revision=${until}&limit=${count}`;
+    const { changes, compacted, next } = await ask<KeyHistory>(`quorate/history?${query}`);
+    for (const { revision, version } of changes) {
+      const found = version === 0 ? undefined : await get(key, Math.max(revision, compacted));
+      versions.push(found ?? { key, value: new Uint8Array(), revision, version: 0, lease: '0' });
+    }
+    return { versions, end: next === undefined ? 'all' : 'more' };
+  } catch (cause) {
+    if (reasonOf(cause).includes('compacted')) return { versions, end: 'all' };
+    throw cause;
+  }
+}

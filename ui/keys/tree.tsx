@@ -1,0 +1,164 @@
+/** Draws the rows of the tree that are in view. Arrows walk it, as in every tree. */
+import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { t } from '../app/texts';
+import { short, size } from '../components/format';
+import { loadMore, refusal, rows, toggle } from './entries';
+import { measure, sizeOf } from './sizes';
+import type { Entry, TreeRow } from './tree-rows';
+
+/** As in `keys.css`. */
+const rowHigh = 24;
+/** Rows above and below the visible ones, so that fast scrolling shows no gaps. */
+const spare = 12;
+/** The next page of a folder is read this many rows before it comes into view. */
+const ahead = 100;
+
+export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: Entry) => void }) {
+  const box = useRef<HTMLDivElement>(null);
+  const [view, setView] = useState({ top: 0, high: 800 });
+  const [active, setActive] = useState('');
+  const all = rows.value;
+  const at = useMemo(
+    () =>
+      Math.max(
+        0,
+        all.findIndex((row) => row.kind === 'entry' && row.entry.key === (active || chosen)),
+      ),
+    [all, active, chosen],
+  );
+  const first = Math.max(0, Math.floor(view.top / rowHigh) - spare);
+  const shown = all.slice(first, first + Math.ceil(view.high / rowHigh) + 2 * spare);
+  const missing = all.slice(first, first + shown.length + ahead).find((row) => row.kind === 'more');
+
+  useEffect(() => {
+    const element = box.current;
+    if (element === null) return;
+    const look = () => setView({ top: element.scrollTop, high: element.clientHeight });
+    const watcher = new ResizeObserver(look);
+    watcher.observe(element);
+    element.addEventListener('scroll', look, { passive: true });
+    return () => watcher.disconnect();
+  }, []);
+  useEffect(() => {
+    if (missing?.kind === 'more') void loadMore(missing.folder);
+    void measure(shown.flatMap((row) => (row.kind === 'entry' ? [row.entry] : [])));
+  });
+
+  const goTo = (place: number) => {
+    const wanted = Math.min(Math.max(0, place), all.length - 1);
+    const row = all[all[wanted]?.kind === 'more' ? wanted - 1 : wanted];
+    if (row?.kind !== 'entry') return;
+    setActive(row.entry.key);
+    const [element, top] = [box.current, all.indexOf(row) * rowHigh];
+    if (element === null) return;
+    if (top < element.scrollTop) element.scrollTop = top;
+    else if (top + rowHigh > element.scrollTop + element.clientHeight)
+      element.scrollTop = top + rowHigh - element.clientHeight;
+  };
+  const press = (row: TreeRow | undefined) => {
+    if (row?.kind !== 'entry') return;
+    setActive(row.entry.key);
+    if (row.entry.keys === undefined) onChoose(row.entry);
+    else toggle(row.entry);
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    const row = all[at];
+    const isFolder = row?.kind === 'entry' && row.entry.keys !== undefined;
+    if (event.key === 'ArrowDown') goTo(at + 1);
+    else if (event.key === 'ArrowUp') goTo(at - 1);
+    else if (event.key === 'PageDown') goTo(at + Math.floor(view.high / rowHigh));
+    else if (event.key === 'PageUp') goTo(at - Math.floor(view.high / rowHigh));
+    else if (event.key === 'Home') goTo(0);
+    else if (event.key === 'End') goTo(all.length - 1);
+    else if (event.key === 'ArrowRight' && isFolder) row.isOpen ? goTo(at + 1) : toggle(row.entry, true);
+    else if (event.key === 'ArrowLeft' && isFolder && row.isOpen) toggle(row.entry, false);
+    else if (event.key === 'ArrowLeft')
+      goTo(all.findLastIndex((each, place) => place < at && each.depth < (row?.depth ?? 0)));
+    else if (event.key === 'Enter' || event.key === ' ') press(row);
+    else return;
+    event.preventDefault();
+  };
+
+  return (
+    <div class="left">
+      <div class="tops">
+        <span>{t('Folder or key')}</span>
+        <span>{t('keys and size')}</span>
+      </div>
+      <div
+        class="tree"
+        role="tree"
+        aria-label={t('Keys')}
+        tabIndex={0}
+        ref={box}
+        aria-activedescendant={`row-${at}`}
+        onKeyDown={onKeyDown}
+      >
+        <div style={{ height: `${all.length * rowHigh}px` }}>
+          {shown.map((row, i) => (
+            <Row
+              key={row.kind === 'entry' ? row.entry.key : `${row.folder} more`}
+              row={row}
+              place={first + i}
+              sizeBytes={row.kind === 'entry' ? sizeOf(row.entry) : undefined}
+              isChosen={row.kind === 'entry' && row.entry.key === chosen}
+              isActive={first + i === at}
+              onPress={() => press(row)}
+            />
+          ))}
+        </div>
+        {all.length === 0 && (
+          <div class="empty" role="treeitem" id="row-0" tabIndex={-1}>
+            {t('There are no keys here that you may read.')}
+          </div>
+        )}
+        {refusal.value !== '' && <p class="empty bad">{refusal.value}</p>}
+      </div>
+    </div>
+  );
+}
+
+interface RowProps {
+  readonly row: TreeRow;
+  readonly place: number;
+  readonly sizeBytes: number | undefined;
+  readonly isChosen: boolean;
+  readonly isActive: boolean;
+  readonly onPress: () => void;
+}
+
+function Row({ row, place, sizeBytes, isChosen, isActive, onPress }: RowProps) {
+  const style = { top: `${place * rowHigh}px`, paddingLeft: `${10 + row.depth * 14}px` };
+  if (row.kind === 'more')
+    return (
+      <div class="row quiet" role="treeitem" id={`row-${place}`} tabIndex={-1} style={style}>
+        …
+      </div>
+    );
+  const { entry, name, isOpen, depth } = row;
+  const isFolder = entry.keys !== undefined;
+  return (
+    // The tree has the focus and handles the keys of all rows.
+    // biome-ignore lint/a11y/useFocusableInteractive: see above.
+    // biome-ignore lint/a11y/useKeyWithClickEvents: see above.
+    <div
+      class="row"
+      role="treeitem"
+      id={`row-${place}`}
+      aria-level={depth + 1}
+      aria-selected={isChosen}
+      aria-expanded={isFolder ? isOpen : undefined}
+      data-active={isActive}
+      style={style}
+      title={entry.key}
+      onClick={onPress}
+    >
+      <i>{isFolder ? (isOpen ? '▾' : '▸') : ''}</i>
+      <span class={depth === 0 ? 'cut grow late' : 'cut grow'}>
+        <bdi>{name}</bdi>
+      </span>
+      {isFolder && <small>{entry.keys == null ? '…' : short(entry.keys)}</small>}
+      <small class="size">{sizeBytes === undefined ? '' : size(sizeBytes)}</small>
+    </div>
+  );
+}

@@ -1,0 +1,159 @@
+/** The key that is open, and what can be done with it. */
+import { useEffect, useState } from 'preact/hooks';
+import { shownKey, textOf } from '../api/bytes';
+import { canChange } from '../api/can-change';
+import { hexOf } from '../api/ids';
+import { usePolled } from '../api/polled';
+import { t } from '../app/texts';
+import { Command, CopyButton } from '../components/command';
+import { duration, size, whole } from '../components/format';
+import { askFirst } from '../components/question';
+import { leaseOf, secondsLeft } from '../leases/store';
+import { hasQuorum } from '../live/facts';
+import { deletion, expiry, restoring } from './actions';
+import { lastChanges } from './changes';
+import { drafts } from './drafts';
+import { Editor } from './editor';
+import { isHidden, recognized } from './kubernetes';
+import { ObjectValue } from './object';
+import { type OpenKey, reread, showNewest, shownRevision } from './open-key';
+import { keyArgument } from './quoted';
+import { isDeletion, type Version } from './store';
+import { timeAgoOf, ValueText } from './value-text';
+
+/** A key that others change is read again as often as this. */
+const rereadMs = 2000;
+
+export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void }) {
+  const { key, revision, versions, end, refusal } = opened;
+  const name = shownKey(key);
+  const [isEditing, setIsEditing] = useState(drafts.has(name));
+  useEffect(() => {
+    if (isEditing) return;
+    const timer = setInterval(() => !document.hidden && void reread(key), rereadMs);
+    return () => clearInterval(timer);
+  }, [key, isEditing]);
+
+  const now = versions[0];
+  const at = versions.findIndex(({ revision }) => revision === shownRevision.value);
+  const shown = versions[Math.max(0, at)];
+  if (now === undefined || shown === undefined)
+    return <Missing name={name} isReading={end === 'reading'} refusal={refusal} isPast={revision !== 0} />;
+  const isPast = shown !== now || revision !== 0;
+  const found = recognized(name, shown.value);
+  const text = isDeletion(shown) || isHidden(name, shown.value) ? undefined : textOf(shown.value);
+  const older = versions.slice(Math.max(0, at) + 1);
+  const restorable = isDeletion(shown) ? versions[versions.indexOf(shown) + 1] : isPast ? shown : undefined;
+  const mayChange = canChange.value && hasQuorum.value && revision === 0;
+  return (
+    <section class="value" data-past={isPast}>
+      <header>
+        <h2>{name}</h2>
+        {/* They stay while the editor is open, so that the focus can return to them. */}
+        <div class="acts" hidden={isEditing}>
+          {text !== undefined && found === undefined && <CopyButton kind="plain" text={text} />}
+          {mayChange && restorable !== undefined && (
+            <button type="button" onClick={() => askFirst(restoring(restorable, now))}>
+              {isDeletion(shown) ? t('Put its last value back…') : t('Put this value back…')}
+            </button>
+          )}
+          {mayChange && !isPast && !isDeletion(now) && (
+            <>
+              <button type="button" class="plain" onClick={() => askFirst(expiry(now))}>
+                TTL…
+              </button>
+              <button type="button" class="plain" onClick={() => askFirst(deletion(now, onGone))}>
+                {t('Delete…')}
+              </button>
+              {text !== undefined && (
+                <button type="button" onClick={() => setIsEditing(true)}>
+                  {t('Edit')}
+                </button>
+              )}
+            </>
+          )}
+        </div>
+      </header>
+      <Facts shown={shown} isPast={isPast} />
+      {isEditing ? (
+        <Editor
+          version={now}
+          onClose={() => setIsEditing(false)}
+          onSaved={() => showNewest().then(() => setIsEditing(false))}
+        />
+      ) : isDeletion(shown) ? (
+        <p class="empty">{t('This key was deleted.')}</p>
+      ) : (
+        <>
+          {found === undefined ? (
+            <ValueText value={shown.value} changes={lastChanges([shown, ...older])} />
+          ) : (
+            <ObjectValue name={name} found={found} shown={shown} older={older} />
+          )}
+          <div class="under">
+            <Command
+              text={`quoratectl get${found === undefined ? '' : ' --decode'}${hasQuorum.value ? '' : ' --consistency=s'}${isPast ? ` --rev=${shown.revision}` : ''} ${keyArgument(name)}`}
+            />
+          </div>
+        </>
+      )}
+    </section>
+  );
+}
+
+function Facts({ shown, isPast }: { shown: Version; isPast: boolean }) {
+  const { revision, version, value, lease } = shown;
+  const ago = timeAgoOf(revision);
+  return (
+    <div class="facts">
+      {ago !== undefined && (
+        <span>
+          {t('Changed')} <b>{ago}</b>
+        </span>
+      )}
+      <span>{t(isPast ? 'As of revision {n}' : 'revision {n}', { n: whole(revision) })}</span>
+      {!isDeletion(shown) && (
+        <>
+          <span>{t('version {n}', { n: whole(version) })}</span>
+          <span>{size(value.length)}</span>
+          <span>{lease === '0' ? t('no lease') : t('lease {id}', { id: hexOf(lease) })}</span>
+        </>
+      )}
+      {lease !== '0' && !isPast && <Countdown key={lease} lease={lease} />}
+    </div>
+  );
+}
+
+function Countdown({ lease }: { lease: string }) {
+  const { found } = usePolled(() => leaseOf(lease, false));
+  return found === undefined ? null : <b>{t('ends in {time}', { time: duration(secondsLeft(found)) })}</b>;
+}
+
+interface MissingProps {
+  readonly name: string;
+  readonly isReading: boolean;
+  readonly refusal: string;
+  readonly isPast: boolean;
+}
+
+function Missing({ name, isReading, refusal, isPast }: MissingProps) {
+  return (
+    <section class="value">
+      <header>
+        <h2>{name}</h2>
+      </header>
+      <div class="empty">
+        {refusal !== '' ? (
+          <>
+            <p>
+              {refusal.includes('permission denied') ? t('You may not read this.') : t('This key could not be read.')}
+            </p>
+            <code>{refusal}</code>
+          </>
+        ) : (
+          !isReading && <p>{isPast ? t('This key did not exist then.') : t('This key does not exist.')}</p>
+        )}
+      </div>
+    </section>
+  );
+}

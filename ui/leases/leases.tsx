@@ -1,0 +1,205 @@
+/** Who holds a lock and who waits for it, and all leases. */
+import { useState } from 'preact/hooks';
+import { ask } from '../api/api';
+import { shownKey } from '../api/bytes';
+import { canChange } from '../api/can-change';
+import { decimalOf } from '../api/ids';
+import { usePolled } from '../api/polled';
+import { linkTo } from '../app/place';
+import { t } from '../app/texts';
+import { Command } from '../components/command';
+import { whole } from '../components/format';
+import { askFirst } from '../components/question';
+import { agoOf } from '../keys/value-text';
+import { type Line, type Place, readLines } from './lines';
+import { type Found, type Lease, leasesMax, readLeases, secondsLeft } from './store';
+
+/** The other keys of a lease are only counted. */
+const keysShown = 3;
+
+/** Asks whether to end a lease. */
+type End = (lease: { readonly id: string; readonly name: string; readonly cost: string }) => void;
+
+export function Leases() {
+  const [part, setPart] = useState('');
+  const [progress, setProgress] = useState<readonly [done: number, all: number]>([0, 0]);
+  const read = async () => ({ ...(await readLeases(part, (done, count) => setProgress([done, count]))), part });
+  const [all, held] = [usePolled(read, part), usePolled(readLines)];
+  const end: End = ({ id, name, cost }) =>
+    askFirst({
+      title: t('End the lease of {name}?', { name }),
+      cost,
+      command: `quoratectl lease revoke ${id}`,
+      label: t('End the lease'),
+      isDanger: true,
+      async run() {
+        await ask('v3/lease/revoke', { ID: decimalOf(id) });
+        all.again();
+        held.again();
+      },
+    });
+  const { lines = [], isAll = true } = held.found ?? {};
+  const refusal = all.refusal || held.refusal;
+  return (
+    <div class="page leases">
+      <header>
+        <h1>{t('Leases and locks')}</h1>
+        <span class="quiet grow">{all.found !== undefined && t('{n} leases', { n: whole(all.found.total) })}</span>
+        <input
+          type="search"
+          aria-label={t('Part of a lease ID')}
+          placeholder={t('Part of a lease ID')}
+          onChange={(event) => setPart(event.currentTarget.value)}
+        />
+      </header>
+      {refusal !== '' && (
+        <p class="bad">
+          {refusal.includes('permission denied') &&
+            `${t('Only users who may read the keys of all leases may list them.')} `}
+          <code>{refusal}</code>
+        </p>
+      )}
+      {lines.length > 0 && (
+        <section>
+          <h2>{t('Who holds, and who waits')}</h2>
+          <table>
+            <tbody>
+              {lines.map((line) => (
+                <LineRow key={line.name} line={line} end={end} />
+              ))}
+            </tbody>
+          </table>
+          {!isAll && <p class="quiet">{t('There are more than these.')}</p>}
+        </section>
+      )}
+      {all.found?.part === part ? (
+        <All found={all.found} isFiltered={part !== ''} end={end} />
+      ) : (
+        all.refusal === '' && <Reading done={progress[0]} all={progress[1]} />
+      )}
+    </div>
+  );
+}
+
+function Reading({ done, all }: { done: number; all: number }) {
+  return (
+    <div class="reading quiet">
+      <span role="status">
+        {all === 0 ? t('Reading the leases') : t('Reading the leases: {done} of {all}', { done, all })}
+      </span>
+      <meter value={all === 0 ? 0 : done / all} />
+    </div>
+  );
+}
+
+function LineRow({ line: { name, holders, waiting, more, items }, end }: { line: Line; end: End }) {
+  const cost = t(
+    'The holder is not asked. If it still works, two may do the same work for a moment. The next in the queue follows.',
+  );
+  const [holder] = holders;
+  return (
+    <tr>
+      <th scope="row" class="mono">
+        {name}
+      </th>
+      <td>
+        <div class="queue">
+          {holders.map((place) => (
+            <b key={place.since}>
+              <Who {...place} />
+            </b>
+          ))}
+          {waiting.map((place) => (
+            <span key={place.since}>
+              <Who {...place} />
+            </span>
+          ))}
+          {more > 0 && t('{n} more', { n: whole(more) })}
+          {items !== undefined && <span>{t('{n} items wait', { n: whole(items) })}</span>}
+        </div>
+      </td>
+      <td class="number">
+        {canChange.value && holder !== undefined && items === undefined && (
+          <button type="button" class="plain" onClick={() => end({ id: holder.lease, name, cost })}>
+            {t('Release')}…
+          </button>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+const Who = ({ who, since }: Place) => (
+  <>
+    <bdi>{who}</bdi> <small>{agoOf(since)}</small>
+  </>
+);
+
+function All({ found: { total, leases }, isFiltered, end }: { found: Found; isFiltered: boolean; end: End }) {
+  return (
+    <section>
+      <h2>
+        {total > leasesMax
+          ? t('{n} leases of {total}, the shortest time first', { n: leasesMax, total: whole(total) })
+          : t('Leases, the shortest time first')}
+      </h2>
+      {total === 0 && !isFiltered && (
+        <div class="empty">
+          <p>{t('There are no leases. Keys with a lease go when its time is over:')}</p>
+          <Command text="quoratectl lease grant 60" />
+        </div>
+      )}
+      <table>
+        <tbody>
+          {leases.map((lease) => (
+            <LeaseRow key={lease.id} lease={lease} end={end} />
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
+  const { id, granted, keys } = lease;
+  const left = secondsLeft(lease);
+  const cost = t('{n} keys are deleted with it.', { n: keys?.length ?? '?' });
+  return (
+    <tr>
+      <th scope="row" class="mono">
+        {id}
+      </th>
+      <td class="mono">
+        {keys === undefined ? <span class="quiet">{t('You may not read this.')}</span> : <Attached keys={keys} />}
+      </td>
+      <td class="time">
+        <meter value={granted === 0 ? 0 : left / granted} />
+      </td>
+      <td class="number">{t('{n} of {all} s', { n: left, all: granted })}</td>
+      <td class="number">
+        {canChange.value && (
+          <button type="button" class="plain" onClick={() => end({ id, name: id, cost })}>
+            {t('End')}…
+          </button>
+        )}
+      </td>
+    </tr>
+  );
+}
+
+function Attached({ keys }: { keys: readonly Uint8Array[] }) {
+  return (
+    <div class="acts">
+      {keys.length === 0 && <span class="quiet">{t('no keys')}</span>}
+      {keys
+        .slice(0, keysShown)
+        .map(shownKey)
+        .map((key) => (
+          <a key={key} href={linkTo('keys', key)}>
+            {key}
+          </a>
+        ))}
+      {keys.length > keysShown && <span class="quiet">{t('and {n} more', { n: keys.length - keysShown })}</span>}
+    </div>
+  );
+}

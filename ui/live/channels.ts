@@ -1,0 +1,77 @@
+/** The rows that the recorder draws: those of one member, or of all together. */
+import type { Figure, Row } from '../../src/http/ui-api/views';
+import { cluster } from '../api/cluster';
+import { drawnRowOf } from './long';
+import { secondsShown } from './time-series';
+
+const rowsOf = (figure: Figure): readonly Row[] =>
+  (cluster.value?.members ?? []).filter(({ view }) => view !== null).map(({ id }) => drawnRowOf(id, figure));
+
+const across = (rows: readonly Row[], value: (column: readonly (number | null)[]) => number | null): Row =>
+  Array.from({ length: secondsShown }, (_, i) => value(rows.map((row) => row[i] ?? null)));
+
+const present = (column: readonly (number | null)[]) => column.filter((value): value is number => value !== null);
+
+/** The sum over all members. A second without any sample is a gap. */
+export const total = (figure: Figure): Row =>
+  across(rowsOf(figure), (column) => {
+    const values = present(column);
+    return values.length === 0 ? null : values.reduce((sum, value) => sum + value, 0);
+  });
+
+/** The slowest member's. 99 of 100 requests are faster than that, whichever member they went to. */
+export const highest = (figure: Figure): Row =>
+  across(rowsOf(figure), (column) => {
+    const values = present(column);
+    return values.length === 0 ? null : Math.max(...values);
+  });
+
+/** The median of the member that answered the median request: half of all requests went to members this fast or faster. */
+export function median(times: Figure, rates: Figure): Row {
+  const [timesOf, ratesOf] = [rowsOf(times), rowsOf(rates)];
+  return Array.from({ length: secondsShown }, (_, i) => {
+    const measured = timesOf
+      .map((row, member) => [row[i] ?? null, ratesOf[member]?.[i] ?? 0] as const)
+      .filter((pair): pair is readonly [number, number] => pair[0] !== null)
+      .toSorted(([a], [b]) => a - b);
+    let left = measured.reduce((sum, [, rate]) => sum + rate, 0) / 2;
+    for (const [time, rate] of measured) {
+      left -= rate;
+      if (left <= 0) return time;
+    }
+    return null;
+  });
+}
+
+export interface Happening {
+  /** Place in the rows. */
+  readonly at: number;
+  readonly kind: 'compacted' | 'led';
+  readonly name: string;
+}
+
+/** What happened, on the same clock as the figures, so that a spike has a name. */
+export function happenings(): readonly Happening[] {
+  const { members = [], seenFrom = '' } = cluster.value ?? {};
+  const found: Happening[] = [];
+  const compacted = drawnRowOf(seenFrom, 'compacted');
+  for (let at = 1; at < secondsShown; at++) {
+    const [before, now] = [compacted[at - 1] ?? null, compacted[at] ?? null];
+    if (before !== null && now !== null && now > before) found.push({ at, kind: 'compacted', name: '' });
+  }
+  for (const { id, name } of members) {
+    const leads = drawnRowOf(id, 'leads');
+    for (let at = 1; at < secondsShown; at++)
+      if (leads[at - 1] === 0 && leads[at] === 1) found.push({ at, kind: 'led', name });
+  }
+  return found;
+}
+
+/** A round number above almost all values. A single spike may leave the plot, so that the rest can still be read. */
+export function niceTop(rows: readonly Row[], least: number): number {
+  const values = rows.flatMap(present).toSorted((a, b) => a - b);
+  const usual = values[Math.floor(values.length * 0.95)] ?? 0;
+  const top = Math.max(least, Math.min(values.at(-1) ?? 0, usual * 2.5) * 1.08);
+  const unit = 10 ** Math.floor(Math.log10(top));
+  return unit * ([1, 1.5, 2, 3, 4, 5, 8, 10].find((factor) => factor * unit >= top) ?? 10);
+}

@@ -1,0 +1,30 @@
+/** The verdict of this second, for all pages. */
+import { computed } from '@preact/signals';
+import { cluster, leader } from '../api/cluster';
+import { lastOf, newestSecond } from './time-series';
+import { lacksQuorum } from './troubles/quorum';
+import { type Judgement, verdictOf } from './verdict';
+
+let ledAtMs = Date.now();
+
+export const verdict = computed<Judgement | undefined>(() => {
+  if (cluster.value === undefined || newestSecond.value === 0) return undefined;
+  if (leader.value !== undefined) ledAtMs = Date.now();
+  return verdictOf({
+    cluster: cluster.value,
+    leader: leader.value,
+    latency: latencyNow(),
+    leaderlessSeconds: (Date.now() - ledAtMs) / 1000,
+  });
+});
+
+export const hasQuorum = computed(
+  () => cluster.value === undefined || !lacksQuorum({ cluster: cluster.value, leader: leader.value }),
+);
+
+function latencyNow() {
+  const id = leader.value?.id;
+  if (id === undefined) return undefined;
+  const [p50, p99] = [lastOf(id, 'commitP50'), lastOf(id, 'commitP99')];
+  return p50 && p99 && { p50: p50.value, p99: p99.value, ageSeconds: p50.ageSeconds };
+}

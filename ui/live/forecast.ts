@@ -1,0 +1,29 @@
+/** When the space runs out, if it goes on as it did: a straight line through the sizes of the last day. */
+import type { Row } from '../../src/http/ui-api/views';
+
+/** A shorter time says nothing: the size also moves with compactions. */
+const minutesNeeded = 10;
+
+export interface Forecast {
+  readonly bytesPerDay: number;
+  /** How much time this rests on. */
+  readonly measuredSeconds: number;
+  /** Undefined if it does not grow. */
+  readonly fullInSeconds: number | undefined;
+}
+
+/** Undefined while it is too early to say. `minutes` ends now. */
+export function forecastOf(minutes: Row, sizeBytes: number, quotaBytes: number | null): Forecast | undefined {
+  const known = minutes.flatMap((value, at) => (value === null ? [] : [[at, value] as const]));
+  if (known.length < minutesNeeded) return undefined;
+  const mean = (place: 0 | 1) => known.reduce((sum, pair) => sum + pair[place], 0) / known.length;
+  const [middle, level] = [mean(0), mean(1)];
+  const spread = known.reduce((sum, [at]) => sum + (at - middle) ** 2, 0);
+  const bytesPerDay = (known.reduce((sum, [at, value]) => sum + (at - middle) * (value - level), 0) / spread) * 1440;
+  const isGrowing = bytesPerDay > 1024 && quotaBytes !== null;
+  return {
+    bytesPerDay,
+    measuredSeconds: known.length * 60,
+    fullInSeconds: isGrowing ? (Math.max(0, quotaBytes - sizeBytes) / bytesPerDay) * 86_400 : undefined,
+  };
+}

@@ -1,0 +1,165 @@
+/** The first page: a sentence and a number; what to do; the picture of one write; the recorder. */
+import { useState } from 'preact/hooks';
+import { canManage } from '../api/access';
+import { cluster, leader } from '../api/cluster';
+import { Mark } from '../app/mark';
+import { linkTo } from '../app/place';
+import { t } from '../app/texts';
+import { Command } from '../components/command';
+import { PageOf } from '../components/page-of';
+import { type Check, checksOf } from './checks';
+import { verdict } from './facts';
+import { Picture } from './picture';
+import { Recorder } from './recorder';
+import { Space } from './space';
+import type { Note, Remedy, Step, Verdict } from './troubles/trouble';
+
+export function Live() {
+  const found = verdict.value;
+  if (found === undefined || cluster.value === undefined) return <Waiting />;
+  return (
+    <>
+      <Headline {...found} />
+      <div class="live" data-mood={found.mood}>
+        <div>
+          <Picture />
+          <Recorder />
+        </div>
+        <aside class="todo">
+          <h2>{t('What to do')}</h2>
+          {(found.remedy !== undefined || found.notes.length === 0) && (
+            <WhatToDo mood={found.mood} remedy={found.remedy} />
+          )}
+          <Notes notes={found.notes} isOpen={found.remedy === undefined} />
+          <Space />
+          <Checks found={checksOf(cluster.value, leader.value, found)} isTrouble={found.mood !== 'ok'} />
+        </aside>
+      </div>
+    </>
+  );
+}
+
+function Headline({ mood, title, text, one: [name, figure, unit, about] }: Verdict) {
+  return (
+    <header class="verdict" data-mood={mood}>
+      <Mark size={64} isPlain={mood !== 'ok'} />
+      <div>
+        <h1 aria-live="polite">{title}</h1>
+        <p>{text}</p>
+      </div>
+      <div class="one">
+        <small>{name}</small>
+        <b>
+          {figure}
+          <i>{unit}</i>
+        </b>
+        <small>{about}</small>
+      </div>
+    </header>
+  );
+}
+
+/** The layout stands at once, and its figures follow. */
+function Waiting() {
+  return (
+    <header class="verdict" data-mood="waiting">
+      <Mark size={64} />
+      <div>
+        <h1>–</h1>
+        <p>{t('Waiting for this member')}</p>
+      </div>
+    </header>
+  );
+}
+
+function WhatToDo({ mood, remedy }: { mood: Verdict['mood']; remedy: Remedy | undefined }) {
+  if (remedy === undefined)
+    return (
+      <div class="remedy" data-mood={mood}>
+        <h3>{t('Nothing.')}</h3>
+        <p class="quiet">{t('Everything that should be looked at is on this page.')}</p>
+      </div>
+    );
+  return (
+    <div class="remedy" data-mood={mood}>
+      <h3>{remedy.title}</h3>
+      <Steps steps={remedy.steps} />
+      {remedy.page !== undefined && canManage.value && <a href={linkTo(remedy.page)}>{t('Do it here')}</a>}
+      {remedy.after !== undefined && <p class="quiet">{remedy.after}</p>}
+    </div>
+  );
+}
+
+function Steps({ steps }: { steps: readonly Step[] }) {
+  return (
+    <ol>
+      {steps.map(({ text, command, pagesOf = [] }) => (
+        <li key={text}>
+          <div>
+            {text !== '' && <span>{text}</span>}
+            {command !== undefined && <Command text={command} />}
+            {pagesOf.map((member) => (
+              <PageOf key={member.id} member={member} />
+            ))}
+          </div>
+        </li>
+      ))}
+    </ol>
+  );
+}
+
+/** Their titles change with their figures, so they are told apart by their place. */
+function Notes({ notes, isOpen }: { notes: readonly Note[]; isOpen: boolean }) {
+  return (
+    <>
+      {notes.map(({ title, text, steps }, at) => (
+        <details key={at} class="remedy note" data-mood="warn" open={isOpen && at === 0}>
+          <summary>{title}</summary>
+          {text !== '' && <p class="quiet">{text}</p>}
+          <Steps steps={steps} />
+        </details>
+      ))}
+    </>
+  );
+}
+
+function Checks({ found, isTrouble }: { found: readonly Check[]; isTrouble: boolean }) {
+  const [all, setAll] = useState(false);
+  const bad = found.filter(({ isBad }) => isBad);
+  const shown = isTrouble && !all ? bad : found;
+  return (
+    <section class="checks">
+      <div class="head">
+        <h2>{t('Checks')}</h2>
+        <span class="quiet grow">
+          {bad.length === 0
+            ? t('all {n} pass', { n: found.length })
+            : t('{bad} of {n} fail', { bad: bad.length, n: found.length })}
+        </span>
+        {isTrouble ? (
+          <button type="button" class="plain" onClick={() => setAll(!all)}>
+            {all ? t('Only those that fail') : t('Show all')}
+          </button>
+        ) : (
+          <span class="quiet">{t('now and limit')}</span>
+        )}
+      </div>
+      {shown.map(({ name, value, limit, isBad, about, command }) => (
+        <details key={name} data-bad={isBad}>
+          <summary>
+            <span class="sign" role="img" aria-label={isBad ? t('fails') : t('passes')}>
+              {isBad ? '■' : '✓'}
+            </span>
+            <span>{name}</span>
+            <b>{value}</b>
+            <small>{limit}</small>
+          </summary>
+          <div>
+            <p>{about}</p>
+            {command !== undefined && <Command text={command} />}
+          </div>
+        </details>
+      ))}
+    </section>
+  );
+}

@@ -1,0 +1,238 @@
+/**
+ * One write, drawn in time: members are lanes, slanted lines are messages, bars are disks, and the upright line is the
+ * moment when a quorum has it. The write crosses the picture because a mask uncovers it from left to right.
+ */
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { cluster, leader } from '../api/cluster';
+import { t } from '../app/texts';
+import { duration, ms } from '../components/format';
+import { type Lane, type Scene, sceneOf } from './scene';
+
+/** These two are also in `base.css`, since the recorder has the same columns. */
+const namesWide = 144;
+const figuresWide = 152;
+const pitch = 70;
+const firstLane = 58;
+const barHigh = 22;
+const letterWide = 6.6;
+/** Room for the sentence beside the upright line. */
+const saidWide = 320;
+
+export function Picture() {
+  const box = useRef<HTMLDivElement>(null);
+  const [width, setWidth] = useState(800);
+  useLayoutEffect(() => {
+    const watcher = new ResizeObserver(([entry]) => setWidth(entry?.contentRect.width ?? 800));
+    if (box.current !== null) watcher.observe(box.current);
+    return () => watcher.disconnect();
+  }, []);
+  // While a write crosses the picture, the picture stays as it is. The figures beside it change each second.
+  const [isExplained, setIsExplained] = useState(false);
+  const now = cluster.value === undefined ? undefined : sceneOf(cluster.value, leader.value);
+  const [drawn, setDrawn] = useState<Scene | undefined>(undefined);
+  const shown =
+    drawn?.lanes.length === now?.lanes.length && drawn?.committedMs !== undefined && drawn.leaderAt === now?.leaderAt
+      ? drawn
+      : now;
+  if (now === undefined || shown === undefined) return null;
+  return (
+    <section>
+      <div class="head">
+        <h2>{t('One write, drawn in time')}</h2>
+        <span class="quiet grow">{aboutOf(now)}</span>
+        <button type="button" class="plain" aria-expanded={isExplained} onClick={() => setIsExplained(!isExplained)}>
+          {isExplained ? t('Hide the explanation') : t('Explain')}
+        </button>
+      </div>
+      <div class="picture" ref={box}>
+        <Drawing scene={shown} width={width} onSwept={() => setDrawn(now)} />
+        {now.lanes.map((lane, at) => (
+          <div
+            key={lane.id}
+            class="lane"
+            data-as={lane.as}
+            style={{ top: `${yOf(at) - pitch / 2}px`, height: `${pitch}px` }}
+          >
+            <div class="who">
+              <b>{lane.name}</b>
+              <span>{lane.role}</span>
+            </div>
+            <div class="figures">
+              <b>{lane.figures[0]}</b>
+              <span>{lane.figures[1]}</span>
+            </div>
+          </div>
+        ))}
+      </div>
+      {isExplained && (
+        <ol class="steps">
+          <li>{t('A write reaches the leader, which writes it to its disk and sends it to the others.')}</li>
+          <li>{t('They write it to theirs, and answer.')}</li>
+          <li>
+            {t('Once a majority has it on disk, it is committed: it cannot be lost, and the client gets its answer.')}
+          </li>
+          <li>
+            {t(
+              'The distance of the upright line from the left is leader latency. A long bar is a slow disk, a flat line a slow network.',
+            )}
+          </li>
+        </ol>
+      )}
+    </section>
+  );
+}
+
+const yOf = (lane: number): number => firstLane + lane * pitch;
+
+function aboutOf({ committedMs, ageSeconds, leaderAt, isMeasured }: Scene): string {
+  if (leaderAt < 0) return t('Without a leader, nothing can be written.');
+  if (!isMeasured) return t('the leader runs etcd, which reports no times');
+  if (committedMs === undefined) return t('nothing has been written in the last 10 min');
+  return ageSeconds > 2
+    ? t('the last one, {ago} ago', { ago: duration(ageSeconds) })
+    : t('the median of the last second');
+}
+
+interface DrawingProps {
+  readonly scene: Scene;
+  readonly width: number;
+  readonly onSwept: () => void;
+}
+
+function Drawing({ scene, width, onSwept }: DrawingProps) {
+  const { lanes, endMs, stepMs, committedMs, quorum, voters, leaderAt } = scene;
+  const [left, right] = width < 620 ? [12, 12] : [namesWide, figuresWide];
+  const x = (timeMs: number) => left + (Math.min(timeMs, endMs) / endMs) * (width - left - right);
+  const high = yOf(lanes.length - 1) + 48;
+  const marks = Array.from({ length: Math.round(endMs / stepMs) + 1 }, (_, i) => i * stepMs);
+  const committed = committedMs !== undefined && (
+    <Committed x={x(committedMs)} high={high} width={width} text={committedText(committedMs, quorum, voters)} />
+  );
+  return (
+    <svg width={width} height={high} role="img" aria-label={described(scene)}>
+      <defs>
+        <clipPath id="swept">
+          <rect
+            class="sweep"
+            x={left - 14}
+            y="0"
+            width={width - left - right + 28}
+            height={high}
+            onAnimationIteration={onSwept}
+          />
+        </clipPath>
+      </defs>
+      {marks.map((at) => (
+        <g key={at}>
+          <line class="axis" x1={x(at)} x2={x(at)} y1="28" y2={high - 22} />
+          <text class="tick" x={x(at)} y={high - 7} text-anchor="middle">
+            {tickText(at, stepMs, at === marks.at(-1))}
+          </text>
+        </g>
+      ))}
+      {lanes.map(({ id, as, bar }, at) => (
+        <g key={id}>
+          <line class={`track ${as}`} x1={x(0)} x2={x(endMs)} y1={yOf(at)} y2={yOf(at)} />
+          {bar && (
+            <rect class="ghost" x={x(bar.fromMs)} width={widthOf(bar, x)} y={yOf(at) - barHigh / 2} height={barHigh} />
+          )}
+        </g>
+      ))}
+      {/* Where the write is going. The mask then uncovers it in full. */}
+      <g class="ahead">{committed}</g>
+      <g clip-path="url(#swept)">
+        {leaderAt >= 0 &&
+          lanes.map((lane, at) => (
+            <Ways key={lane.id} lane={lane} leader={lanes[leaderAt]} x={x} y={yOf(at)} leaderY={yOf(leaderAt)} />
+          ))}
+        {lanes.map(
+          ({ id, as, bar }, at) =>
+            bar && (
+              <g key={id}>
+                <rect
+                  class={`bar ${as}`}
+                  x={x(bar.fromMs)}
+                  width={widthOf(bar, x)}
+                  y={yOf(at) - barHigh / 2}
+                  height={barHigh}
+                />
+                {widthOf(bar, x) > bar.text.length * letterWide + 12 && (
+                  <text class={`inside ${as}`} x={x(bar.fromMs) + 8} y={yOf(at) + 4}>
+                    {bar.text}
+                  </text>
+                )}
+              </g>
+            ),
+        )}
+        {committed}
+      </g>
+    </svg>
+  );
+}
+
+const widthOf = ({ fromMs, toMs }: { fromMs: number; toMs: number }, x: (timeMs: number) => number) =>
+  Math.max(3, x(toMs) - x(fromMs));
+
+interface WaysProps {
+  readonly lane: Lane;
+  readonly leader: Lane | undefined;
+  readonly x: (timeMs: number) => number;
+  readonly y: number;
+  readonly leaderY: number;
+}
+
+/** A message from the leader, and the answer. */
+function Ways({ lane: { bar, answeredMs }, leader, x, y, leaderY }: WaysProps) {
+  if (bar === undefined || answeredMs === undefined) return null;
+  const edge = (barHigh / 2) * Math.sign(leaderY - y);
+  // The leader's own disk may be slower, and its bar would hide the arrow.
+  const isBarThere = (leader?.bar?.toMs ?? 0) > answeredMs;
+  return (
+    <g class="way">
+      <Arrow from={[x(0), leaderY]} to={[x(bar.fromMs), y + edge]} />
+      <Arrow from={[x(bar.toMs), y + edge]} to={[x(answeredMs), isBarThere ? leaderY - edge : leaderY]} />
+    </g>
+  );
+}
+
+function Arrow({ from: [x1, y1], to: [x2, y2] }: { from: readonly [number, number]; to: readonly [number, number] }) {
+  const turned = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
+  return (
+    <>
+      <line x1={x1} y1={y1} x2={x2} y2={y2} />
+      <path d="M0 0l-8 -3.5v7z" transform={`translate(${x2} ${y2}) rotate(${turned})`} />
+    </>
+  );
+}
+
+function Committed({ x, high, width, text }: { x: number; high: number; width: number; text: string }) {
+  const isLate = x > width - saidWide;
+  // On a phone, the text may fit on neither side of the line.
+  const isNarrow = isLate && x < saidWide;
+  return (
+    <g class="committed">
+      <line x1={x} x2={x} y1={isNarrow ? 26 : 8} y2={high - 22} />
+      <text x={isNarrow ? 8 : x + (isLate ? -8 : 8)} y="19" text-anchor={isLate && !isNarrow ? 'end' : 'start'}>
+        {text}
+      </text>
+    </g>
+  );
+}
+
+const committedText = (committedMs: number, quorum: number, all: number): string =>
+  all === 1
+    ? t('committed after {ms} ms', { ms: ms(committedMs) })
+    : t('committed after {ms} ms: {quorum} of {all} have it', { ms: ms(committedMs), quorum, all });
+
+function tickText(at: number, stepMs: number, isLast: boolean): string {
+  const digits = Math.max(0, -Math.floor(Math.log10(stepMs) + 1e-9));
+  return `${at === 0 ? '0' : at.toFixed(digits)}${isLast ? ' ms' : ''}`;
+}
+
+function described({ lanes, committedMs, quorum, voters }: Scene): string {
+  const told = lanes.map(({ name, role, figures, bar }) =>
+    [name, role, ...figures, bar?.text ?? ''].filter((text) => text !== '').join(', '),
+  );
+  if (committedMs !== undefined) told.unshift(committedText(committedMs, quorum, voters));
+  return `${told.join('. ')}.`;
+}

@@ -1,0 +1,196 @@
+/** The last ten minutes: channels over one clock and one cursor. While the cursor holds a moment, all figures are of it. */
+import { signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
+import type { Row } from '../../src/http/ui-api/views';
+import { cluster, leader } from '../api/cluster';
+import { t } from '../app/texts';
+import { clock, rate, withMs } from '../components/format';
+import { highest, median, total } from './channels';
+import { heldAt } from './held';
+import { drawnEnd, drawnRowOf, type Period, period, readLong, show } from './long';
+import { type Line, Strip, type Tone } from './strip';
+import { secondsShown } from './time-series';
+
+/** How often the last hour or day is read again. */
+const longMs = 6000;
+
+/** The value at the cursor, or the newest. */
+const valueIn = (row: Row): number | null => row[heldAt.value ?? secondsShown - 1] ?? null;
+
+const inMs = (value: number): string => `${value} ms`;
+const perSecond = (value: number): string => (value >= 1000 ? `${value / 1000} k/s` : `${value}/s`);
+
+export function Recorder() {
+  const shown = period.value;
+  useEffect(() => {
+    if (shown === 1) return;
+    const look = () => void readLong().catch(() => undefined);
+    look();
+    const timer = setInterval(() => !document.hidden && look(), longMs);
+    return () => clearInterval(timer);
+  }, [shown]);
+  return (
+    <section class="recorder" aria-label={t('The last figures')}>
+      <LeaderLatency />
+      <Requests kind="writes" />
+      <Requests kind="reads" />
+      <Disks />
+      <Clock />
+    </section>
+  );
+}
+
+function LeaderLatency() {
+  const [p50, p99] = [highest('commitP50'), highest('commitP99')];
+  const lines: readonly Line[] = [
+    { row: p99, tone: 'soft' },
+    { row: p50, tone: 'lead', isFilled: true },
+  ];
+  return (
+    <div class="channel tall">
+      <h3>
+        {t('Leader latency')}
+        <small>{t('until a quorum has it on disk')}</small>
+      </h3>
+      <Strip name={t('Leader latency')} lines={lines} least={2} isNamed print={inMs} />
+      <div class="figures">
+        <Figure tone="lead" name="p50" value={withMs(valueIn(p50))} />
+        <Figure tone="soft" name="p99" value={withMs(valueIn(p99))} />
+      </div>
+    </div>
+  );
+}
+
+/** Which of the three figures is drawn. */
+const drawn = { writes: signal(0), reads: signal(0) } as const;
+
+function Requests({ kind }: { kind: 'writes' | 'reads' }) {
+  const isWrites = kind === 'writes';
+  const rows = isWrites
+    ? [total('writes'), median('writeP50', 'writes'), highest('writeP99')]
+    : [total('reads'), median('readP50', 'reads'), highest('readP99')];
+  const chosen = drawn[kind].value;
+  const name = isWrites ? t('Writes') : t('Reads');
+  return (
+    <div class="channel">
+      <h3>
+        {name}
+        <small>{isWrites ? t('puts, deletes, transactions') : t('ranges')}</small>
+      </h3>
+      <Strip
+        name={name}
+        lines={[{ row: rows[chosen] ?? [], tone: 'ink', isFilled: true }]}
+        least={chosen === 0 ? 5 : 1}
+        print={chosen === 0 ? perSecond : inMs}
+      />
+      <div class="figures">
+        {[t('rate'), 'p50', 'p99'].map((label, at) => (
+          <Figure
+            key={label}
+            tone={chosen === at ? 'ink' : undefined}
+            name={label}
+            value={at === 0 ? rate(valueIn(rows[0] ?? [])) : withMs(valueIn(rows[at] ?? []))}
+            onChoose={() => {
+              drawn[kind].value = at;
+            }}
+          />
+        ))}
+      </div>
+    </div>
+  );
+}
+
+function Disks() {
+  const members = (cluster.value?.members ?? []).filter(({ view }) => view !== null);
+  const rows = members.map(({ id }) => drawnRowOf(id, 'syncP99'));
+  const leads = (id: string) => id === leader.value?.id;
+  return (
+    <div class="channel split">
+      <h3>
+        {t('Disk sync')}
+        <small>{t('p99 of each member')}</small>
+      </h3>
+      <div>
+        {members.map(({ id, name }, at) => (
+          <Strip
+            key={id}
+            name={`${t('Disk sync')}, ${name}`}
+            lines={[{ row: rows[at] ?? [], tone: leads(id) ? 'lead' : 'soft', isFilled: true }]}
+            isSmall
+            scaledBy={rows}
+            least={8}
+            print={at === 0 ? inMs : () => ''}
+          />
+        ))}
+      </div>
+      <div class="figures">
+        {members.map(({ id, name }, at) => (
+          <Figure key={id} tone={leads(id) ? 'lead' : 'soft'} name={name} value={withMs(valueIn(rows[at] ?? []))} />
+        ))}
+      </div>
+    </div>
+  );
+}
+
+interface FigureProps {
+  readonly name: string;
+  readonly value: string;
+  readonly tone: Tone | undefined;
+  readonly onChoose?: () => void;
+}
+
+function Figure({ name, value, tone, onChoose }: FigureProps) {
+  const inside = (
+    <>
+      <span>{name}</span>
+      <b>{value}</b>
+    </>
+  );
+  if (onChoose === undefined) return <div data-tone={tone}>{inside}</div>;
+  return (
+    <button
+      type="button"
+      data-tone={tone}
+      aria-pressed={tone !== undefined}
+      title={t('Draw {name}', { name })}
+      onClick={onChoose}
+    >
+      {inside}
+    </button>
+  );
+}
+
+const ranges = (): readonly (readonly [Period, string])[] => [
+  [1, t('{n} min', { n: 10 })],
+  [6, t('{n} h', { n: 1 })],
+  [144, t('{n} h', { n: 24 })],
+];
+
+function Clock() {
+  const end = drawnEnd();
+  const each = period.value;
+  const at = heldAt.value;
+  return (
+    <div class="clock">
+      <span />
+      <div>
+        <span>{clock(end - (secondsShown - 1) * each)}</span>
+        <span>
+          {at === undefined ? (
+            clock(end - (secondsShown / 2) * each)
+          ) : (
+            <b>{clock(end - (secondsShown - 1 - at) * each)}</b>
+          )}
+        </span>
+        <span>{t('now')}</span>
+      </div>
+      <div class="pair">
+        {ranges().map(([seconds, name]) => (
+          <button key={seconds} type="button" aria-pressed={each === seconds} onClick={() => show(seconds)}>
+            {name}
+          </button>
+        ))}
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,139 @@
+/**
+ * The picture of one write: when it was where, in milliseconds since the leader took it. All times are medians that
+ * members measured. Only the way of a message is worked out: it is half of what an answer took beyond the follower's disk.
+ *
+ *     leader    |██ disk ███|         ↑ answer
+ *                ↘ message           ↗
+ *     follower     |████ disk ██████|
+ */
+
+import { isLagging } from '../../src/diagnosis/speed';
+import type { Cluster, Follower, Member } from '../../src/http/ui-api/views';
+import { quorumOf, votersAmong } from '../api/membership';
+import { t } from '../app/texts';
+import { duration, ms, whole, withMs } from '../components/format';
+import { progressOf } from './state';
+import { lastOf, rowOf } from './time-series';
+
+export interface Bar {
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly text: string;
+}
+
+export interface Lane {
+  readonly id: string;
+  readonly name: string;
+  readonly role: string;
+  readonly as: 'leader' | 'follower' | 'slow' | 'gone';
+  /** At the right: how this member is, and a detail. */
+  readonly figures: readonly [string, string];
+  readonly bar: Bar | undefined;
+  /** When the answer reached the leader. */
+  readonly answeredMs: number | undefined;
+}
+
+export interface Scene {
+  readonly lanes: readonly Lane[];
+  readonly leaderAt: number;
+  /** False if the leader runs etcd, which reports no times. */
+  readonly isMeasured: boolean;
+  readonly committedMs: number | undefined;
+  readonly quorum: number;
+  readonly voters: number;
+  /** The end of the time axis, and the distance of its marks. */
+  readonly endMs: number;
+  readonly stepMs: number;
+  /** Seconds since this was measured. */
+  readonly ageSeconds: number;
+}
+
+export function sceneOf({ members }: Cluster, leader: Member | undefined): Scene {
+  const commit = leader === undefined ? undefined : lastOf(leader.id, 'commitP50');
+  const voters = votersAmong(members).length;
+  const lanes = members.map((member) => laneOf(member, leader, commit !== undefined));
+  const longest = Math.max(
+    commit?.value ?? 0,
+    ...lanes.map(({ as, answeredMs }) => (as === 'slow' ? 0 : (answeredMs ?? 0))),
+  );
+  const stepMs = niceStep(Math.max(0.5, longest * 1.12) / 6);
+  return {
+    lanes,
+    leaderAt: members.findIndex(({ id }) => id === leader?.id),
+    isMeasured: leader?.view != null,
+    committedMs: commit?.value,
+    quorum: quorumOf(voters),
+    voters,
+    endMs: Math.ceil((Math.max(0.5, longest) * 1.12) / stepMs) * stepMs,
+    stepMs,
+    ageSeconds: commit?.ageSeconds ?? 0,
+  };
+}
+
+function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): Lane {
+  const { id, name, isLearner, state, view } = member;
+  const shared = { id, name: name || id.slice(0, 8), bar: undefined, answeredMs: undefined };
+  const disk = lastOf(id, 'syncP50')?.value;
+  if (state === 'silent') return { ...shared, role: t('unknown'), as: 'gone', figures: [t('No answer'), ''] };
+  if (id === leader?.id) {
+    if (view === null) return { ...shared, role: t('leader'), as: 'leader', figures: [t('Runs etcd'), ''] };
+    const bar = hasWrite && disk !== undefined ? { fromMs: 0, toMs: disk, text: onDisk(disk) } : undefined;
+    const connected = view.followers.filter(({ isActive }) => isActive).length;
+    return {
+      ...shared,
+      role: t('leader, term {term}', { term: view.term }),
+      as: 'leader',
+      figures: [t('{n} of {all} connected', { n: connected + 1, all: view.followers.length + 1 }), leadsSince(id)],
+      bar,
+    };
+  }
+  const progress = leader?.view?.followers.find((each) => each.id === id);
+  const isSlow = isLagging(progressOf(id, leader));
+  return {
+    ...shared,
+    role: isLearner ? t('learner') : t('follower'),
+    as: isSlow ? 'slow' : 'follower',
+    figures: [
+      positionText(progress, leader),
+      progress?.answerP50 == null ? '' : t('answers in {ms}', { ms: withMs(progress.answerP50) }),
+    ],
+    ...wayOf(progress, disk),
+  };
+}
+
+function wayOf(progress: Follower | undefined, disk: number | undefined): Pick<Lane, 'bar' | 'answeredMs'> {
+  const answer = progress?.answerP50;
+  if (answer == null) return { bar: undefined, answeredMs: undefined };
+  // The two medians come from different moments, so the disk may seem to have taken longer than the whole answer.
+  const onDiskMs = Math.min(disk ?? answer * 0.8, answer * 0.96);
+  const fromMs = (answer - onDiskMs) / 2;
+  return { bar: { fromMs, toMs: fromMs + onDiskMs, text: disk === undefined ? '' : onDisk(disk) }, answeredMs: answer };
+}
+
+const onDisk = (disk: number): string => t('on disk in {ms} ms', { ms: ms(disk) });
+
+function positionText(progress: Follower | undefined, leader: Member | undefined): string {
+  if (progress === undefined || leader?.view == null) return '';
+  if (progress.state === 'snapshot') return t('Receives a snapshot');
+  if (progress.match === null) return '';
+  const behind = leader.view.committed - progress.match;
+  // Writes are always under way. Only what lasts is worth a figure.
+  return behind <= 200 ? t('Up to date') : t('{n} behind', { n: whole(behind) });
+}
+
+/** As far as the figures go back. */
+function leadsSince(id: string): string {
+  const row = rowOf(id, 'leads');
+  const at = row.lastIndexOf(0);
+  const known = row.filter((value) => value !== null).length;
+  const seconds = at < 0 ? known : row.length - 1 - at;
+  return at < 0 && known >= row.length - 1
+    ? t('leads for over 10 min')
+    : t('leads for {time}', { time: duration(seconds) });
+}
+
+/** 1, 2 or 5 times a power of ten. */
+function niceStep(atLeast: number): number {
+  const power = 10 ** Math.floor(Math.log10(atLeast));
+  return power * ([1, 2, 5, 10].find((factor) => factor * power >= atLeast * 0.999) ?? 10);
+}

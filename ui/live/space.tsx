@@ -1,0 +1,99 @@
+/** The size of the database against the quota, and when it will be reached. */
+import { leader, ownMember } from '../api/cluster';
+import { t } from '../app/texts';
+import { duration, size, sizeParts } from '../components/format';
+import { type Forecast, forecastOf } from './forecast';
+import { minutesOf } from './time-series';
+
+const wide = 304;
+const high = 92;
+const quotaY = 18;
+/** The past takes a third of the width. */
+const nowX = 102;
+const yearSeconds = 365 * 86_400;
+
+export function Space() {
+  const member = leader.value?.view == null ? ownMember.value : leader.value;
+  if (!member?.view) return null;
+  const { sizeBytes, quotaBytes, inUseBytes } = member.view;
+  const forecast = forecastOf(minutesOf(member.id), sizeBytes, quotaBytes);
+  const [figure, unit] = sizeParts(sizeBytes);
+  return (
+    <section class="space">
+      <div class="head">
+        <h2>{t('Space')}</h2>
+        <span class="quiet grow" />
+        <span class="quiet">
+          <b>{figure}</b> {quotaBytes === null ? unit : t('{unit} of {quota}', { unit, quota: size(quotaBytes) })}
+        </span>
+      </div>
+      {quotaBytes !== null && (
+        <Plot minutes={minutesOf(member.id)} sizeBytes={sizeBytes} quotaBytes={quotaBytes} forecast={forecast} />
+      )}
+      <p class="quiet">{told(forecast, sizeBytes - inUseBytes)}</p>
+    </section>
+  );
+}
+
+function told(forecast: Forecast | undefined, freeBytes: number): string {
+  const free =
+    freeBytes > 1 << 20 ? ` ${t('{size} of it are free and will be used again.', { size: size(freeBytes) })}` : '';
+  if (forecast === undefined) return t('Ten minutes are needed to say how fast it grows.') + free;
+  if (forecast.fullInSeconds === undefined) return t('It does not grow.') + free;
+  return (
+    t('Grows by {size} a day, going by the last {time}.', {
+      size: size(forecast.bytesPerDay),
+      time: duration(forecast.measuredSeconds),
+    }) + free
+  );
+}
+
+interface PlotProps {
+  readonly minutes: readonly (number | null)[];
+  readonly sizeBytes: number;
+  readonly quotaBytes: number;
+  readonly forecast: Forecast | undefined;
+}
+
+function Plot({ minutes, sizeBytes, quotaBytes, forecast }: PlotProps) {
+  const y = (bytes: number) => high - 1 - (Math.min(bytes, quotaBytes) / quotaBytes) * (high - 1 - quotaY);
+  const points = minutes.flatMap((value, at) =>
+    value === null ? [] : [`${((at / Math.max(1, minutes.length - 1)) * nowX).toFixed(1)} ${y(value).toFixed(1)}`],
+  );
+  const line = `M${[...points, `${nowX} ${y(sizeBytes).toFixed(1)}`].join('L')}`;
+  const seconds = forecast?.fullInSeconds;
+  const isSoon = seconds !== undefined && seconds < yearSeconds;
+  return (
+    <svg
+      viewBox={`0 0 ${wide} ${high}`}
+      role="img"
+      aria-label={isSoon ? t('full in {time}', { time: duration(seconds) }) : t('Space')}
+    >
+      <path class="filled" d={`${line}V${high}H0Z`} />
+      <path class="sized" d={line} />
+      <line class="quota" x1="0" x2={wide} y1={quotaY} y2={quotaY} />
+      <text x="5" y="12">
+        {t('quota')}
+      </text>
+      <line class="today" x1={nowX} x2={nowX} y1={quotaY} y2={high} />
+      <text x={nowX + 5} y={high - 7}>
+        {t('now')}
+      </text>
+      {seconds !== undefined && (
+        <>
+          <line
+            class="ahead"
+            x1={nowX}
+            y1={y(sizeBytes)}
+            x2={isSoon ? wide - 36 : wide}
+            y2={isSoon ? quotaY : y(sizeBytes) - 6}
+          />
+          {isSoon && <circle cx={wide - 36} cy={quotaY} r="3.5" />}
+          <text x={wide - 5} y="12" text-anchor="end">
+            {isSoon ? t('full in {time}', { time: duration(seconds) }) : t('not full within a year')}
+          </text>
+        </>
+      )}
+    </svg>
+  );
+}

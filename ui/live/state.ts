@@ -1,0 +1,78 @@
+/** Puts what the page knows of the cluster into the form that the rules of `src/diagnosis/` read. */
+
+import { groupedBy } from '../../src/diagnosis/groups';
+import type { ClusterState, MemberState } from '../../src/diagnosis/state';
+import type { Expirations } from '../../src/diagnosis/vitals';
+import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
+import { nameOf, viewsOf } from '../api/membership';
+import { slowSyncOf } from './syncs';
+import { newestSecond, rowOf } from './time-series';
+
+/** What each member last told. It may have become silent because its certificate has expired. */
+const certificates = new Map<string, Expirations>();
+
+export function stateOf(cluster: Cluster, leader: Member | undefined): ClusterState {
+  const { members, alarms, compared } = cluster;
+  const views = viewsOf(members);
+  const total = (count: (id: string) => number) => members.reduce((all, { id }) => all + count(id), 0);
+  return {
+    // The clock of the browser may be wrong.
+    now: newestSecond.value,
+    members: members.map((member) => memberState(member, leader)),
+    alarms,
+    data:
+      compared === null
+        ? undefined
+        : { groups: groupedBy(Object.keys(compared.hashes), (id) => compared.hashes[id]), unknown: [] },
+    leaderChanges: total((id) => turnsOn(rowOf(id, 'leads'))),
+    failedWrites: total((id) => rowOf(id, 'failures').reduce<number>((all, count) => all + (count ?? 0), 0)),
+    downgradeTo: views.find((view) => view.downgradeTo !== undefined)?.downgradeTo,
+    keptVersion: views.find((view) => view.keptVersion !== undefined)?.keptVersion,
+  };
+}
+
+const turnsOn = (row: Row): number => row.filter((value, at) => value === 1 && row[at - 1] === 0).length;
+
+function memberState(member: Member, leader: Member | undefined): MemberState {
+  const { id, name, isLearner, clientUrls, peerUrls, state, view, repair } = member;
+  const known = {
+    id,
+    name: nameOf(member),
+    isLearner,
+    isStarted: name !== '',
+    endpoint: clientUrls[0] ?? '',
+    peerUrls,
+  };
+  if (state === 'silent')
+    return { ...known, answers: false, repair, vitals: { certificates: certificates.get(id) ?? {} } };
+  const following = { ...known, ...progressOf(id, leader), answers: true };
+  if (view === null) return { ...following, hasLeader: leader !== undefined };
+  const { program, revision, sizeBytes, inUseBytes, quotaBytes, vitals } = view;
+  certificates.set(id, vitals?.certificates ?? {});
+  return {
+    ...following,
+    version: program,
+    hasLeader: leader !== undefined && view.leader !== null,
+    revision,
+    database: { sizeBytes, inUseBytes, quotaBytes: quotaBytes ?? 0 },
+    recentSizes: rowOf(id, 'sizeBytes'),
+    syncMs: slowSyncOf(id),
+    repair: view.repair,
+    vitals,
+  };
+}
+
+type Progress = Pick<MemberState, 'behindEntries' | 'receivesSnapshot' | 'followerAnswerMs'>;
+
+/** Only the leader knows how far the others are. */
+export function progressOf(id: string, leader: Member | undefined): Progress {
+  const { followers = [], committed = 0 } = leader?.view ?? {};
+  const follower = followers.find((each) => each.id === id && each.isActive);
+  if (follower === undefined) return {};
+  const { match, state, answerP99 } = follower;
+  return {
+    behindEntries: match === null ? undefined : Math.max(0, committed - match),
+    receivesSnapshot: state === 'snapshot',
+    followerAnswerMs: answerP99 ?? undefined,
+  };
+}

@@ -1,0 +1,148 @@
+/** One plot of the recorder: a few lines over the last ten minutes. uPlot draws them; names and figures stand beside it. */
+import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import uPlot from 'uplot';
+import type { Row } from '../../src/http/ui-api/views';
+import { isLight } from '../app/session';
+import { t } from '../app/texts';
+import { type Happening, happenings, niceTop } from './channels';
+import { heldAt } from './held';
+import { secondsShown } from './time-series';
+
+export type Tone = 'lead' | 'ink' | 'soft';
+
+export interface Line {
+  readonly row: Row;
+  readonly tone: Tone;
+  readonly isFilled?: boolean;
+}
+
+export interface StripProps {
+  readonly name: string;
+  readonly lines: readonly Line[];
+  /** Only room for the lines. */
+  readonly isSmall?: boolean;
+  /** The rows that set the scale, if others than the drawn ones, so that neighbours can be compared. */
+  readonly scaledBy?: readonly Row[];
+  /** The scale never ends below this. */
+  readonly least: number;
+  /** Names what happened. Only one strip does. */
+  readonly isNamed?: boolean;
+  /** For the scale: `10 ms`. */
+  readonly print: (value: number) => string;
+}
+
+const places = Array.from({ length: secondsShown }, (_, i) => i);
+const colors: Readonly<Record<Tone, string>> = { lead: '--lead', ink: '--ink', soft: '--ink-3' };
+const colorOf = (name: string): string => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
+
+export function Strip(props: StripProps) {
+  const { name, lines, scaledBy, least, print } = props;
+  const box = useRef<HTMLDivElement>(null);
+  const plot = useRef<uPlot | undefined>(undefined);
+  const top = niceTop(scaledBy ?? lines.map(({ row }) => row), least);
+  // uPlot calls back long after it was made, and must then find the newest.
+  const latest = useRef({ ...props, top });
+  latest.current = { ...props, top };
+  const shape = `${isLight.value} ${lines.map(({ tone, isFilled }) => `${tone}${isFilled}`)}`;
+
+  // `shape` says when the lines look different.
+  useLayoutEffect(() => {
+    const element = box.current;
+    if (element === null) return;
+    const made = new uPlot(
+      optionsOf(element, () => latest.current),
+      dataOf(latest.current.lines),
+      element,
+    );
+    plot.current = made;
+    const watcher = new ResizeObserver(() => made.setSize(sizeOf(element)));
+    watcher.observe(element);
+    return () => {
+      watcher.disconnect();
+      made.destroy();
+    };
+  }, [shape]);
+  useEffect(() => {
+    plot.current?.setData(dataOf(lines));
+  });
+  return (
+    <div class="strip" ref={box} role="img" aria-label={`${name}. ${t('The last 10 minutes.')}`}>
+      <span class="top">{print(top)}</span>
+    </div>
+  );
+}
+
+const sizeOf = ({ clientWidth: width, clientHeight: height }: HTMLElement) => ({ width, height });
+const dataOf = (lines: readonly Line[]): uPlot.AlignedData => [places, ...lines.map(({ row }) => [...row])];
+
+function optionsOf(element: HTMLElement, latest: () => StripProps & { readonly top: number }): uPlot.Options {
+  const { lines, isSmall = false } = latest();
+  return {
+    ...sizeOf(element),
+    padding: [0, 0, 0, 0],
+    legend: { show: false },
+    axes: [{ show: false }, { show: false }],
+    scales: { x: { time: false, range: [0, secondsShown - 1] }, y: { range: () => [0, latest().top * 1.04] } },
+    cursor: { sync: { key: 'recorder' }, y: false, points: { show: false }, drag: { x: false, y: false } },
+    series: [
+      {},
+      ...lines.map(({ tone, isFilled }) => ({
+        stroke: colorOf(colors[tone]),
+        width: tone === 'soft' ? 1 : 1.5,
+        points: { show: true, size: 3, fill: colorOf(colors[tone]), filter: alone },
+        ...(isFilled && { fill: `${colorOf(colors[tone])}${tone === 'lead' ? '22' : '0d'}` }),
+      })),
+    ],
+    hooks: {
+      drawClear: [(plot) => isSmall || drawScale(plot, latest().top)],
+      draw: [(plot) => drawHappenings(plot, happenings(), latest().isNamed === true)],
+      setCursor: [
+        ({ cursor }) => {
+          heldAt.value = cursor.left === undefined || cursor.left < 0 ? undefined : (cursor.idx ?? undefined);
+        },
+      ],
+    },
+  };
+}
+
+/** A second between two without any sample has no line, so it needs a point. */
+function alone({ data }: uPlot, line: number): number[] {
+  const row = data[line] ?? [];
+  return places.filter((at) => row[at] != null && row[at - 1] == null && row[at + 1] == null);
+}
+
+function drawScale(plot: uPlot, top: number): void {
+  const { ctx, bbox } = plot;
+  ctx.fillStyle = colorOf('--line');
+  for (const value of [top, top / 2]) {
+    const y = Math.round(plot.valToPos(value, 'y', true));
+    ctx.fillRect(bbox.left, y, bbox.width, Math.max(1, Math.round(devicePixelRatio)));
+  }
+}
+
+function drawHappenings(plot: uPlot, found: readonly Happening[], isNamed: boolean): void {
+  const { ctx, bbox } = plot;
+  const pixel = devicePixelRatio;
+  ctx.save();
+  ctx.strokeStyle = colorOf('--ink-3');
+  ctx.fillStyle = colorOf('--ink-2');
+  ctx.lineWidth = pixel;
+  ctx.font = `${11 * pixel}px ${colorOf('--sans')}`;
+  ctx.setLineDash([2 * pixel, 3 * pixel]);
+  for (const { at, kind, name } of found) {
+    const x = Math.round(plot.valToPos(at, 'x', true));
+    ctx.beginPath();
+    ctx.moveTo(x, bbox.top);
+    ctx.lineTo(x, bbox.top + bbox.height);
+    ctx.stroke();
+    if (!isNamed) continue;
+    const isLate = x > bbox.left + bbox.width * 0.85;
+    ctx.textAlign = isLate ? 'right' : 'left';
+    ctx.fillText(
+      kind === 'compacted' ? t('compacted') : t('{name} leads', { name }),
+      x + (isLate ? -5 : 5) * pixel,
+      bbox.top + 17 * pixel,
+    );
+  }
+  ctx.restore();
+}

@@ -1,0 +1,101 @@
+/** The findings whose words the page shares with `quoratectl`. */
+import {
+  type Advice,
+  type AdviceKind,
+  advice,
+  filled,
+  shownValues,
+  stepsOf,
+  type Values,
+} from '../../../src/diagnosis/advice';
+import type { Advised } from '../../../src/diagnosis/finding';
+import { type Text, t } from '../../app/texts';
+import { duration, size } from '../../components/format';
+import type { Note, Verdict } from './trouble';
+
+const shown = ({ values }: Advised): Values => shownValues(values, { size, duration });
+
+export function noteOf(finding: Advised): Note {
+  const words: Advice<Text> = advice[finding.kind];
+  const { title, text } = words;
+  const values = shown(finding);
+  return {
+    title: t(title, values),
+    text: text === undefined ? '' : t(text, values),
+    steps: stepsOf(words, finding.values).map((step) => ({
+      text: step.text === undefined ? '' : t(step.text, values),
+      ...(step.command !== undefined && { command: filled(step.command, values) }),
+    })),
+  };
+}
+
+interface Headline {
+  readonly short: Text;
+  readonly todo: Text;
+  /** The name of the one number, the value that it is, and what it is measured against. */
+  readonly one: readonly [name: Text, value: string, about?: Text];
+}
+
+const freeDisk = {
+  todo: 'Make room on the disk of {name}',
+  one: ['Free disk', 'freeBytes', 'of {diskBytes}'],
+} as const;
+const memory = { short: 'low memory', todo: 'Give {name} more memory' } as const;
+const failingBackup = { short: 'backup fails', todo: 'Find out why backups fail' } as const;
+const repair = { short: '{name}: repair', todo: 'Let {name} finish its repair' } as const;
+
+/** Those that are urgent enough to be the verdict. */
+const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
+  diskFull: { short: 'disk full', ...freeDisk },
+  diskWasFull: { short: 'disk full', todo: freeDisk.todo, one: ['Database', 'dataBytes'] },
+  diskLow: { short: 'disk nearly full', ...freeDisk },
+  certificateExpired: {
+    short: 'certificate expired',
+    todo: 'Replace the certificate',
+    one: ['Expired for', 'agoSeconds'],
+  },
+  certificateExpires: {
+    short: 'certificate expires',
+    todo: 'Replace the certificate',
+    one: ['Valid for', 'leftSeconds'],
+  },
+  repairNoSpace: { short: 'disk full', todo: freeDisk.todo, one: ['Free disk', 'freeBytes'] },
+  repairWaiting: { ...repair, one: ['Received', 'receivedBytes'] },
+  repairReceiving: { ...repair, one: ['Received', 'receivedBytes', 'of about {totalBytes}'] },
+  repairLoading: { ...repair, one: ['Received', 'receivedBytes'] },
+  repairCatchingUp: { ...repair, one: ['Writes to catch up', 'n'] },
+  damaged: { short: '{name}: damage', todo: 'Check the disk of {name}', one: ['Damaged files', 'n'] },
+  memoryHigh: { ...memory, one: ['Memory', 'usedBytes', 'of {limitBytes}'] },
+  heapHigh: { ...memory, one: ['Heap', 'usedBytes', 'of {limitBytes}'] },
+  descriptorsHigh: {
+    short: 'too many files',
+    todo: 'Let {name} open more files',
+    one: ['Open files', 'n', 'of {limit}'],
+  },
+  backupNeverWorked: { ...failingBackup, one: ['Without a backup', 'agoSeconds'] },
+  backupFailing: { ...failingBackup, one: ['Last good backup', 'agoSeconds'] },
+  backupLate: { short: 'no backup', todo: 'Find out why backups fail', one: ['Without a backup', 'agoSeconds'] },
+  backupUnverified: {
+    short: 'backup unverified',
+    todo: 'Find out why backups fail',
+    one: ['Not verified for', 'agoSeconds'],
+  },
+};
+
+export function advisedVerdict(finding: Advised): Verdict | undefined {
+  const headline = headlines[finding.kind];
+  if (headline === undefined) return undefined;
+  const [{ title, text, steps }, values] = [noteOf(finding), shown(finding)];
+  const [name, value, about] = headline.one;
+  const [figure = '–', unit = ''] = String(values[value]).split(' ');
+  // Clients do not notice a member that repairs itself.
+  const isFelt = finding.level === 'broken' && !finding.kind.startsWith('repair');
+  return {
+    mood: isFelt ? 'bad' : 'warn',
+    short: t(headline.short, values),
+    title,
+    text,
+    one: [t(name), figure, unit, about === undefined ? '' : t(about, values)],
+    remedy: { title: t(headline.todo, values), steps },
+  };
+}

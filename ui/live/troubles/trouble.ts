@@ -1,0 +1,65 @@
+/** How the page says what the rules of `src/diagnosis/` have found, and what to do about it. */
+
+import type { Detailed, Details } from '../../../src/diagnosis/finding';
+import type { MemberState } from '../../../src/diagnosis/state';
+import type { Cluster, Member } from '../../../src/http/ui-api/views';
+import { nameOf } from '../../api/membership';
+import { t } from '../../app/texts';
+import { quoted } from '../../keys/quoted';
+
+export interface Step {
+  readonly text: string;
+  readonly command?: string;
+  /** The pages of these members. */
+  readonly pagesOf?: readonly Member[];
+}
+
+export interface Remedy {
+  readonly title: string;
+  readonly steps: readonly Step[];
+  readonly after?: string;
+  /** The page where it can be done as well. */
+  readonly page?: 'maintenance' | 'members';
+}
+
+export interface Verdict {
+  readonly mood: 'ok' | 'warn' | 'bad';
+  /** Two words beside the name of the page. */
+  readonly short: string;
+  readonly title: string;
+  readonly text: string;
+  /** Name, figure, unit, and what it is measured against. */
+  readonly one: readonly [name: string, figure: string, unit: string, about: string];
+  readonly remedy?: Remedy;
+}
+
+/** What the verdict is judged by. */
+export interface Facts {
+  readonly cluster: Cluster;
+  readonly leader: Member | undefined;
+  /** Of the last second in which something was written, and how long ago that was. */
+  readonly latency: { readonly p50: number; readonly p99: number; readonly ageSeconds: number } | undefined;
+  /** Seconds since a leader was last seen. */
+  readonly leaderlessSeconds: number;
+}
+
+/** A finding that is not the verdict. */
+export interface Note {
+  readonly title: string;
+  readonly text: string;
+  readonly steps: readonly Step[];
+}
+
+/** Undefined if another finding says it better. */
+export type Trouble<Kind extends keyof Details> = (finding: Detailed<Kind>, facts: Facts) => Verdict | undefined;
+
+export const listed = (members: readonly Member[]): string => members.map(nameOf).join(', ');
+export const isSilent = ({ state }: Member): boolean => state === 'silent';
+
+type Reachable = Pick<MemberState, 'peerUrls'> | undefined;
+
+export const reaching = (member: Reachable): string => `curl ${quoted(`${member?.peerUrls[0] ?? ''}/version`)}`;
+export const starting = (member: Reachable): readonly Step[] => [
+  { text: t('See whether it runs, on its machine:'), command: 'systemctl status quorate' },
+  { text: t('If it does, the others must reach it. From one of them:'), command: reaching(member) },
+];

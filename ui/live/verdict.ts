@@ -1,0 +1,129 @@
+/**
+ * What an operator must know first: one sentence, one number, what to do. The rules of `src/diagnosis/` find what is wrong.
+ * The finding that costs clients most is the verdict, and the others are noted below it.
+ */
+
+import { diagnose } from '../../src/diagnosis/diagnose';
+import { type Detailed, type Finding, isAdvised } from '../../src/diagnosis/finding';
+import type { ClusterState } from '../../src/diagnosis/state';
+import { nameOf, quorumOf, votersAmong } from '../api/membership';
+import { t } from '../app/texts';
+import { duration, ms } from '../components/format';
+import { stateOf } from './state';
+import { advisedVerdict, noteOf } from './troubles/advised';
+import { corrupt, parted } from './troubles/data';
+import { noLeader, noQuorum, silentMember } from './troubles/quorum';
+import { filling, nearlyFull, noSpace } from './troubles/space';
+import { lagging, slowDisk } from './troubles/speed';
+import type { Facts, Note, Verdict } from './troubles/trouble';
+
+/** All others come after these. */
+const byCost: readonly Finding['kind'][] = [
+  ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'diskWasFull', 'noSpace'] as const),
+  ...(['certificateExpired', 'repairNoSpace', 'silent', 'neverStarted'] as const),
+  ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged'] as const),
+  ...([
+    'slowDisk',
+    'lagging',
+    'diskLow',
+    'memoryHigh',
+    'heapHigh',
+    'descriptorsHigh',
+    'nearlyFull',
+    'filling',
+  ] as const),
+  ...(['backupLate', 'backupNeverWorked', 'backupFailing'] as const),
+];
+const rankOf = ({ kind }: Finding): number => (byCost.includes(kind) ? byCost.indexOf(kind) : byCost.length);
+
+export interface Judgement extends Verdict {
+  readonly state: ClusterState;
+  readonly findings: readonly Finding[];
+  readonly notes: readonly Note[];
+}
+
+export function verdictOf(facts: Facts): Judgement {
+  const state = stateOf(facts.cluster, facts.leader);
+  const findings = diagnose(state).toSorted((a, b) => rankOf(a) - rankOf(b));
+  const verdicts = findings.map((each) => (isAdvised(each) ? advisedVerdict(each) : troubleOf(each, facts)));
+  const first = verdicts.find((each) => each !== undefined) ?? healthy(facts);
+  const notes = findings.flatMap((finding, at): Note[] => {
+    const verdict = verdicts[at];
+    if (isAdvised(finding)) return [noteOf(finding)];
+    return verdict === undefined ? [] : [{ ...verdict, steps: verdict.remedy?.steps ?? [] }];
+  });
+  const isSame = (a: Pick<Note, 'title' | 'text'>, b: Note) => a.title === b.title && a.text === b.text;
+  const isNew = (note: Note, at: number) =>
+    !isSame(first, note) && notes.findIndex((each) => isSame(each, note)) === at;
+  return { ...first, state, findings, notes: notes.filter(isNew) };
+}
+
+function troubleOf(finding: Detailed, facts: Facts): Verdict | undefined {
+  switch (finding.kind) {
+    case 'corrupt':
+      return corrupt(finding, facts);
+    case 'splitData':
+    case 'otherData':
+      return parted(finding, facts);
+    case 'noQuorum':
+      return noQuorum(finding, facts);
+    case 'noLeader':
+      return noLeader(finding, facts);
+    case 'noSpace':
+      return noSpace(finding, facts);
+    case 'silent':
+    case 'neverStarted':
+      return silentMember(finding, facts);
+    case 'slowDisk':
+      return slowDisk(finding, facts);
+    case 'lagging':
+      return lagging(finding, facts);
+    case 'nearlyFull':
+      return nearlyFull(finding, facts);
+    case 'filling':
+      return filling(finding, facts);
+    // The verdict on a silent member says how many more may fail.
+    case 'noSpare':
+    // Only a client that asks each member by itself finds these.
+    case 'splitClusters':
+    case 'otherCluster':
+    case 'notServing':
+    case 'handshakeFails':
+    case 'slowLogin':
+    case 'notCompared':
+    case 'slowAnswer':
+    case 'stuckDisk':
+      return undefined;
+  }
+}
+
+function healthy({ cluster, leader, latency }: Facts): Verdict {
+  const count = votersAmong(cluster.members).length;
+  const spare = count - quorumOf(count);
+  return {
+    mood: 'ok',
+    short: t('healthy'),
+    title: t('Healthy. {name} leads.', { name: leader === undefined ? '' : nameOf(leader) }),
+    text: leader?.view === null ? t('All members answer.') : spareText(count, spare),
+    one: [
+      t('Leader latency'),
+      ms(latency?.p50 ?? null),
+      latency === undefined ? '' : 'ms',
+      leader?.view === null
+        ? t('{name} runs etcd, which does not tell', { name: nameOf(leader) })
+        : latency === undefined
+          ? t('nothing was written in the last 10 min')
+          : latency.ageSeconds > 2
+            ? t('the last write, {ago} ago', { ago: duration(latency.ageSeconds) })
+            : t('99 of 100 writes within {ms} ms', { ms: ms(latency.p99) }),
+    ],
+  };
+}
+
+function spareText(count: number, spare: number): string {
+  if (count === 1) return t('It is the only member. While it is down, nothing can be read or written.');
+  if (spare === 0) return t('Both members have every write. If one fails, writes stop.');
+  if (spare === 1)
+    return t('All {n} members have every write. Any one of them may fail, and nothing stops.', { n: count });
+  return t('All {n} members have every write. Any {spare} of them may fail, and nothing stops.', { n: count, spare });
+}

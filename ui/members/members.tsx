@@ -1,0 +1,229 @@
+/** A column for each member, so that a difference is seen; and what can be done with it. */
+import { useState } from 'preact/hooks';
+import type { Member } from '../../src/http/ui-api/views';
+import { canManage } from '../api/access';
+import { ask } from '../api/api';
+import { cluster, leader } from '../api/cluster';
+import { decimalOf } from '../api/ids';
+import { nameOf, quorumOf, votersAmong } from '../api/membership';
+import { t } from '../app/texts';
+import { Command } from '../components/command';
+import { size, whole, withMs } from '../components/format';
+import { PageOf } from '../components/page-of';
+import { type Asked, askFirst } from '../components/question';
+import { useSubmission } from '../components/submission';
+import { Events } from '../events/events';
+import { quoted } from '../keys/quoted';
+import { lastOf } from '../live/time-series';
+import { behindOf } from '../live/troubles/speed';
+import { isSilent } from '../live/troubles/trouble';
+
+type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
+
+function facts(): readonly Fact[] {
+  const followerOf = ({ id }: Member) => leader.value?.view?.followers.find((each) => each.id === id);
+  const behind = (member: Member) => {
+    const n = behindOf(followerOf(member), leader.value);
+    return n === '–' ? n : t('{n} writes', { n });
+  };
+  return [
+    [t('Role'), (member) => roleOf(member)],
+    [t('Behind the leader'), behind],
+    [t('Answers in'), (member) => withMs(followerOf(member)?.answerP50 ?? null)],
+    [t('Disk sync, p99'), ({ id, view }) => withMs(view === null ? null : (lastOf(id, 'syncP99')?.value ?? null))],
+    [t('Database'), ({ view }) => (view === null ? '–' : size(view.sizeBytes))],
+    ['CPU', ({ view }) => (view?.cpuCores == null ? '–' : `${whole(view.cpuCores * 100)} %`)],
+    [t('Memory'), ({ view }) => partOf(view?.vitals?.residentBytes, view?.vitals?.memoryLimitBytes)],
+    [
+      t('Free disk'),
+      ({ view }) =>
+        view?.vitals?.diskSizeBytes ? partOf(view.vitals.diskAvailableBytes, view.vitals.diskSizeBytes) : '–',
+    ],
+    [t('Watchers'), ({ view }) => (view === null ? '–' : whole(view.watchers))],
+    [t('Program'), ({ view, state }) => view?.program ?? (state === 'withoutFigures' ? 'etcd' : '–')],
+    [t('For clients'), ({ clientUrls }) => clientUrls.join(' ') || '–', true],
+    [t('For members'), ({ peerUrls }) => peerUrls.join(' '), true],
+    ['ID', ({ id }) => id, true],
+  ];
+}
+
+function partOf(bytes: number | undefined, allBytes = 0): string {
+  if (bytes === undefined) return '–';
+  return allBytes > 0 ? t('{unit} of {quota}', { unit: size(bytes), quota: size(allBytes) }) : size(bytes);
+}
+
+function roleOf(member: Member): string {
+  const { id, isLearner } = member;
+  if ((member.repair ?? member.view?.repair) !== undefined) return t('repairs its data');
+  if (isSilent(member)) return t('no answer');
+  if (id === leader.value?.id) return t('leader');
+  return isLearner ? t('learner') : t('follower');
+}
+
+export function Members() {
+  const members = cluster.value?.members ?? [];
+  const voters = votersAmong(members);
+  const quorum = quorumOf(voters.length);
+  const up = voters.filter((member) => !isSilent(member)).length;
+  const counts = { quorum, n: voters.length, up, spare: up - quorum };
+  return (
+    <div class="page">
+      <header>
+        <h1>{t('Members')}</h1>
+        <span class="quiet">
+          {up < quorum
+            ? t('{quorum} of {n} make a quorum, but only {up} can be reached from here.', counts)
+            : t('{quorum} of {n} make a quorum, so {spare} may fail now.', counts)}
+        </span>
+      </header>
+      <div class="scroll">
+        <table class="sheet">
+          <thead>
+            <tr>
+              <td />
+              {members.map((member) => (
+                <th key={member.id} scope="col" data-leads={member.id === leader.value?.id}>
+                  {nameOf(member)}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {facts().map(([name, value, isCode = false]) => (
+              <tr key={name}>
+                <th scope="row">{name}</th>
+                {members.map((member) => (
+                  <td key={member.id} class={isCode ? 'mono' : ''}>
+                    {value(member)}
+                  </td>
+                ))}
+              </tr>
+            ))}
+            {canManage.value && (
+              <tr>
+                <td />
+                {members.map((member) => (
+                  <td key={member.id}>
+                    <div class="acts">
+                      {actionsFor(member).map((action) => (
+                        <button type="button" key={action.label} onClick={() => askFirst(action)}>
+                          {action.label}…
+                        </button>
+                      ))}
+                    </div>
+                  </td>
+                ))}
+              </tr>
+            )}
+          </tbody>
+        </table>
+      </div>
+      {canManage.value && leader.value !== undefined && leader.value.id !== cluster.value?.seenFrom && (
+        <p class="quiet">
+          {t('Only the leader can hand over the lead. Do that on its page:')}{' '}
+          <PageOf member={leader.value} hash="#/members" />
+        </p>
+      )}
+      {canManage.value && <Adding />}
+      <Events />
+    </div>
+  );
+}
+
+function actionsFor(member: Member): readonly Asked[] {
+  const [name, { id, isLearner }] = [nameOf(member), member];
+  const leads = id === leader.value?.id;
+  // Only the leader itself can hand over.
+  const isFromLeader = leader.value !== undefined && leader.value.id === cluster.value?.seenFrom;
+  const found: Asked[] = [];
+  if (isLearner)
+    found.push({
+      title: t('Let {name} vote?', { name }),
+      cost: t('It counts for the quorum from then on. This is refused until it has caught up.'),
+      command: `quoratectl member promote ${id}`,
+      label: t('Let {name} vote', { name }),
+      run: () => ask('v3/cluster/member/promote', { ID: decimalOf(id) }),
+    });
+  if (!isLearner && !leads && isFromLeader && !isSilent(member))
+    found.push({
+      title: t('Hand the lead to {name}?', { name }),
+      cost: t('Writes pause for a moment. No data moves, and it can be handed back.'),
+      command: `quoratectl move-leader ${id}`,
+      label: t('Let {name} lead', { name }),
+      run: () => ask('v3/maintenance/transfer-leadership', { targetID: decimalOf(id) }),
+    });
+  found.push({
+    title: t('Remove {name} from the cluster?', { name }),
+    cost: `${afterRemoval(member)} ${t('{name} ends by itself, and its data cannot be used again.', { name })}`,
+    command: `quoratectl member remove ${id}`,
+    label: t('Remove {name}', { name }),
+    isDanger: true,
+    run: () => ask('v3/cluster/member/remove', { ID: decimalOf(id) }),
+  });
+  return found;
+}
+
+/** How many may fail afterwards, worked out from the members that answer now. */
+function afterRemoval({ id, isLearner }: Member): string {
+  if (isLearner) return t('It has no vote, so as many members as before may fail.');
+  const rest = votersAmong(cluster.value?.members ?? []).filter((each) => each.id !== id);
+  const spare = rest.filter((member) => !isSilent(member)).length - quorumOf(rest.length);
+  if (rest.length === 0) return t('It is the last one. The cluster ends.');
+  if (spare < 0) return t('Too few of the others answer. Writes stop at once.');
+  if (spare === 0)
+    return t('{n} members stay, and all that answer are then needed: if one fails, writes stop.', { n: rest.length });
+  return t('{n} members stay, and {spare} of them may fail.', { n: rest.length, spare });
+}
+
+function Adding() {
+  const [name, setName] = useState('');
+  const [url, setUrl] = useState('http://');
+  const [added, setAdded] = useState('');
+  const { refusal, submit } = useSubmission(async () => {
+    const others = (cluster.value?.members ?? []).flatMap((each) =>
+      each.peerUrls.map((peerUrl) => `${each.name}=${peerUrl}`),
+    );
+    await ask('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
+    setAdded(
+      `quorate --name=${quoted(name)} --initial-advertise-peer-urls=${url} --listen-peer-urls=${url} --initial-cluster-state=existing --initial-cluster=${[...others, `${name}=${url}`].join(',')}`,
+    );
+  });
+  return (
+    <section class="adding">
+      <h2>{t('Add a member')}</h2>
+      <p class="quiet">{t('It begins as a learner: it gets all data, and has no vote until you give it one.')}</p>
+      <form class="filters" onSubmit={submit}>
+        <input
+          type="text"
+          required
+          aria-label={t('Name')}
+          placeholder={t('Name')}
+          value={name}
+          onInput={(event) => setName(event.currentTarget.value)}
+        />
+        <input
+          type="url"
+          required
+          class="mono"
+          size={30}
+          aria-label={t('Its URL for members')}
+          value={url}
+          onInput={(event) => setUrl(event.currentTarget.value)}
+        />
+        <button type="submit">{t('Add as learner')}</button>
+      </form>
+      {name !== '' && <Command text={`quoratectl member add ${quoted(name)} --learner --peer-urls=${quoted(url)}`} />}
+      {refusal !== '' && (
+        <p class="bad" role="alert">
+          {refusal}
+        </p>
+      )}
+      {added !== '' && (
+        <>
+          <p role="status">{t('Added. Now start it, on its machine:')}</p>
+          <Command text={added} />
+        </>
+      )}
+    </section>
+  );
+}

@@ -1,0 +1,98 @@
+/** The last requests that took long, on all members, and what they waited for. */
+import type { SlowRequest } from '../../src/http/ui-api/views';
+import { nameOf } from '../api/membership';
+import { useTold } from '../api/told';
+import { t } from '../app/texts';
+import { clock, ms, withMs } from '../components/format';
+
+export function Slow() {
+  const { members = [], refusal } = useTold<SlowRequest>('slow');
+  const rows = members
+    .flatMap((member) => (member.told ?? []).map((request) => ({ member: nameOf(member), ...request })))
+    .toSorted((a, b) => b.endedMs - a.endedMs);
+  const longest = Math.max(1, ...rows.map(({ tookMs }) => tookMs));
+  return (
+    <div class="page">
+      <header>
+        <h1>{t('Slow requests')}</h1>
+        <span class="quiet">{t('The last ones that took longer than 100 ms, newest first')}</span>
+      </header>
+      {refusal !== '' && <Refusal reason={refusal} />}
+      {refusal === '' && rows.length === 0 && (
+        <p class="empty">{t('No request has taken that long since the members started.')}</p>
+      )}
+      {rows.length > 0 && (
+        <div class="scroll">
+          <table class="sheet slow">
+            <thead>
+              <tr>
+                <th scope="col">{t('Time')}</th>
+                <th scope="col">{t('Member')}</th>
+                <th scope="col">{t('Request')}</th>
+                <th scope="col">{t('took')}</th>
+                <th scope="col">{t('What it waited for')}</th>
+              </tr>
+            </thead>
+            <tbody>
+              {rows.map((row, at) => (
+                <tr key={`${row.endedMs} ${at}`}>
+                  <td>{clock(row.endedMs / 1000)}</td>
+                  <td>{row.member}</td>
+                  <td>
+                    <b>{row.operation}</b> <code>{aboutOf(row)}</code>
+                  </td>
+                  <td>{withMs(row.tookMs)}</td>
+                  <td>
+                    <Steps {...row} longest={longest} />
+                  </td>
+                </tr>
+              ))}
+            </tbody>
+          </table>
+        </div>
+      )}
+    </div>
+  );
+}
+
+export const Refusal = ({ reason }: { reason: string }) => (
+  <div class="empty">
+    <p>
+      {reason.includes('permission denied') ? t('Only users with the role root may see this.') : t('It was refused.')}
+    </p>
+    <code>{reason}</code>
+  </div>
+);
+
+/** The keys first, then how much there was. */
+const aboutOf = ({ details }: SlowRequest): string => {
+  const [first = '', ...rest] = details.filter(([, value]) => value !== '');
+  return [first[1], ...rest.map(([name, value]) => `${name.replaceAll('_', ' ')} ${value}`)].join(', ');
+};
+
+/** etcd's names for the parts of a request. */
+const reasons = (): Readonly<Record<string, string>> => ({
+  'process raft request': t('a quorum and its disks'),
+  'apply the request': t('the store'),
+  'agreement among raft nodes before linearized reading': t('the leader'),
+});
+
+function Steps({ tookMs, steps, longest }: SlowRequest & { longest: number }) {
+  const known = steps.length === 0 ? [[t('the store'), tookMs] as const] : steps;
+  return (
+    <div class="waits">
+      <svg width="120" height="10" aria-hidden="true">
+        {known.map(([name, stepMs], at) => (
+          <rect
+            key={name}
+            class={at === 0 ? '' : 'second'}
+            x={(120 * known.slice(0, at).reduce((sum, [, before]) => sum + before, 0)) / longest}
+            width={(120 * stepMs) / longest}
+            height="10"
+          />
+        ))}
+      </svg>
+      <span>{known.map(([name, stepMs]) => `${reasons()[name] ?? name} ${ms(stepMs)}`).join(', ')}</span>
+    </div>
+  );
+}

@@ -1,0 +1,167 @@
+/** Every change of users and roles: what is asked, what it costs, and the request. */
+
+import { equalBytes } from '../../src/base/bytes';
+import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import { ask } from '../api/api';
+import { shownKey } from '../api/bytes';
+import { t } from '../app/texts';
+import { type Asked, textIn } from '../components/question';
+import { quoted, quotedKey } from '../keys/quoted';
+import { type Book, type Permission, shownRange, typedRange, wireRange } from './store';
+
+export interface Form extends Asked {
+  /** What opens it. */
+  readonly button: string;
+}
+
+/** The keys of a permission, as arguments of quoratectl. */
+function rangeWords({ key, end }: Pick<Permission, 'key' | 'end'>): string {
+  const isZero = (bytes: Uint8Array) => bytes.length === 1 && bytes[0] === 0;
+  const from = quotedKey(isZero(key) ? '' : shownKey(key));
+  if (end.length === 0) return from;
+  if (isZero(end)) return `--from-key ${from}`;
+  return equalBytes(end, rangeEndOfPrefix(key)) ? `--prefix ${from}` : `${from} ${quotedKey(shownKey(end))}`;
+}
+
+export const userForms = {
+  add: (): Form => ({
+    button: t('Add user'),
+    title: t('Add a user'),
+    cost: t('It may do nothing until it has a role.'),
+    command: (form) => `quoratectl user add ${quoted(textIn(form, 'name'))}`,
+    label: t('Add user'),
+    fields: [
+      { name: 'name', label: t('Name') },
+      { name: 'password', label: t('Password'), isSecret: true },
+    ],
+    run: (form) => ask('v3/auth/user/add', { name: textIn(form, 'name'), password: textIn(form, 'password') }),
+  }),
+
+  roles: (roles: Book['roles'], user: string, held: readonly string[]): Form => ({
+    button: t('Roles'),
+    title: t('The roles of {name}', { name: user }),
+    cost: t('Its clients can do more, or less, from the next request on.'),
+    command(form) {
+      const role = textIn(form, 'role');
+      return `quoratectl user ${held.includes(role) ? 'revoke' : 'grant'}-role ${quoted(user)} ${quoted(role)}`;
+    },
+    label: t('Change'),
+    fields: [
+      {
+        name: 'role',
+        label: t('Role'),
+        // Choosing a role that the user has takes it away.
+        options: [...new Set([...roles.map(({ name }) => name), 'root'])].map((name) => [
+          name,
+          held.includes(name) ? t('take {name} away', { name }) : t('give {name}', { name }),
+        ]),
+      },
+    ],
+    run: (form) => {
+      const role = textIn(form, 'role');
+      return held.includes(role)
+        ? ask('v3/auth/user/revoke', { name: user, role })
+        : ask('v3/auth/user/grant', { user, role });
+    },
+  }),
+
+  password: (name: string): Form => ({
+    button: t('Password'),
+    title: t('A new password for {name}', { name }),
+    cost: t('All its clients must log in again.'),
+    command: `quoratectl user passwd ${quoted(name)}`,
+    label: t('Change password'),
+    fields: [{ name: 'password', label: t('New password'), isSecret: true }],
+    run: (form) => ask('v3/auth/user/changepw', { name, password: textIn(form, 'password') }),
+  }),
+
+  remove: (name: string): Form => ({
+    button: t('Delete'),
+    title: t('Delete the user {name}?', { name }),
+    cost: t('Its clients are refused at once. Keys stay as they are.'),
+    command: `quoratectl user delete ${quoted(name)}`,
+    label: t('Delete {name}', { name }),
+    isDanger: true,
+    run: () => ask('v3/auth/user/delete', { name }),
+  }),
+};
+
+export const roleForms = {
+  add: (): Form => ({
+    button: t('Add role'),
+    title: t('Add a role'),
+    cost: t('It allows nothing until it has a permission.'),
+    command: (form) => `quoratectl role add ${quoted(textIn(form, 'name'))}`,
+    label: t('Add role'),
+    fields: [{ name: 'name', label: t('Name') }],
+    run: (form) => ask('v3/auth/role/add', { name: textIn(form, 'name') }),
+  }),
+
+  grant: (name: string): Form => ({
+    button: t('Allow'),
+    title: t('What may {name} do?', { name }),
+    cost: t('All users with this role can do it from then on. A key that ends with * stands for all that begin so.'),
+    command: (form) =>
+      `quoratectl role grant-permission ${quoted(name)} ${textIn(form, 'type').toLowerCase()} ${rangeWords(typedRange(textIn(form, 'range')))}`,
+    label: t('Allow it'),
+    fields: [
+      {
+        name: 'type',
+        label: t('Read or write'),
+        options: [
+          ['READ', t('read')],
+          ['WRITE', t('write')],
+          ['READWRITE', t('read and write')],
+        ],
+      },
+      { name: 'range', label: t('Key'), placeholder: 'app/*' },
+    ],
+    run: (form) =>
+      ask('v3/auth/role/grant', {
+        name,
+        perm: { permType: textIn(form, 'type'), ...wireRange(typedRange(textIn(form, 'range'))) },
+      }),
+  }),
+
+  revoke: (role: string, permission: Permission): Form => ({
+    button: t('Forbid'),
+    title: t('Forbid {range}?', { range: shownRange(permission) }),
+    cost: t('Users with the role {role} lose these keys, unless another role allows them.', { role }),
+    command: `quoratectl role revoke-permission ${quoted(role)} ${rangeWords(permission)}`,
+    label: t('Forbid it'),
+    isDanger: true,
+    run: () => ask('v3/auth/role/revoke', { role, ...wireRange(permission) }),
+  }),
+
+  remove: (role: string): Form => ({
+    button: t('Delete'),
+    title: t('Delete the role {role}?', { role }),
+    cost: t('Users who have it lose what it allows.'),
+    command: `quoratectl role delete ${quoted(role)}`,
+    label: t('Delete {name}', { name: role }),
+    isDanger: true,
+    run: () => ask('v3/auth/role/delete', { role }),
+  }),
+};
+
+export const switchForm = ({ isEnabled }: Book): Form =>
+  isEnabled
+    ? {
+        button: '',
+        title: t('Let everybody in?'),
+        cost: t('Everybody who reaches a member may then do everything. Users and roles are kept.'),
+        command: 'quoratectl auth disable',
+        label: t('Turn users off'),
+        isDanger: true,
+        run: () => ask('v3/auth/disable', {}),
+      }
+    : {
+        button: '',
+        title: t('Make everybody log in?'),
+        cost: t(
+          'Clients without a user are refused at once. There must be a user root with the role root, whose password you know.',
+        ),
+        command: 'quoratectl auth enable',
+        label: t('Turn users on'),
+        run: () => ask('v3/auth/enable', {}),
+      };

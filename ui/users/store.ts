@@ -1,0 +1,103 @@
+/** Users and roles, as far as the user of this page may see them, and the question which keys they open. */
+
+import { signal } from '@preact/signals';
+import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import { ask } from '../api/api';
+import { bytesOf, fromBase64, lettersOf, shownKey, toBase64, typedKey } from '../api/bytes';
+import { reasonOf } from '../api/refused';
+
+export interface Permission {
+  readonly type: 'READ' | 'WRITE' | 'READWRITE';
+  readonly key: Uint8Array;
+  /** Empty for a single key; one zero byte for all keys from `key` on. */
+  readonly end: Uint8Array;
+}
+
+export interface Book {
+  readonly isEnabled: boolean;
+  readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
+  readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
+}
+
+export const book = signal<Book | undefined>(undefined);
+export const refusal = signal('');
+
+interface Perm {
+  readonly permType?: Permission['type'];
+  readonly key?: string;
+  readonly range_end?: string;
+}
+
+export async function readBook(): Promise<void> {
+  try {
+    const { enabled = false } = await ask<{ enabled?: boolean }>('v3/auth/status', {});
+    const { users = [] } = await ask<{ users?: string[] }>('v3/auth/user/list', {});
+    const { roles = [] } = await ask<{ roles?: string[] }>('v3/auth/role/list', {});
+    const rolesOf = async (name: string) => ({
+      name,
+      roles: (await ask<{ roles?: string[] }>('v3/auth/user/get', { name })).roles ?? [],
+    });
+    const permissionsOf = async (name: string) => ({
+      name,
+      permissions: ((await ask<{ perm?: Perm[] }>('v3/auth/role/get', { role: name })).perm ?? []).map(permissionOf),
+    });
+    book.value = {
+      isEnabled: enabled,
+      users: await Promise.all(users.map(rolesOf)),
+      roles: await Promise.all(roles.map(permissionsOf)),
+    };
+    refusal.value = '';
+  } catch (cause) {
+    refusal.value = reasonOf(cause);
+  }
+}
+
+const permissionOf = ({ permType = 'READ', key = '', range_end: end = '' }: Perm): Permission => ({
+  type: permType,
+  key: fromBase64(key),
+  end: fromBase64(end),
+});
+
+/** `app/…` for all keys with a beginning, `a to b` for any other range. */
+export function shownRange({ key, end }: Permission): string {
+  const from = shownKey(key);
+  if (end.length === 0) return from;
+  if (toBase64(end) === toBase64(rangeEndOfPrefix(key))) return `${from}…`;
+  if (end.length === 1 && end[0] === 0) return key.length === 1 && key[0] === 0 ? '…' : `${from} …`;
+  return `${from} – ${shownKey(end)}`;
+}
+
+/** Reads `app/…` as a beginning, and anything else as a single key. */
+export function typedRange(text: string): Pick<Permission, 'key' | 'end'> {
+  const isPrefix = /(…|\*|\.\.\.)$/.test(text);
+  const key = typedKey(text.replace(/(…|\*|\.\.\.)$/, ''));
+  // An empty key cannot be granted. All keys begin after the zero byte.
+  if (isPrefix && key.length === 0) return { key: new Uint8Array(1), end: new Uint8Array(1) };
+  return { key, end: isPrefix ? rangeEndOfPrefix(key) : new Uint8Array(0) };
+}
+
+export const wireRange = ({ key, end }: Pick<Permission, 'key' | 'end'>) => ({
+  key: toBase64(key),
+  range_end: toBase64(end),
+});
+
+/** The role by which a user may do something with a key. Undefined if there is none. */
+export function roleThatLets(
+  { users, roles }: Book,
+  user: string,
+  access: 'READ' | 'WRITE',
+  key: string,
+): string | undefined {
+  const held = users.find(({ name }) => name === user)?.roles ?? [];
+  if (held.includes('root')) return 'root';
+  const wanted = lettersOf(bytesOf(key));
+  return roles.find(
+    ({ name, permissions }) =>
+      held.includes(name) && permissions.some((each) => each.type.includes(access) && covers(each, wanted)),
+  )?.name;
+}
+
+function covers(permission: Permission, wanted: string): boolean {
+  const [from, to] = [lettersOf(permission.key), lettersOf(permission.end)];
+  return to === '' ? wanted === from : from <= wanted && (to === '\0' || wanted < to);
+}

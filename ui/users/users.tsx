@@ -1,0 +1,196 @@
+/** Who may do what: the question first, then users and roles. */
+
+import { useEffect, useState } from 'preact/hooks';
+import { canManage } from '../api/access';
+import { cluster } from '../api/cluster';
+import { t } from '../app/texts';
+import { Command } from '../components/command';
+import { askFirst } from '../components/question';
+import { quoted } from '../keys/quoted';
+import { type Form, roleForms, switchForm, userForms } from './forms';
+import { type Book, book, readBook, refusal, roleThatLets, shownRange } from './store';
+
+export function Users() {
+  useEffect(() => void readBook(), []);
+  const found = book.value;
+  return (
+    <div class="page">
+      <header>
+        <h1>{t('Users and roles')}</h1>
+        {found !== undefined && (
+          <span class="quiet grow">
+            {found.isEnabled
+              ? t('Everybody must log in.')
+              : t('Auth is off: everybody who reaches a member may do everything.')}
+          </span>
+        )}
+        {found !== undefined && canManage.value && (
+          <button type="button" onClick={() => open(switchForm(found))}>
+            {found.isEnabled ? t('Turn users off…') : t('Turn users on…')}
+          </button>
+        )}
+      </header>
+      {refusal.value !== '' && <Refusal />}
+      {found !== undefined && refusal.value === '' && (
+        <>
+          {found.users.length > 0 && <May found={found} />}
+          <div class="halves">
+            <UserList {...found} />
+            <RoleList {...found} />
+          </div>
+        </>
+      )}
+    </div>
+  );
+}
+
+function Refusal() {
+  const name = cluster.value?.access.user ?? '';
+  return (
+    <div class="empty">
+      <p>{t('Only the role root may see users and roles.')}</p>
+      <code>{refusal.value}</code>
+      {name !== '' && <Command text={`quoratectl user get ${quoted(name)}`} />}
+    </div>
+  );
+}
+
+function May({ found }: { found: Book }) {
+  const [chosen, setName] = useState('');
+  const { name = '' } = found.users.find((each) => each.name === chosen) ?? found.users[0] ?? {};
+  const [access, setAccess] = useState<'READ' | 'WRITE'>('READ');
+  const [key, setKey] = useState('');
+  const role = roleThatLets(found, name, access, key);
+  return (
+    <section class="ask">
+      <div class="question">
+        <span>{t('May')}</span>
+        <select aria-label={t('User')} value={name} onChange={(event) => setName(event.currentTarget.value)}>
+          {found.users.map((each) => (
+            <option key={each.name} value={each.name}>
+              {each.name}
+            </option>
+          ))}
+        </select>
+        <select
+          aria-label={t('Read or write')}
+          value={access}
+          onChange={(event) => setAccess(event.currentTarget.value === 'WRITE' ? 'WRITE' : 'READ')}
+        >
+          <option value="READ">{t('read')}</option>
+          <option value="WRITE">{t('write')}</option>
+        </select>
+        <input
+          type="text"
+          aria-label={t('Key')}
+          placeholder={t('a key')}
+          spellcheck={false}
+          value={key}
+          onInput={(event) => setKey(event.currentTarget.value)}
+        />
+        <span>?</span>
+      </div>
+      {key !== '' && (
+        <p role="status">
+          <b>{role === undefined ? t('No.') : t('Yes.')}</b>{' '}
+          {role === undefined ? t('No role of {name} allows it.', { name }) : t('The role {role} allows it.', { role })}
+        </p>
+      )}
+    </section>
+  );
+}
+
+function UserList({ users, roles: all }: Book) {
+  return (
+    <section>
+      <div class="head">
+        <h2 class="grow">{t('Users')}</h2>
+        {canManage.value && <Acts forms={[userForms.add()]} />}
+      </div>
+      <table>
+        <tbody>
+          {users.map(({ name, roles }) => (
+            <tr key={name}>
+              <th scope="row">{name}</th>
+              <td>{roles.join(', ') || <span class="quiet">{t('no role')}</span>}</td>
+              {canManage.value && (
+                <td>
+                  <Acts
+                    about={name}
+                    forms={[userForms.roles(all, name, roles), userForms.password(name), userForms.remove(name)]}
+                  />
+                </td>
+              )}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {users.length === 0 && <p class="quiet">{t('There are no users. The first one must be root.')}</p>}
+    </section>
+  );
+}
+
+function RoleList({ roles }: Book) {
+  return (
+    <section>
+      <div class="head">
+        <h2 class="grow">{t('Roles')}</h2>
+        {canManage.value && <Acts forms={[roleForms.add()]} />}
+      </div>
+      <table>
+        <tbody>
+          {roles.map(({ name, permissions }) => (
+            <tr key={name}>
+              <th scope="row">{name}</th>
+              <td>
+                {name === 'root' && t('everything')}
+                {permissions.map((each) => (
+                  <div class="permission" key={`${each.type}${shownRange(each)}`}>
+                    {{ READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[each.type]}{' '}
+                    <code>{shownRange(each)}</code>
+                    {canManage.value && <Acts forms={[roleForms.revoke(name, each)]} about={shownRange(each)} />}
+                  </div>
+                ))}
+              </td>
+              {canManage.value && (
+                <td>
+                  {name !== 'root' && <Acts about={name} forms={[roleForms.grant(name), roleForms.remove(name)]} />}
+                </td>
+              )}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+function open(form: Form): void {
+  askFirst({
+    ...form,
+    async run(filled, running) {
+      await form.run(filled, running);
+      await readBook();
+    },
+  });
+}
+
+/** `about` tells the buttons of different rows apart, for those who hear the page. */
+function Acts({ forms, about = '' }: { forms: readonly Form[]; about?: string }) {
+  return (
+    <div class="acts">
+      {forms.map((form) => (
+        <button
+          type="button"
+          class="plain"
+          key={form.title}
+          title={form.title}
+          aria-label={`${form.button}… ${about}`}
+          onClick={() => open(form)}
+        >
+          {form.button}…
+        </button>
+      ))}
+    </div>
+  );
+}

@@ -1,0 +1,109 @@
+/** A watch: one request whose answer never ends. It goes on from where it was if the connection is lost. */
+
+import { signal } from '@preact/signals';
+import { rangeEndOfPrefix } from '../../src/base/range-ends';
+import { resultsIn, send } from '../api/api';
+import { fromBase64, shownKey, toBase64 } from '../api/bytes';
+import { Refused } from '../api/refused';
+
+export interface Change {
+  readonly kind: 'PUT' | 'DEL';
+  readonly key: string;
+  readonly value: Uint8Array;
+  readonly before: Uint8Array | undefined;
+  readonly revision: number;
+  readonly seenMs: number;
+  /** Unique among all that were seen. */
+  readonly number: number;
+}
+
+interface KeyValue {
+  readonly key: string;
+  readonly value?: string;
+  readonly mod_revision?: string;
+}
+
+interface Result {
+  readonly header?: { readonly revision?: string };
+  readonly events?: readonly { readonly type?: string; readonly kv: KeyValue; readonly prev_kv?: KeyValue }[];
+  readonly compact_revision?: string;
+  readonly cancel_reason?: string;
+}
+
+const keptMax = 500;
+const retryMs = 1000;
+/** The page draws this often at most, however much changes. */
+const drawMs = 250;
+
+/** Newest first. */
+export const changes = signal<readonly Change[]>([]);
+export const refusal = signal('');
+/** All changes since the page was opened. */
+export const seen = signal(0);
+
+let pending: Change[] = [];
+
+function add(found: readonly Change[]): void {
+  if (pending.length === 0) setTimeout(draw, drawMs);
+  // One deletion may have a million events, which are too many for the arguments of a call.
+  for (const change of found) pending.push(change);
+}
+
+function draw(): void {
+  seen.value += pending.length;
+  changes.value = [...pending.reverse(), ...changes.value].slice(0, keptMax);
+  pending = [];
+}
+
+/** Watches all keys that begin with `prefix`, from a revision on or, with 0, from now. Returns what ends it. */
+export function watch(prefix: Uint8Array, revision: number): () => void {
+  const abort = new AbortController();
+  pending = [];
+  changes.value = [];
+  refusal.value = '';
+  void listen(prefix, revision, abort.signal);
+  return () => abort.abort();
+}
+
+async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): Promise<void> {
+  let revision = first;
+  while (!signal.aborted) {
+    try {
+      const request = {
+        key: toBase64(prefix.length === 0 ? new Uint8Array(1) : prefix),
+        range_end: toBase64(rangeEndOfPrefix(prefix)),
+        start_revision: String(revision),
+        prev_kv: true,
+      };
+      const response = await send('v3/watch', { create_request: request }, signal);
+      for await (const result of resultsIn<Result>(response)) {
+        if (result.compact_revision !== undefined) throw new Refused(`compacted ${result.compact_revision}`);
+        if (result.cancel_reason) throw new Refused(result.cancel_reason);
+        const found = (result.events ?? []).map(changeOf);
+        revision ||= Number(result.header?.revision ?? -1) + 1;
+        revision = Math.max(revision, (found.at(-1)?.revision ?? -1) + 1);
+        if (found.length > 0) add(found);
+      }
+    } catch (cause) {
+      if (cause instanceof Refused) {
+        refusal.value = cause.message;
+        return;
+      }
+    }
+    await new Promise((resolve) => setTimeout(resolve, retryMs));
+  }
+}
+
+let lastNumber = 0;
+
+function changeOf({ type, kv, prev_kv: before }: { type?: string; kv: KeyValue; prev_kv?: KeyValue }): Change {
+  return {
+    kind: type === 'DELETE' ? 'DEL' : 'PUT',
+    key: shownKey(fromBase64(kv.key)),
+    value: fromBase64(kv.value ?? ''),
+    before: before === undefined ? undefined : fromBase64(before.value ?? ''),
+    revision: Number(kv.mod_revision ?? 0),
+    seenMs: Date.now(),
+    number: ++lastNumber,
+  };
+}

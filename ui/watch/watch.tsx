@@ -1,0 +1,193 @@
+/** What changes, as it changes. */
+import { signal } from '@preact/signals';
+import { useEffect, useState } from 'preact/hooks';
+import { equalBytes } from '../../src/base/bytes';
+import { textOf, typedKey } from '../api/bytes';
+import { linkTo } from '../app/place';
+import { t } from '../app/texts';
+import { Command } from '../components/command';
+import { clock, rate, whole } from '../components/format';
+import { changesOf } from '../keys/changes';
+import { FieldChanges } from '../keys/field-changes';
+import { labelOf, recognized } from '../keys/kubernetes';
+import { RevealButton } from '../keys/object';
+import { quoted } from '../keys/quoted';
+import { type Change, changes, refusal, seen, watch } from './stream';
+
+/** What was there when somebody pressed Pause. */
+const paused = signal<{ readonly shown: readonly Change[]; readonly seen: number } | undefined>(undefined);
+
+function toggle(): void {
+  paused.value = paused.value === undefined ? { shown: changes.value, seen: seen.value } : undefined;
+}
+
+export function Watch() {
+  const [prefix, setPrefix] = useState('');
+  const [from, setFrom] = useState('');
+  const [chosen, setChosen] = useState<Change | undefined>(undefined);
+  const revision = Number(from.replace(/\D/g, ''));
+  useEffect(() => {
+    paused.value = undefined;
+    return watch(typedKey(prefix), revision);
+  }, [prefix, revision]);
+  useEffect(() => {
+    const onKeyDown = (event: KeyboardEvent) => {
+      if (event.key !== ' ' || !(event.target instanceof HTMLElement) || event.target.matches('input, button, a'))
+        return;
+      toggle();
+      event.preventDefault();
+    };
+    addEventListener('keydown', onKeyDown);
+    return () => removeEventListener('keydown', onKeyDown);
+  }, []);
+  const shown = paused.value?.shown ?? changes.value;
+  const waiting = paused.value === undefined ? 0 : seen.value - paused.value.seen;
+  return (
+    <div class="page watch">
+      <header>
+        <h1>{t('Watch')}</h1>
+        <span class="quiet">
+          {paused.value === undefined
+            ? t('Newest first.')
+            : t('Paused. {n} newer changes wait.', { n: whole(waiting) })}
+        </span>
+      </header>
+      <div class="filters">
+        <button type="button" class="main" onClick={toggle}>
+          {paused.value === undefined ? t('Pause') : t('Go on')} <kbd>Space</kbd>
+        </button>
+        <input
+          type="search"
+          spellcheck={false}
+          placeholder={t('Beginning of a key')}
+          aria-label={t('Beginning of a key')}
+          value={prefix}
+          onChange={(event) => setPrefix(event.currentTarget.value)}
+        />
+        <input
+          type="text"
+          inputMode="numeric"
+          placeholder={t('from revision: now')}
+          aria-label={t('From revision')}
+          value={from}
+          onChange={(event) => setFrom(event.currentTarget.value)}
+        />
+        <Command
+          text={`quoratectl watch --prefix ${prefix === '' ? '""' : quoted(prefix)}${revision > 0 ? ` --rev=${revision}` : ''} --prev-kv`}
+        />
+      </div>
+      <div class="two">
+        <div class="tail" role="log" aria-live="off" aria-label={t('Changes')}>
+          {refusal.value !== '' && <Refusal text={refusal.value} onFrom={setFrom} />}
+          {shown.length === 0 && refusal.value === '' && (
+            <p class="empty quiet">
+              {prefix === ''
+                ? t('Nothing has changed yet. The page goes on listening.')
+                : t('Nothing has changed under {prefix}. The page goes on listening.', { prefix })}
+            </p>
+          )}
+          {shown.map((change) => (
+            <button
+              type="button"
+              key={change.number}
+              aria-pressed={change === chosen}
+              onClick={() => setChosen(change)}
+            >
+              <span>{clock(change.seenMs / 1000)}</span>
+              <span>{change.revision}</span>
+              <b>{change.kind}</b>
+              <span>{change.key}</span>
+              <span>{briefOf(change)}</span>
+            </button>
+          ))}
+        </div>
+        <div class="beside">
+          <Busiest found={changes.value} />
+          <h2>{t('The change')}</h2>
+          {chosen === undefined ? (
+            <p class="quiet">{t('Choose one to see the value before and after.')}</p>
+          ) : (
+            <Detail change={chosen} />
+          )}
+        </div>
+      </div>
+    </div>
+  );
+}
+
+function briefOf({ key, value }: Change): string {
+  const found = recognized(key, value);
+  if (found !== undefined) return labelOf(found);
+  return textOf(value)?.slice(0, 200) ?? t('{n} bytes', { n: value.length });
+}
+
+/** A compaction has removed the revision that somebody asked for. */
+function Refusal({ text, onFrom }: { text: string; onFrom: (revision: string) => void }) {
+  const [, oldest] = /^compacted (\d+)/.exec(text) ?? [];
+  if (oldest === undefined)
+    return (
+      <p class="empty bad">
+        {t('The watch ended.')} <code>{text}</code>
+      </p>
+    );
+  return (
+    <div class="empty">
+      <p>{t('Changes before revision {n} were forgotten by compaction.', { n: whole(Number(oldest)) })}</p>
+      <button type="button" onClick={() => onFrom(oldest)}>
+        {t('From the oldest that is kept')}
+      </button>
+    </div>
+  );
+}
+
+const busyMs = 10_000;
+const foldersMax = 6;
+
+/** The folders with the most changes in the last ten seconds. */
+function Busiest({ found }: { found: readonly Change[] }) {
+  const now = Date.now();
+  // Less, if the page has not been open for that long or there is too much to keep.
+  const spanMs = Math.min(busyMs, now - (found.at(-1)?.seenMs ?? now));
+  const counts = new Map<string, number>();
+  for (const { key, seenMs } of found) {
+    if (seenMs < now - spanMs) continue;
+    const folder = /^.[^/]*\/?/.exec(key)?.[0] ?? key;
+    counts.set(folder, (counts.get(folder) ?? 0) + 1);
+  }
+  const most = [...counts].toSorted(([, a], [, b]) => b - a).slice(0, foldersMax);
+  const top = most[0]?.[1] ?? 1;
+  return (
+    <section>
+      <h2>{t('Changes a second')}</h2>
+      <ul class="bars">
+        {most.map(([folder, count]) => (
+          <li key={folder}>
+            <code class="cut">{folder}</code>
+            <meter value={count / top} />
+            <span>{rate(count / Math.max(1, spanMs / 1000))}</span>
+          </li>
+        ))}
+      </ul>
+      {most.length === 0 && <p class="quiet">0</p>}
+    </section>
+  );
+}
+
+function Detail({ change: { key, kind, value, before, revision } }: { change: Change }) {
+  const fresh = kind === 'DEL' ? undefined : value;
+  const isSame = before !== undefined && fresh !== undefined && equalBytes(before, fresh);
+  const isSecret = [before, fresh].some((each) => each !== undefined && recognized(key, each)?.isSecret);
+  return (
+    <div class="detail">
+      <code>{key}</code>
+      <p class="quiet">{t('revision {n}', { n: whole(revision) })}</p>
+      {isSecret && <RevealButton name={key} />}
+      {isSame ? (
+        <p class="quiet">{t('put again, unchanged')}</p>
+      ) : (
+        <FieldChanges changes={changesOf(key, before, fresh)} />
+      )}
+      <a href={linkTo('keys', key)}>{t('Open its history')}</a>
+    </div>
+  );
+}

@@ -1,5 +1,5 @@
 /**
- * The active alarms of all members. The book is replicated, because it changes only as entries are applied.
+ * The active alarms of all members. The store is replicated, because it changes only as entries are applied.
  *
  * While any member has a NOSPACE alarm, writes that need space are refused. While any member has a CORRUPT alarm, all
  * writes are. An alarm stays active until it is disarmed. As in etcd, its record is in the bucket `alarm`. The key is
@@ -13,7 +13,7 @@ import { buckets } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { Alarm } from './outcome.js';
 
-export class AlarmBook {
+export class AlarmStore {
   readonly #values: ValueStore;
   #alarms: readonly Alarm[] = [];
   /** Stored in addition to the list, because every write checks these. */

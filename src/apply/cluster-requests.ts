@@ -32,7 +32,7 @@ function recorded({ values, revision }: Store, records: readonly MembershipRecor
   return { kind: 'done', revision };
 }
 
-/** Writes the records that a change to the membership book has returned. */
+/** Writes the records that a change to the membership store has returned. */
 export function recordMembership(values: ValueStore, records: readonly MembershipRecord[]): void {
   for (const { bucket, key, value } of records) {
     if (value === undefined) values.deleteRecord(bucket, utf8(key));

@@ -11,14 +11,14 @@ import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
 import { type Budget, cost, type Work } from '../base/work.js';
 import type { LeaseRevokeRequest } from '../gen/etcdserverpb/rpc_pb.js';
-import type { LeaseBook, LeaseSlot } from '../lease/store.js';
+import type { LeaseSlot, LeaseStore } from '../lease/store.js';
 import type { DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 
 export interface Question {
   readonly guard: Guard;
   readonly caller: Identity;
-  readonly leases: LeaseBook;
+  readonly leases: LeaseStore;
   readonly budget: Budget;
 }
 

@@ -9,24 +9,24 @@ export class LastingPermission {
   readonly #guard: Guard;
   readonly #caller: Caller;
   readonly #judge: (caller: Caller) => Refusal;
-  #judgedRevision: number;
+  #checkedRevision: number;
   #refusal: Refusal;
 
-  /** `judge` asks the guard what the call needs. `judgedRevision` is the auth revision for which it has agreed. */
-  constructor(guard: Guard, caller: Caller, judge: (caller: Caller) => Refusal, judgedRevision = -1) {
+  /** `judge` asks the guard what the call needs. `checkedRevision` is the auth revision for which it has agreed. */
+  constructor(guard: Guard, caller: Caller, judge: (caller: Caller) => Refusal, checkedRevision = -1) {
     this.#guard = guard;
     this.#caller = caller;
     this.#judge = judge;
     // Enabling auth does not change the revision, and an open guard has judged nothing.
-    this.#judgedRevision = guard.isOpen ? -1 : judgedRevision;
+    this.#checkedRevision = guard.isOpen ? -1 : checkedRevision;
   }
 
   /** Why the call may not go on; undefined if it may. */
   get refusal(): Refusal {
     const { isOpen, revision } = this.#guard;
     if (isOpen) return undefined;
-    if (revision !== this.#judgedRevision) {
-      this.#judgedRevision = revision;
+    if (revision !== this.#checkedRevision) {
+      this.#checkedRevision = revision;
       const caller = this.#guard.present(this.#caller);
       this.#refusal = typeof caller === 'string' ? caller : this.#judge(caller);
     }

@@ -7,7 +7,7 @@
  */
 
 import { Caller, type Credentials } from './caller.js';
-import type { AuthBook } from './store.js';
+import type { AuthStore } from './store.js';
 
 export const localLoginPath = '/quorate.Auth/AuthenticateLocally';
 
@@ -32,7 +32,7 @@ interface Session {
 }
 
 export interface LocalLoginParts {
-  readonly book: Pick<AuthBook, 'revision' | 'isLoggedIn'>;
+  readonly store: Pick<AuthStore, 'revision' | 'isLoggedIn'>;
   readonly lifetimeMs: number;
   nowMs(): number;
   /** Returns a whole number in [0, below) that nobody can predict. */
@@ -50,9 +50,9 @@ export class LocalLogins {
 
   /** Returns the token for a user whose password is right. */
   issue(username: string): string {
-    const { book, nowMs, random } = this.#parts;
+    const { store, nowMs, random } = this.#parts;
     const token = `local-${Array.from({ length: tokenDigits }, () => random(16).toString(16)).join('')}`;
-    this.#sessions.set(token, { username, authRevision: book.revision, usedMs: nowMs() });
+    this.#sessions.set(token, { username, authRevision: store.revision, usedMs: nowMs() });
     const [oldest = ''] = this.#sessions.keys();
     if (this.#sessions.size > sessionsMax) this.#sessions.delete(oldest);
     return token;
@@ -64,11 +64,11 @@ export class LocalLogins {
     const token = call.metadata('token') ?? '';
     const session = this.#sessions.get(token);
     if (session === undefined) return undefined;
-    const { book, lifetimeMs, nowMs } = this.#parts;
+    const { store, lifetimeMs, nowMs } = this.#parts;
     const { username, authRevision, usedMs } = session;
     this.#sessions.delete(token);
-    if (nowMs() - usedMs > lifetimeMs || !book.isLoggedIn(username, authRevision)) return undefined;
+    if (nowMs() - usedMs > lifetimeMs || !store.isLoggedIn(username, authRevision)) return undefined;
     this.#sessions.set(token, { ...session, usedMs: nowMs() });
-    return new Caller(call.peer, username, book.revision);
+    return new Caller(call.peer, username, store.revision);
   }
 }

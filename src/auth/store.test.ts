@@ -1,4 +1,4 @@
-// Proves: the book of users and roles changes and refuses as etcd's does, and comes back from its records as it was.
+// Proves: the store of users and roles changes and refuses as etcd's does, and comes back from its records as it was.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { create } from '@bufbuild/protobuf';
@@ -7,17 +7,17 @@ import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
 import { PermissionSchema, Permission_Type as Type } from '../gen/authpb/auth_pb.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import { AuthBook, root } from './store.js';
+import { AuthStore, root } from './store.js';
 import { noTokens } from './tokens.js';
 
 const hash = utf8('$2a$10$not.a.real.hash');
 const open = new Uint8Array([0]);
 
 let values = new MemoryValues();
-let book = new AuthBook(values, noTokens);
+let store = new AuthStore(values, noTokens);
 beforeEach(() => {
   values = new MemoryValues();
-  book = new AuthBook(values, noTokens);
+  store = new AuthStore(values, noTokens);
 });
 
 const permission = (key: string, rangeEnd: Bytes | string = '', permType = Type.READWRITE) =>
@@ -27,112 +27,112 @@ const permission = (key: string, rangeEnd: Bytes | string = '', permType = Type.
     permType,
   });
 const mayRead = (user: string, key: string, end = '') =>
-  book.permits(user, book.revision, 'read', utf8(key), utf8(end));
+  store.permits(user, store.revision, 'read', utf8(key), utf8(end));
 const mayWrite = (user: string, key: string, end = '') =>
-  book.permits(user, book.revision, 'write', utf8(key), utf8(end));
+  store.permits(user, store.revision, 'write', utf8(key), utf8(end));
 
 function enableWithRoot(): void {
-  equal(book.addUser(root, hash), undefined);
-  equal(book.grantRole(root, root), undefined);
-  equal(book.enable(), undefined);
+  equal(store.addUser(root, hash), undefined);
+  equal(store.grantRole(root, root), undefined);
+  equal(store.enable(), undefined);
 }
 
 test('auth is enabled only where root can log in and manage', () => {
-  equal(book.enable(), 'rootUserMissing');
-  book.addUser(root, hash);
-  equal(book.enable(), 'rootRoleMissing');
-  equal(book.grantRole(root, root), undefined, 'the role root needs not be added');
-  const { revision } = book;
-  equal(book.enable(), undefined);
-  equal(book.enable(), undefined);
-  equal(book.revision, revision, 'enabling changes no permission');
-  book.disable();
-  equal(book.revision, revision + 1);
-  book.disable();
-  equal(book.revision, revision + 1);
+  equal(store.enable(), 'rootUserMissing');
+  store.addUser(root, hash);
+  equal(store.enable(), 'rootRoleMissing');
+  equal(store.grantRole(root, root), undefined, 'the role root needs not be added');
+  const { revision } = store;
+  equal(store.enable(), undefined);
+  equal(store.enable(), undefined);
+  equal(store.revision, revision, 'enabling changes no permission');
+  store.disable();
+  equal(store.revision, revision + 1);
+  store.disable();
+  equal(store.revision, revision + 1);
 });
 
 test('while auth is enabled, nothing takes away who can manage it', () => {
   enableWithRoot();
-  book.addRole(root);
-  equal(book.deleteUser(root), 'invalidAuthManagement');
-  equal(book.revokeRole(root, root), 'invalidAuthManagement');
-  equal(book.deleteRole(root), 'invalidAuthManagement');
-  book.disable();
-  equal(book.revokeRole(root, root), undefined);
-  equal(book.deleteRole(root), undefined);
-  equal(book.deleteUser(root), undefined);
+  store.addRole(root);
+  equal(store.deleteUser(root), 'invalidAuthManagement');
+  equal(store.revokeRole(root, root), 'invalidAuthManagement');
+  equal(store.deleteRole(root), 'invalidAuthManagement');
+  store.disable();
+  equal(store.revokeRole(root, root), undefined);
+  equal(store.deleteRole(root), undefined);
+  equal(store.deleteUser(root), undefined);
 });
 
 test('a role opens its keys to those who have it, until it is taken away', () => {
   enableWithRoot();
-  book.addUser('ada', hash);
-  book.addRole('reader');
-  book.grantPermission('reader', permission('a', 'c', Type.READ));
-  book.grantPermission('reader', permission('c', '', Type.WRITE));
+  store.addUser('ada', hash);
+  store.addRole('reader');
+  store.grantPermission('reader', permission('a', 'c', Type.READ));
+  store.grantPermission('reader', permission('c', '', Type.WRITE));
   equal(mayRead('ada', 'a'), 'permissionDenied');
-  book.grantRole('ada', 'reader');
+  store.grantRole('ada', 'reader');
   equal(mayRead('ada', 'a'), undefined);
   equal(mayRead('ada', 'a', 'c'), undefined);
   equal(mayRead('ada', 'c'), 'permissionDenied');
   equal(mayWrite('ada', 'a'), 'permissionDenied');
   equal(mayWrite('ada', 'c'), undefined);
-  book.grantPermission('reader', permission('d', '', 7 as Type));
+  store.grantPermission('reader', permission('d', '', 7 as Type));
   equal(mayRead('ada', 'd'), 'permissionDenied', 'a permission of an unknown type');
   equal(mayWrite('ada', 'd'), 'permissionDenied');
-  book.revokePermission('reader', utf8('a'), utf8('c'));
+  store.revokePermission('reader', utf8('a'), utf8('c'));
   equal(mayRead('ada', 'a'), 'permissionDenied');
-  book.deleteRole('reader');
+  store.deleteRole('reader');
   equal(mayWrite('ada', 'c'), 'permissionDenied');
-  deepEqual(book.user('ada')?.roles, []);
+  deepEqual(store.user('ada')?.roles, []);
 });
 
 test('who asks without a user, by an old token, or as nobody that is known', () => {
-  equal(book.permits('', 0, 'read', utf8('a'), noBytes), undefined, 'auth is off');
+  equal(store.permits('', 0, 'read', utf8('a'), noBytes), undefined, 'auth is off');
   enableWithRoot();
-  equal(book.permits('', 0, 'read', utf8('a'), noBytes), 'userEmpty');
-  equal(book.permits(root, book.revision - 1, 'read', utf8('a'), noBytes), 'authOldRevision');
-  equal(book.permits('eve', book.revision, 'read', utf8('a'), noBytes), 'permissionDenied');
-  equal(book.permits(root, book.revision, 'write', open, open), undefined);
-  equal(book.permitsRoot(''), 'userEmpty');
-  equal(book.permitsRoot('eve'), 'userNotFound');
-  book.addUser('ada', hash);
-  equal(book.permitsRoot('ada'), 'permissionDenied');
-  equal(book.permitsRoot(root), undefined);
+  equal(store.permits('', 0, 'read', utf8('a'), noBytes), 'userEmpty');
+  equal(store.permits(root, store.revision - 1, 'read', utf8('a'), noBytes), 'authOldRevision');
+  equal(store.permits('eve', store.revision, 'read', utf8('a'), noBytes), 'permissionDenied');
+  equal(store.permits(root, store.revision, 'write', open, open), undefined);
+  equal(store.permitsRoot(''), 'userEmpty');
+  equal(store.permitsRoot('eve'), 'userNotFound');
+  store.addUser('ada', hash);
+  equal(store.permitsRoot('ada'), 'permissionDenied');
+  equal(store.permitsRoot(root), undefined);
 });
 
 test('refusals name what is wrong, and change nothing', () => {
-  book.addUser('ada', hash);
-  book.addRole('r');
-  book.grantRole('ada', 'r');
-  const { revision } = book;
-  equal(book.addUser('', hash), 'userEmpty');
-  equal(book.addUser('ada', hash), 'userExists');
-  equal(book.deleteUser('eve'), 'userNotFound');
-  equal(book.changePassword('eve', hash), 'userNotFound');
-  equal(book.grantRole('eve', 'nothing'), 'userNotFound');
-  equal(book.grantRole('ada', 'nothing'), 'roleNotFound');
-  equal(book.grantRole('ada', 'r'), undefined, 'she has it already');
-  equal(book.revokeRole('ada', 'nothing'), 'roleNotGranted');
-  equal(book.addRole(''), 'roleEmpty');
-  equal(book.addRole('r'), 'roleExists');
-  equal(book.deleteRole('nothing'), 'roleNotFound');
-  equal(book.grantPermission('nothing', undefined), 'permissionNotGiven');
-  equal(book.grantPermission('nothing', permission('')), 'invalidAuthManagement');
-  equal(book.grantPermission('r', permission('b', 'a')), 'invalidAuthManagement');
-  equal(book.grantPermission('r', permission('b', 'b')), 'invalidAuthManagement');
-  equal(book.grantPermission('nothing', permission('b')), 'roleNotFound');
-  equal(book.revokePermission('nothing', utf8('a'), noBytes), 'roleNotFound');
-  equal(book.revokePermission('r', utf8('a'), noBytes), 'permissionNotGranted');
-  equal(book.revision, revision);
+  store.addUser('ada', hash);
+  store.addRole('r');
+  store.grantRole('ada', 'r');
+  const { revision } = store;
+  equal(store.addUser('', hash), 'userEmpty');
+  equal(store.addUser('ada', hash), 'userExists');
+  equal(store.deleteUser('eve'), 'userNotFound');
+  equal(store.changePassword('eve', hash), 'userNotFound');
+  equal(store.grantRole('eve', 'nothing'), 'userNotFound');
+  equal(store.grantRole('ada', 'nothing'), 'roleNotFound');
+  equal(store.grantRole('ada', 'r'), undefined, 'she has it already');
+  equal(store.revokeRole('ada', 'nothing'), 'roleNotGranted');
+  equal(store.addRole(''), 'roleEmpty');
+  equal(store.addRole('r'), 'roleExists');
+  equal(store.deleteRole('nothing'), 'roleNotFound');
+  equal(store.grantPermission('nothing', undefined), 'permissionNotGiven');
+  equal(store.grantPermission('nothing', permission('')), 'invalidAuthManagement');
+  equal(store.grantPermission('r', permission('b', 'a')), 'invalidAuthManagement');
+  equal(store.grantPermission('r', permission('b', 'b')), 'invalidAuthManagement');
+  equal(store.grantPermission('nothing', permission('b')), 'roleNotFound');
+  equal(store.revokePermission('nothing', utf8('a'), noBytes), 'roleNotFound');
+  equal(store.revokePermission('r', utf8('a'), noBytes), 'permissionNotGranted');
+  equal(store.revision, revision);
 });
 
 test('a permission granted again changes its type', () => {
-  book.addRole('r');
-  book.grantPermission('r', permission('b', 'c', Type.READ));
-  book.grantPermission('r', permission('a', open, Type.READ));
-  book.grantPermission('r', permission('b', 'c', Type.WRITE));
-  const shown = book.permissionsOf('r')?.map(({ key, rangeEnd, permType }) => [text(key), text(rangeEnd), permType]);
+  store.addRole('r');
+  store.grantPermission('r', permission('b', 'c', Type.READ));
+  store.grantPermission('r', permission('a', open, Type.READ));
+  store.grantPermission('r', permission('b', 'c', Type.WRITE));
+  const shown = store.permissionsOf('r')?.map(({ key, rangeEnd, permType }) => [text(key), text(rangeEnd), permType]);
   deepEqual(shown, [
     ['a', '\0', Type.READ],
     ['b', 'c', Type.WRITE],
@@ -140,9 +140,9 @@ test('a permission granted again changes its type', () => {
 });
 
 test('a user added without a password never gets one', () => {
-  book.addUser('cert', undefined);
-  equal(book.changePassword('cert', hash), undefined);
-  deepEqual(book.user('cert')?.password, noBytes);
+  store.addUser('cert', undefined);
+  equal(store.changePassword('cert', hash), undefined);
+  deepEqual(store.user('cert')?.password, noBytes);
 });
 
 /** One random change, mostly of things that exist. */
@@ -152,36 +152,37 @@ function change(random: Random): void {
   const key = random.pick(['a', 'b', 'c']);
   const end = random.pick(['', 'b', 'd', '\0']);
   random.pick([
-    () => book.addUser(user, random.oneIn(3) ? undefined : hash),
-    () => book.deleteUser(user),
-    () => book.changePassword(user, random.bytes(8)),
-    () => book.grantRole(user, role),
-    () => book.revokeRole(user, role),
-    () => book.addRole(role),
-    () => book.deleteRole(role),
-    () => book.grantPermission(role, permission(key, end, random.below(3))),
-    () => book.revokePermission(role, utf8(key), utf8(end)),
-    () => book.enable(),
-    () => random.oneIn(5) && book.disable(),
+    () => store.addUser(user, random.oneIn(3) ? undefined : hash),
+    () => store.deleteUser(user),
+    () => store.changePassword(user, random.bytes(8)),
+    () => store.grantRole(user, role),
+    () => store.revokeRole(user, role),
+    () => store.addRole(role),
+    () => store.deleteRole(role),
+    () => store.grantPermission(role, permission(key, end, random.below(3))),
+    () => store.revokePermission(role, utf8(key), utf8(end)),
+    () => store.enable(),
+    () => random.oneIn(5) && store.disable(),
   ])();
 }
 
 test('after any changes its records hold all of it, and root can still manage', () => {
   forSeeds(200, (random) => {
     values = new MemoryValues();
-    book = new AuthBook(values, noTokens);
+    store = new AuthStore(values, noTokens);
     for (let i = 0; i < 60; i++) {
-      const before = [book.revision, ...book.users, ...book.roles].join();
+      const before = [store.revision, ...store.users, ...store.roles].join();
       change(random);
       ok(
-        book.revision > Number(before.split(',')[0]) || before === [book.revision, ...book.users, ...book.roles].join(),
+        store.revision > Number(before.split(',')[0]) ||
+          before === [store.revision, ...store.users, ...store.roles].join(),
       );
-      ok(!book.isEnabled || book.user(root)?.roles.includes(root));
+      ok(!store.isEnabled || store.user(root)?.roles.includes(root));
     }
-    const again = new AuthBook(values, noTokens);
-    const shown = ({ isEnabled, revision, users, roles }: AuthBook) => ({ isEnabled, revision, users, roles });
-    deepEqual(shown(again), shown(book));
-    for (const name of book.users) deepEqual(again.user(name), book.user(name));
-    for (const name of book.roles) deepEqual(again.permissionsOf(name), book.permissionsOf(name));
+    const again = new AuthStore(values, noTokens);
+    const shown = ({ isEnabled, revision, users, roles }: AuthStore) => ({ isEnabled, revision, users, roles });
+    deepEqual(shown(again), shown(store));
+    for (const name of store.users) deepEqual(again.user(name), store.user(name));
+    for (const name of store.roles) deepEqual(again.permissionsOf(name), store.permissionsOf(name));
   });
 });

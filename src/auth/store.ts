@@ -1,7 +1,7 @@
 /**
  * The users and roles of a cluster: which roles a user has, and which keys a role may read and write.
  *
- * All members hold the same book, because it changes only when entries are applied.
+ * All members hold the same store, because it changes only when entries are applied.
  *
  * Each successful change increments the revision. A token therefore reveals whether it is older than a change.
  *
@@ -41,7 +41,7 @@ interface UserRanges {
   readonly write: KeyRanges;
 }
 
-export class AuthBook {
+export class AuthStore {
   readonly #values: ValueStore;
   readonly #tokens: Pick<Tokens, 'revoke' | 'revokeAll'>;
   readonly #users = new Map<string, User>();
@@ -62,7 +62,7 @@ export class AuthBook {
     this.#startRevision = this.revision;
   }
 
-  /** Loads the book from the value store, at the start and after a snapshot has replaced the store. */
+  /** Loads the store from the value store, at the start and after a snapshot has replaced the store. */
   restore(): void {
     const values = this.#values;
     const before = [...this.#users.values()];

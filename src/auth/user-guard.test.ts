@@ -8,7 +8,7 @@ import { PermissionSchema } from '../gen/authpb/auth_pb.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Caller, type Credentials, thisMember } from './caller.js';
 import { SimpleTokens } from './simple-tokens.js';
-import { AuthBook, root } from './store.js';
+import { AuthStore, root } from './store.js';
 import { noTokens } from './tokens.js';
 import { UserGuard } from './user-guard.js';
 
@@ -17,19 +17,19 @@ const fromStart = { lifetimeMs: 1000, nowMs: () => 0, random: () => 0 };
 
 let tokens = new SimpleTokens(fromStart);
 let values = new MemoryValues();
-let book = new AuthBook(values, tokens);
-let guard = new UserGuard({ book, tokens, usersByCertificate: true });
+let store = new AuthStore(values, tokens);
+let guard = new UserGuard({ store, tokens, usersByCertificate: true });
 beforeEach(() => {
   tokens = new SimpleTokens(fromStart);
   values = new MemoryValues();
-  book = new AuthBook(values, tokens);
-  guard = new UserGuard({ book, tokens, usersByCertificate: true });
-  for (const user of [root, 'ada']) book.addUser(user, hash);
-  book.grantRole(root, root);
-  book.addRole('reader');
-  book.grantPermission('reader', create(PermissionSchema, { key: utf8('a') }));
-  book.grantRole('ada', 'reader');
-  book.enable();
+  store = new AuthStore(values, tokens);
+  guard = new UserGuard({ store, tokens, usersByCertificate: true });
+  for (const user of [root, 'ada']) store.addUser(user, hash);
+  store.grantRole(root, root);
+  store.addRole('reader');
+  store.grantPermission('reader', create(PermissionSchema, { key: utf8('a') }));
+  store.grantRole('ada', 'reader');
+  store.enable();
 });
 
 function credentials(metadata: Readonly<Record<string, string>>, commonName?: string): Credentials {
@@ -37,16 +37,16 @@ function credentials(metadata: Readonly<Record<string, string>>, commonName?: st
 }
 
 function login(username: string): string {
-  const issued = tokens.issue({ username, authRevision: book.revision, secret: 'secret', index: 5 });
+  const issued = tokens.issue({ username, authRevision: store.revision, secret: 'secret', index: 5 });
   ok(issued.ok);
   return issued.token;
 }
 
 function whoIs(metadata: Readonly<Record<string, string>>, commonName?: string): string {
   const caller = guard.identify(credentials(metadata, commonName));
-  return typeof caller === 'string' ? caller : `${caller.username}@${caller.authRevision - book.revision}`;
+  return typeof caller === 'string' ? caller : `${caller.username}@${caller.authRevision - store.revision}`;
 }
-const nobody = () => `@${-book.revision}`;
+const nobody = () => `@${-store.revision}`;
 
 test('a token in either of two headers names the user, with or without the word Bearer', () => {
   const ada = login('ada');
@@ -67,13 +67,13 @@ test('without a token, a certificate names the user, except that of a gateway', 
   equal(whoIs({ 'grpcgateway-accept': '*/*' }, 'ada'), nobody());
   equal(whoIs({ 'grpcgateway-accept': '' }, 'ada'), nobody());
   equal(whoIs({ 'grpcgateway-accept': '*/*', authorization: login(root) }, 'ada'), 'root@0');
-  guard = new UserGuard({ book, tokens, usersByCertificate: false });
+  guard = new UserGuard({ store, tokens, usersByCertificate: false });
   equal(whoIs({}, 'ada'), nobody());
 });
 
 test('while auth is disabled, everybody may do everything and no token is read', () => {
   const ada = login('ada');
-  book.disable();
+  store.disable();
   equal(guard.isOpen, true);
   equal(whoIs({ token: 'wrong' }, 'ada'), nobody());
   equal(guard.loginEntry(credentials({ token: 'abc.77' })), 0);
@@ -85,7 +85,7 @@ test('while auth is disabled, everybody may do everything and no token is read',
     guard.write(caller, utf8('a'), noBytes),
   ])
     equal(refusal, undefined);
-  book.enable();
+  store.enable();
   equal(whoIs({ token: ada }), 'invalidAuthToken', 'disabling auth ends all logins');
   equal(guard.loginEntry(credentials({ authorization: 'Bearer abc.76' })), 77);
 });
@@ -108,17 +108,17 @@ test('callers are refused what they lack', () => {
 test('a call that goes on keeps its user through other changes, and ends with the login', () => {
   const caller = guard.identify(credentials({ token: login('ada') })) as Caller;
   equal(guard.present(caller), caller);
-  const newer = new Caller('x', 'ada', book.revision + 1);
+  const newer = new Caller('x', 'ada', store.revision + 1);
   equal(guard.present(newer), newer, 'this member has yet to apply what another one has');
-  book.addRole('another');
-  book.changePassword(root, hash);
-  deepEqual(guard.present(caller), new Caller(caller.from, 'ada', book.revision));
-  book.changePassword('ada', hash);
+  store.addRole('another');
+  store.changePassword(root, hash);
+  deepEqual(guard.present(caller), new Caller(caller.from, 'ada', store.revision));
+  store.changePassword('ada', hash);
   equal(guard.present(caller), 'invalidAuthToken');
   const again = guard.identify(credentials({ token: login('ada') })) as Caller;
   equal(guard.present(again), again);
-  book.deleteUser('ada');
-  book.addUser('ada', hash);
+  store.deleteUser('ada');
+  store.addUser('ada', hash);
   equal(guard.present(again), 'invalidAuthToken', 'a new user of the same name is somebody else');
   const stranger = guard.identify(credentials({})) as Caller;
   equal(guard.present(stranger), stranger);
@@ -126,30 +126,30 @@ test('a call that goes on keeps its user through other changes, and ends with th
 
 test('a signed token ends with the password, and with a restart after any change', () => {
   const signed = (authRevision: number) => ({ ...noTokens, identify: () => ({ username: 'ada', authRevision }) });
-  const before = book.revision;
+  const before = store.revision;
   const whoHas = (authRevision: number) => {
-    guard = new UserGuard({ book, tokens: signed(authRevision), usersByCertificate: false });
+    guard = new UserGuard({ store, tokens: signed(authRevision), usersByCertificate: false });
     return whoIs({ token: 'signed' });
   };
   equal(whoHas(before), 'ada@0');
-  book.changePassword(root, hash);
+  store.changePassword(root, hash);
   equal(whoHas(before), 'ada@-1', 'still ada, but without access to keys');
-  book.changePassword('ada', hash);
+  store.changePassword('ada', hash);
   equal(whoHas(before), 'authOldRevision');
-  equal(whoHas(book.revision), 'ada@0');
-  book.addRole('another');
-  const issued = book.revision - 1;
+  equal(whoHas(store.revision), 'ada@0');
+  store.addRole('another');
+  const issued = store.revision - 1;
   equal(whoHas(issued), 'ada@-1');
-  book = new AuthBook(values, tokens);
+  store = new AuthStore(values, tokens);
   equal(whoHas(issued), 'authOldRevision', 'the change may have been a new password');
-  equal(whoHas(book.revision), 'ada@0');
+  equal(whoHas(store.revision), 'ada@0');
 });
 
 test('this member acts as root, because Go members demand a user', () => {
-  deepEqual([guard.self.username, guard.self.authRevision], [root, book.revision]);
+  deepEqual([guard.self.username, guard.self.authRevision], [root, store.revision]);
   equal(guard.self, guard.self);
-  book.addRole('another');
-  equal(guard.self.authRevision, book.revision);
-  book.disable();
+  store.addRole('another');
+  equal(guard.self.authRevision, store.revision);
+  store.disable();
   equal(guard.self, thisMember);
 });

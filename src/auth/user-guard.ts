@@ -1,15 +1,15 @@
-/** The guard of a member: decides by the book of users and roles. While auth is disabled, it lets everybody in. */
+/** The guard of a member: decides by the store of users and roles. While auth is disabled, it lets everybody in. */
 import type { Bytes } from '../base/bytes.js';
 import type { ErrorName } from '../wire/errors.js';
 import { Caller, type Credentials, callerOf, type Identity, thisMember } from './caller.js';
 import type { Guard, Refusal } from './guard.js';
 import type { KeyRange } from './key-range.js';
-import type { AuthBook } from './store.js';
+import type { AuthStore } from './store.js';
 import { root } from './store.js';
 import type { Tokens } from './tokens.js';
 
 export interface UserGuardParts {
-  readonly book: AuthBook;
+  readonly store: AuthStore;
   readonly tokens: Tokens;
   /** Without a token, the common name of a verified client certificate is the user. */
   readonly usersByCertificate: boolean;
@@ -24,23 +24,23 @@ export class UserGuard implements Guard {
   }
 
   get isOpen(): boolean {
-    return !this.#parts.book.isEnabled;
+    return !this.#parts.store.isEnabled;
   }
 
   get revision(): number {
-    return this.#parts.book.revision;
+    return this.#parts.store.revision;
   }
 
   identify(credentials: Credentials): Caller | ErrorName {
     if (this.isOpen) return callerOf(credentials, '', 0);
     const token = tokenOf(credentials);
     if (token === undefined) return this.#withoutToken(credentials);
-    const { book, tokens } = this.#parts;
+    const { store, tokens } = this.#parts;
     const identity = tokens.identify(token, this.revision);
     if (identity === undefined) return 'invalidAuthToken';
     const { username, authRevision } = identity;
     // A signed token cannot be revoked. In etcd, it can still manage the cluster after its user has a new password.
-    if (!book.isLoggedIn(username, authRevision)) return 'authOldRevision';
+    if (!store.isLoggedIn(username, authRevision)) return 'authOldRevision';
     return callerOf(credentials, username, authRevision);
   }
 
@@ -60,7 +60,7 @@ export class UserGuard implements Guard {
   present(caller: Caller): Caller | ErrorName {
     const { from, username, authRevision } = caller;
     if (this.isOpen || isNobody(caller) || authRevision >= this.revision) return caller;
-    if (!this.#parts.book.isLoggedIn(username, authRevision)) return 'invalidAuthToken';
+    if (!this.#parts.store.isLoggedIn(username, authRevision)) return 'invalidAuthToken';
     return new Caller(from, username, this.revision);
   }
 
@@ -76,19 +76,19 @@ export class UserGuard implements Guard {
   }
 
   root({ username }: Identity): Refusal {
-    return this.#parts.book.permitsRoot(username);
+    return this.#parts.store.permitsRoot(username);
   }
 
   read({ username, authRevision }: Identity, key: Bytes, rangeEnd: Bytes): Refusal {
-    return this.#parts.book.permits(username, authRevision, 'read', key, rangeEnd);
+    return this.#parts.store.permits(username, authRevision, 'read', key, rangeEnd);
   }
 
   write({ username, authRevision }: Identity, key: Bytes, rangeEnd: Bytes): Refusal {
-    return this.#parts.book.permits(username, authRevision, 'write', key, rangeEnd);
+    return this.#parts.store.permits(username, authRevision, 'write', key, rangeEnd);
   }
 
   readable({ username, authRevision }: Identity): readonly KeyRange[] | ErrorName {
-    return this.#parts.book.readable(username, authRevision);
+    return this.#parts.store.readable(username, authRevision);
   }
 }
 

@@ -1,45 +1,45 @@
-// Proves: chores run when due, a few per turn, rest as long as they ask, wake early, and may remove or wake themselves
+// Proves: tasks run when due, a few per turn, rest as long as they ask, wake early, and may remove or wake themselves
 // during a step.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Chore, Chores } from './task-queue.js';
+import { type BackgroundTask, TaskQueue } from './task-queue.js';
 
-test('a chore rests as long as it asked', () => {
-  const chores = new Chores();
+test('a task rests as long as it asked', () => {
+  const taskQueue = new TaskQueue();
   const ran: number[] = [];
-  chores.wake({ step: (now) => ran.push(now) && 10 });
-  equal(chores.run(100), 10);
-  equal(chores.run(105), 5);
-  equal(chores.run(110), 10);
+  taskQueue.wake({ step: (now) => ran.push(now) && 10 });
+  equal(taskQueue.run(100), 10);
+  equal(taskQueue.run(105), 5);
+  equal(taskQueue.run(110), 10);
   deepEqual(ran, [100, 110]);
 });
 
-test('a chore that asks for Infinity runs again only when woken', () => {
-  const chores = new Chores();
+test('a task that asks for Infinity runs again only when woken', () => {
+  const taskQueue = new TaskQueue();
   let runs = 0;
   let told = 0;
-  chores.onWake(() => told++);
-  const chore = {
+  taskQueue.onWake(() => told++);
+  const task = {
     step: () => {
       runs++;
       return Number.POSITIVE_INFINITY;
     },
   };
-  chores.wake(chore);
-  equal(chores.run(0), Number.POSITIVE_INFINITY);
-  equal(chores.run(1000), Number.POSITIVE_INFINITY);
+  taskQueue.wake(task);
+  equal(taskQueue.run(0), Number.POSITIVE_INFINITY);
+  equal(taskQueue.run(1000), Number.POSITIVE_INFINITY);
   equal(runs, 1);
-  chores.wake(chore);
-  chores.run(1001);
+  taskQueue.wake(task);
+  taskQueue.run(1001);
   equal(runs, 2);
   equal(told, 2);
 });
 
-test('many chores alternate, and one turn runs only some of them', () => {
-  const chores = new Chores();
+test('many tasks alternate, and one turn runs only some of them', () => {
+  const taskQueue = new TaskQueue();
   const ran = Array.from({ length: 10 }, () => 0);
   for (const at of ran.keys())
-    chores.wake({
+    taskQueue.wake({
       step: () => {
         ran[at] = (ran[at] as number) + 1;
         return 0;
@@ -47,7 +47,7 @@ test('many chores alternate, and one turn runs only some of them', () => {
     });
   for (let turn = 1; turn <= 50; turn++) {
     const before = ran.reduce((sum, runs) => sum + runs, 0);
-    equal(chores.run(turn), 0);
+    equal(taskQueue.run(turn), 0);
     equal(ran.reduce((sum, runs) => sum + runs, 0) - before, 4);
   }
   deepEqual(
@@ -56,23 +56,23 @@ test('many chores alternate, and one turn runs only some of them', () => {
   );
 });
 
-test('a step may wake or remove its own chore', () => {
-  const chores = new Chores();
+test('a step may wake or remove its own task', () => {
+  const taskQueue = new TaskQueue();
   let runs = 0;
-  const waker: Chore = {
+  const waker: BackgroundTask = {
     step: () => {
-      if (++runs < 3) chores.wake(waker);
+      if (++runs < 3) taskQueue.wake(waker);
       return Number.POSITIVE_INFINITY;
     },
   };
-  chores.wake(waker);
-  equal(chores.run(5), Number.POSITIVE_INFINITY);
-  const remover: Chore = {
+  taskQueue.wake(waker);
+  equal(taskQueue.run(5), Number.POSITIVE_INFINITY);
+  const remover: BackgroundTask = {
     step: () => {
-      chores.remove(remover);
+      taskQueue.remove(remover);
       return 0;
     },
   };
-  chores.wake(remover);
-  equal(chores.run(6), Number.POSITIVE_INFINITY);
+  taskQueue.wake(remover);
+  equal(taskQueue.run(6), Number.POSITIVE_INFINITY);
 });

@@ -72,8 +72,8 @@ test('revisions that etcd would take for others are refused', async () => {
 
 test('a client may wait without a limit, but not for a time that is no number', async () => {
   const forever = Number.POSITIVE_INFINITY;
-  const patient = { dialTimeoutMs: forever, requestTimeoutMs: forever, syncIntervalMs: forever };
-  await using client = connect(member.clientUrl, patient);
+  const longTimeouts = { dialTimeoutMs: forever, requestTimeoutMs: forever, syncIntervalMs: forever };
+  await using client = connect(member.clientUrl, longTimeouts);
   await client.put('patient', '', { timeoutMs: 60_000 });
   throws(() => connect(member.clientUrl, { dialTimeoutMs: Number.NaN }), /^TypeError: dialTimeoutMs must be a number/);
 });

@@ -41,7 +41,7 @@ export interface Target {
 }
 
 const tickMs = 25;
-const patienceMs = 180_000;
+const timeoutMs = 180_000;
 const readBytes = 65_536;
 
 const tooLate = 'context deadline exceeded';
@@ -73,7 +73,7 @@ export class Dialer {
   /** Resolves to a connection on which the server has answered, and rejects with the reason why there is none. */
   async dial(target: Target): Promise<ClientConnection> {
     const dialing = new AbortController();
-    const late = setTimeout(() => dialing.abort(new Error(tooLate)), target.dialTimeoutMs ?? patienceMs);
+    const late = setTimeout(() => dialing.abort(new Error(tooLate)), target.dialTimeoutMs ?? timeoutMs);
     if (target.isBackground) late.unref();
     this.#dials.add(dialing);
     try {

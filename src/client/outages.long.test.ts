@@ -74,12 +74,12 @@ test('with a forgotten authority, every wait names the certificate, and a callba
   t.after(() => secure.close());
   let tls = () => ({});
   await using client = connect(secure.clientUrl, { tls: async () => tls() });
-  const patient = client.mirror({ prefix: '' });
+  const longTimeouts = client.mirror({ prefix: '' });
   await next(client, 'connectError');
   const limits = { timeoutMs: 300 };
   const waits = [
     client.mirror({ prefix: '' }, limits).ready,
-    patient.reached(5, limits),
+    longTimeouts.reached(5, limits),
     client.watch('key', limits).ready,
     client.lock('name', limits),
     client.election('name').observe(limits).next(),
@@ -91,7 +91,7 @@ test('with a forgotten authority, every wait names the certificate, and a callba
   tls = () => JSON.parse('{');
   while (!/the tls callback has failed/.test(String(client.lastError))) await next(client, 'connectError');
   tls = () => ({ ca: authority.cert });
-  await patient.ready;
+  await longTimeouts.ready;
 });
 
 test('observers learn of a vacancy only if they ask', async () => {

@@ -32,9 +32,9 @@ const path = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
 /** The default of OpenTelemetry's libraries. */
 const defaultSendIntervalMs = 5_000;
 const dialTimeoutMs = 5_000;
-const answerPatienceMs = 10_000;
+const answerTimeoutMs = 10_000;
 /** A server that stops waits no longer than this for its collector. */
-const closePatienceMs = 1_000;
+const closeTimeoutMs = 1_000;
 const reportIntervalMs = 60_000;
 
 /** With these codes, a collector may take the same spans later. With all others, it has refused them for good. */
@@ -76,7 +76,7 @@ export class TraceExporter {
     clearInterval(this.#timer);
     this.#enough = 1;
     this.#send();
-    const patience = new Promise((resolve) => setTimeout(resolve, closePatienceMs).unref());
+    const patience = new Promise((resolve) => setTimeout(resolve, closeTimeoutMs).unref());
     await Promise.race([this.#sending, patience]);
     this.#client?.close();
   }
@@ -101,7 +101,7 @@ export class TraceExporter {
   async #offer({ message, spans }: SpanRequest): Promise<string | undefined> {
     try {
       this.#client ??= await UnaryClient.dial(urlOf('http', this.#address), {}, { dialTimeoutMs });
-      const answer = await this.#client.call(path, message, answerPatienceMs);
+      const answer = await this.#client.call(path, message, answerTimeoutMs);
       this.#request = undefined;
       const { partialSuccess } = fromBinary(ExportTraceServiceResponseSchema, answer);
       this.#batch.dropped += Number(partialSuccess?.rejectedSpans ?? 0);

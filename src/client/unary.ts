@@ -43,7 +43,7 @@ class OneAnswer implements ClientEvents {
 type DialLimits = Pick<Target, 'dialTimeoutMs'>;
 
 /** This only ends what would never end. On a busy machine, a large compaction takes long. */
-const patienceMs = 180_000;
+const defaultTimeoutMs = 180_000;
 
 export class UnaryClient implements Disposable {
   readonly #heads = new Map<string, CallHead>();
@@ -66,7 +66,7 @@ export class UnaryClient implements Disposable {
   }
 
   /** `path` is, for example, `/etcdserverpb.KV/Put`. Rejects with `CallFailed`. */
-  call(path: string, request: Bytes, timeoutMs = patienceMs): Promise<Bytes> {
+  call(path: string, request: Bytes, timeoutMs = defaultTimeoutMs): Promise<Bytes> {
     let head = this.#heads.get(path);
     if (head === undefined) {
       head = new CallHead(path, this.authority);

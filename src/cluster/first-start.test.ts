@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterId, MemberId } from '../base/ids.js';
-import { foundedBy, judgeFirstStart, lostMajority, type PeerState } from './first-start.js';
+import { checkFirstStart, foundedBy, lostMajority, type PeerState } from './first-start.js';
 import { joiningMembers } from './initial.js';
 import type { Member } from './member.js';
 
@@ -30,7 +30,7 @@ function verdicts(said: Record<string, PeerState>, named = three, mayFound = tru
     const state = said[member.name];
     if (state !== undefined) answers.set(member, state);
   }
-  return [false, true].map((replaces) => judgeFirstStart({ ...named, mayFound, replaces }, answers).kind);
+  return [false, true].map((replaces) => checkFirstStart({ ...named, mayFound, replaces }, answers).kind);
 }
 
 const changeA = (fields: Partial<Member>) => (member: Member) =>

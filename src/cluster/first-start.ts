@@ -54,13 +54,13 @@ export function entryOf(own: Member, members: readonly Member[], byName: boolean
 export const foundedBy = ({ members }: Named): ClusterId => clusterIdOf(members.map(({ id }) => id));
 
 /** `answers` has what each of the other members has last said since this process started. */
-export function judgeFirstStart(start: FirstStart, answers: ReadonlyMap<Member, PeerState>): Verdict {
+export function checkFirstStart(start: FirstStart, answers: ReadonlyMap<Member, PeerState>): Verdict {
   const running = [...answers.values()].filter((state) => state.kind === 'running');
   const views = running.map((state) => ({ ...state, own: entryOf(start.own, state.cluster.members, start.replaces) }));
   for (const { cluster, own } of views) if (own !== undefined && hasRun(own)) return { kind: 'lost', cluster, own };
   const others = start.members.filter((member) => member !== start.own);
   const silent = others.filter((member) => !answers.has(member));
-  return start.replaces ? judgeUnattended(start, answers, views) : judgeAsEtcd(start, views, silent);
+  return start.replaces ? checkUnattended(start, answers, views) : checkAsEtcd(start, views, silent);
 }
 
 interface View {
@@ -70,7 +70,7 @@ interface View {
 }
 
 /** As in etcd, a majority founds a cluster while the rest is absent. But only if none of them has seen it run. */
-function judgeAsEtcd(start: FirstStart, views: readonly View[], silent: readonly Member[]): Verdict {
+function checkAsEtcd(start: FirstStart, views: readonly View[], silent: readonly Member[]): Verdict {
   const ofOurs = views.filter(({ cluster }) => cluster.id === foundedBy(start));
   const { length } = start.members;
   const isUnused = !ofOurs.some(({ cluster }) => cluster.members.some(hasRun));
@@ -81,7 +81,7 @@ function judgeAsEtcd(start: FirstStart, views: readonly View[], silent: readonly
   return isNew ? { kind: 'found' } : { kind: 'wait', silent };
 }
 
-function judgeUnattended(start: FirstStart, answers: ReadonlyMap<Member, PeerState>, views: readonly View[]): Verdict {
+function checkUnattended(start: FirstStart, answers: ReadonlyMap<Member, PeerState>, views: readonly View[]): Verdict {
   const founds = foundedBy(start);
   const view = views.find(({ isCurrent }) => isCurrent) ?? views[0];
   if (view === undefined) {

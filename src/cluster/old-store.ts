@@ -1,6 +1,6 @@
 /**
  * Up to 3.5, etcd keeps its members and its version in the v2 store, below `/0`, and changes some of it by v2 requests.
- * This reads both into the membership book. Clients' keys are below `/1`, and their users below `/2`.
+ * This reads both into the membership store. Clients' keys are below `/1`, and their users below `/2`.
  */
 import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
@@ -9,7 +9,7 @@ import { parseJson } from '../base/json.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
 import { decodeMember, encodeMember, textsOfJson } from './member.js';
-import { MembershipBook, type MembershipRecord } from './store.js';
+import { type MembershipRecord, MembershipStore } from './store.js';
 
 export interface OldNode {
   readonly Path: string;
@@ -23,7 +23,7 @@ export interface OldNode {
 }
 
 export interface OldStore {
-  readonly members: MembershipBook;
+  readonly members: MembershipStore;
   /** Whether it has keys or users of the v2 API. */
   readonly hasClientData: boolean;
   /** The directories of those keys and users. */
@@ -39,7 +39,7 @@ export function readOldStore(data: Bytes): OldStore | undefined {
   if (root === undefined) return undefined;
   checkNodes(root);
   const cluster = childrenOf(childrenOf(root)['0']);
-  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  const members = new MembershipStore(Number.POSITIVE_INFINITY);
   for (const [hex, node] of Object.entries(childrenOf(cluster.members))) {
     check(/^[0-9a-f]{1,16}$/.test(hex), `a member of the v2 store is stored under its id: ${hex}`);
     const { raftAttributes, attributes } = childrenOf(node);
@@ -83,7 +83,7 @@ export const changesClientData = ({ method, path, isDirectory }: V2Request): boo
 /** Applies an old etcd's request if it publishes a member or sets the cluster's version. */
 export function applyOldRequest(
   { method, path, value }: V2Request,
-  members: MembershipBook,
+  members: MembershipStore,
 ): readonly MembershipRecord[] {
   if (method !== 'PUT') return [];
   if (path === '/0/version') return members.setVersion(text(value));

@@ -7,7 +7,7 @@
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { idToHex } from '../base/ids.js';
 import { type JsonOut, jsonText } from '../base/json.js';
-import type { MembershipBook } from './store.js';
+import type { MembershipStore } from './store.js';
 
 const historyCapacity = 1000;
 const storeFormat = 2;
@@ -20,8 +20,8 @@ type Node = {
 };
 type Step = { readonly action: 'create' | 'set'; readonly path: string; readonly value: string };
 
-export function snapshotImage(book: MembershipBook): Bytes {
-  const steps = stepsOf(book);
+export function snapshotImage(store: MembershipStore): Bytes {
+  const steps = stepsOf(store);
   const root = directory('/', 0);
   root.children?.set('0', directory('/0', 0));
   root.children?.set('1', directory('/1', 0));
@@ -38,9 +38,9 @@ export function snapshotImage(book: MembershipBook): Bytes {
 }
 
 /** The writes that build the image. Each one increments the index. */
-function stepsOf(book: MembershipBook): readonly Step[] {
+function stepsOf(store: MembershipStore): readonly Step[] {
   const steps: Step[] = [];
-  for (const member of book.list()) {
+  for (const member of store.list()) {
     const path = `/0/members/${idToHex(member.id)}`;
     const raft = jsonText({ peerURLs: member.peerUrls, isLearner: member.isLearner || undefined });
     steps.push({ action: 'create', path: `${path}/raftAttributes`, value: raft });
@@ -48,8 +48,9 @@ function stepsOf(book: MembershipBook): readonly Step[] {
     const attributes = jsonText({ name: member.name || undefined, clientURLs: member.clientUrls });
     steps.push({ action: 'set', path: `${path}/attributes`, value: attributes });
   }
-  for (const id of book.removed) steps.push({ action: 'create', path: `/0/removed_members/${idToHex(id)}`, value: '' });
-  if (book.version !== undefined) steps.push({ action: 'set', path: '/0/version', value: book.version });
+  for (const id of store.removed)
+    steps.push({ action: 'create', path: `/0/removed_members/${idToHex(id)}`, value: '' });
+  if (store.version !== undefined) steps.push({ action: 'set', path: '/0/version', value: store.version });
   return steps;
 }
 

@@ -1,4 +1,4 @@
-// Proves: the book refuses what etcd refuses, never readmits removed ids, and can be restored from its records.
+// Proves: the store refuses what etcd refuses, never readmits removed ids, and can be restored from its records.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, text, utf8 } from '../base/bytes.js';
@@ -6,7 +6,7 @@ import type { MemberId } from '../base/ids.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../wire/raftpb/types.js';
 import { decodeContext, encodeContext, type Member } from './member.js';
 import { readyToAddVoter, readyToPromote, readyToRemoveVoter } from './readiness.js';
-import { MembershipBook, type MembershipBucket, type MembershipRecord } from './store.js';
+import { type MembershipBucket, type MembershipRecord, MembershipStore } from './store.js';
 
 const id = (n: bigint) => n as MemberId;
 
@@ -28,10 +28,10 @@ const remove = (n: bigint): ConfChange => ({
   context: undefined,
 });
 
-function bookOf(...members: Member[]): MembershipBook {
-  const book = new MembershipBook(1);
-  for (const each of members) book.apply(add(each));
-  return book;
+function storeOf(...members: Member[]): MembershipStore {
+  const store = new MembershipStore(1);
+  for (const each of members) store.apply(add(each));
+  return store;
 }
 
 test('contexts written by etcd are decoded and encoded unchanged', () => {
@@ -46,36 +46,36 @@ test('contexts written by etcd are decoded and encoded unchanged', () => {
 
 test('invalid changes are refused with the errors of etcd', () => {
   const learner = member(3n, { isLearner: true });
-  const book = bookOf(member(1n), member(2n), learner);
-  equal(book.refusal(add(member(1n, { peerUrls: ['http://new:1'] }))), 'memberExists');
-  equal(book.refusal(add(member(9n, { peerUrls: ['http://h:2'] }))), 'peerUrlExists');
-  equal(book.refusal(add(member(9n, { isLearner: true }))), 'tooManyLearners');
-  equal(book.refusal(add(member(9n))), undefined);
-  equal(book.refusal(remove(9n)), 'memberNotFound');
-  equal(book.refusal(update(member(9n))), 'memberNotFound');
-  equal(book.refusal(update(member(1n, { peerUrls: ['http://h:2'] }))), 'peerUrlExists');
-  equal(book.refusal(update(member(1n))), undefined);
-  equal(book.refusal(promote(member(1n))), 'memberNotLearner');
-  equal(book.refusal(promote(member(9n))), 'memberNotFound');
-  equal(book.refusal(promote(learner)), undefined);
+  const store = storeOf(member(1n), member(2n), learner);
+  equal(store.refusal(add(member(1n, { peerUrls: ['http://new:1'] }))), 'memberExists');
+  equal(store.refusal(add(member(9n, { peerUrls: ['http://h:2'] }))), 'peerUrlExists');
+  equal(store.refusal(add(member(9n, { isLearner: true }))), 'tooManyLearners');
+  equal(store.refusal(add(member(9n))), undefined);
+  equal(store.refusal(remove(9n)), 'memberNotFound');
+  equal(store.refusal(update(member(9n))), 'memberNotFound');
+  equal(store.refusal(update(member(1n, { peerUrls: ['http://h:2'] }))), 'peerUrlExists');
+  equal(store.refusal(update(member(1n))), undefined);
+  equal(store.refusal(promote(member(1n))), 'memberNotLearner');
+  equal(store.refusal(promote(member(9n))), 'memberNotFound');
+  equal(store.refusal(promote(learner)), undefined);
 });
 
 test('a removed id cannot be added again', () => {
-  const book = bookOf(member(1n), member(2n));
-  book.apply(remove(2n));
-  equal(book.refusal(add(member(2n))), 'memberNotFound');
-  equal(book.isRemoved(id(2n)), true);
-  deepEqual(book.setAttributes(id(2n), 'late', []), []);
+  const store = storeOf(member(1n), member(2n));
+  store.apply(remove(2n));
+  equal(store.refusal(add(member(2n))), 'memberNotFound');
+  equal(store.isRemoved(id(2n)), true);
+  deepEqual(store.setAttributes(id(2n), 'late', []), []);
 });
 
 test('an update changes only the peer URLs, a promotion only the vote', () => {
-  const book = bookOf(member(1n, { isLearner: true, name: 'a', clientUrls: ['http://c:1'] }));
-  book.apply(update(member(1n, { peerUrls: ['http://new:1'] })));
-  book.apply(promote(member(1n)));
-  deepEqual(book.list(), [member(1n, { peerUrls: ['http://new:1'], name: 'a', clientUrls: ['http://c:1'] })]);
+  const store = storeOf(member(1n, { isLearner: true, name: 'a', clientUrls: ['http://c:1'] }));
+  store.apply(update(member(1n, { peerUrls: ['http://new:1'] })));
+  store.apply(promote(member(1n)));
+  deepEqual(store.list(), [member(1n, { peerUrls: ['http://new:1'], name: 'a', clientUrls: ['http://c:1'] })]);
 });
 
-test('a book restored from its records is the same', () => {
+test('a store restored from its records is the same', () => {
   const stored = new Map<string, [MembershipBucket, string, Bytes]>();
   const write = (records: readonly MembershipRecord[]) => {
     for (const { bucket, key, value } of records) {
@@ -83,17 +83,17 @@ test('a book restored from its records is the same', () => {
       else stored.set(`${bucket}/${key}`, [bucket, key, value]);
     }
   };
-  const book = new MembershipBook(1);
+  const store = new MembershipStore(1);
   const large = member(0xfedcba9876543210n, { name: 'a<b', peerUrls: ['http://a:1', 'http://a:2'] });
-  for (const each of [large, member(2n), member(3n, { isLearner: true })]) write(book.apply(add(each)));
-  write(book.apply(remove(2n)));
-  write(book.setAttributes(large.id, 'b', ['http://c:1']));
-  write(book.setVersion('3.7.0'));
-  write(book.setDowngrade({ enabled: true, targetVersion: '3.6.0' }));
+  for (const each of [large, member(2n), member(3n, { isLearner: true })]) write(store.apply(add(each)));
+  write(store.apply(remove(2n)));
+  write(store.setAttributes(large.id, 'b', ['http://c:1']));
+  write(store.setVersion('3.7.0'));
+  write(store.setDowngrade({ enabled: true, targetVersion: '3.6.0' }));
 
-  const copy = new MembershipBook(1);
+  const copy = new MembershipStore(1);
   for (const record of stored.values()) copy.load(...record);
-  deepEqual(copy.list(), book.list());
+  deepEqual(copy.list(), store.list());
   deepEqual(copy.removed, [2n]);
   equal(copy.version, '3.7.0');
   deepEqual(copy.downgrade, { enabled: true, targetVersion: '3.6.0' });

@@ -1,5 +1,5 @@
 /**
- * The membership book: the members of the cluster, the removed ids, and the cluster's version.
+ * The membership store: the members of the cluster, the removed ids, and the cluster's version.
  *
  * This is replicated state, so it changes only when entries are applied. Each change returns records for the buckets
  * `members`, `members_removed` and `cluster`. The caller commits them together with the index of the entry.
@@ -27,7 +27,7 @@ export type Downgrade = { readonly enabled: boolean; readonly targetVersion: str
 const noDowngrade: Downgrade = { enabled: false, targetVersion: '' };
 const removedMark = utf8('removed');
 
-export class MembershipBook {
+export class MembershipStore {
   readonly #members = new Map<MemberId, Member>();
   readonly #removed = new Set<MemberId>();
   readonly #learnersMax: number;
@@ -67,7 +67,7 @@ export class MembershipBook {
   }
 
   /**
-   * Returns why the book in its present state refuses a change, if it does. The same check is repeated when the change
+   * Returns why the store in its present state refuses a change, if it does. The same check is repeated when the change
    * is applied.
    */
   refusal(change: ConfChange): ErrorName | undefined {
@@ -121,7 +121,7 @@ export class MembershipBook {
     return [{ bucket: buckets.cluster, key: downgradeKey, value: utf8(value) }];
   }
 
-  /** Clears the book before it is loaded again. */
+  /** Clears the store before it is loaded again. */
   clear(): void {
     this.#members.clear();
     this.#removed.clear();

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { LeaseId } from '../base/ids.js';
-import { LeaseBook } from '../lease/store.js';
+import { LeaseStore } from '../lease/store.js';
 import { committed, openStoredValues } from './values/stored-values.js';
 
 const leases = 200_000;
@@ -20,16 +20,16 @@ const module = (path: string) => new URL(path, import.meta.url).href;
  */
 const program = `
   import { closeSync, openSync, writeSync } from 'node:fs';
-  import { LeaseBook } from '${module('../lease/store.js')}';
+  import { LeaseStore } from '${module('../lease/store.js')}';
   import { beginDump } from '${module('../member/snapshot/dump.js')}';
   import { emptyConfState } from '${module('../raft/memory-storage.js')}';
   import { importDatabase } from '${module('../disk/restore-values.js')}';
   import { openStoredValues } from '${module('../disk/values/stored-values.js')}';
   const onFatal = (cause) => { throw cause; };
   const count = (values) => {
-    const book = new LeaseBook(values, 2);
-    book.load(Infinity);
-    return book.size;
+    const store = new LeaseStore(values, 2);
+    store.load(Infinity);
+    return store.size;
   };
   const values = openStoredValues('first', { onFatal });
   const dump = beginDump(values, { index: 1, term: 1, revision: 1, confState: emptyConfState });
@@ -51,8 +51,8 @@ test('loading, dumping and importing many leases needs little heap', async () =>
       throw cause;
     };
     const values = openStoredValues(join(folder, 'first'), { onFatal });
-    const book = new LeaseBook(values, 2);
-    for (let id = 1; id <= leases; id++) book.grant(BigInt(id) as LeaseId, 600);
+    const store = new LeaseStore(values, 2);
+    for (let id = 1; id <= leases; id++) store.grant(BigInt(id) as LeaseId, 600);
     await committed(values);
     await values.close();
     const flags = [`--max-old-space-size=${heapMiB}`, '--input-type=module', '-e', program];

@@ -13,7 +13,7 @@ import { check } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
 import { faultText } from '../base/fault.js';
 import { printBytes } from '../base/go-text.js';
-import { DatabaseJudge } from '../member/snapshot/database-checker.js';
+import { DatabaseChecker } from '../member/snapshot/database-checker.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
@@ -26,7 +26,7 @@ import { writeFully } from './values/write-blocks.js';
 type Callback = (failed: string | undefined) => void;
 
 /** Bytes to check per turn, which takes a few milliseconds. */
-const judgeBytes = 1 << 20;
+const sliceBytes = 1 << 20;
 
 /** The free space is checked after this many bytes. */
 const checkBytes = 1 << 20;
@@ -134,9 +134,9 @@ export class ReceivedDatabase implements DatabaseIntake {
 async function judge(path: string, index: number): Promise<void> {
   const source = new DatabaseFile(path);
   try {
-    const verdict = new DatabaseJudge(index);
+    const verdict = new DatabaseChecker(index);
     const reading = new DatabaseImport(new BoltFile(source), verdict);
-    while (!reading.step(judgeBytes) && verdict.fault === undefined) await nextTurn();
+    while (!reading.step(sliceBytes) && verdict.fault === undefined) await nextTurn();
     if (verdict.fault !== undefined) throw new Error(verdict.fault);
   } finally {
     source.close();

@@ -31,7 +31,7 @@ import { type HostBackup, loadBackups } from './backups.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { Bootstrap, BootstrapContext } from './bootstrap/bootstrap.js';
 import { warnOfCopy } from './bootstrap/copied-directory.js';
-import { type Beginnings, beginningsOf, isEmpty } from './bootstrap/start-state.js';
+import { type Beginnings, isEmpty, startStateOf } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
 import { type MemberUrls, Milestones } from './logging/milestones.js';
 import { Loop } from './loop.js';
@@ -123,7 +123,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     storage = await options.openStorage(async () => (await bootstrap()).identity);
     const { forceNewCluster = false, urls } = options;
     const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir, directory: repairHost?.directory };
-    const beginnings = await beginningsOf(storage, parts).catch(async (cause: unknown) => {
+    const beginnings = await startStateOf(storage, parts).catch(async (cause: unknown) => {
       await storage?.close(undefined);
       throw cause;
     });
@@ -289,9 +289,9 @@ class RunningHost implements Run {
   }
 
   #whenReady(): Promise<void> {
-    const { duties, departure } = this.server.assembled;
+    const { background, departure } = this.server.assembled;
     return new Promise((resolve, reject) => {
-      duties.publication.whenDone(() => {
+      background.publication.whenDone(() => {
         this.#serveClients();
         resolve();
       });

@@ -9,7 +9,7 @@ import { requestField } from '../apply/request-field.js';
 import { text, utf8 } from '../base/bytes.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { openStoredValues, type StoredValues } from '../disk/values/stored-values.js';
 import { type Assembled, assemble } from '../member/assembly.js';
 import { memberDefaults } from '../member/options.js';
@@ -165,7 +165,9 @@ test('a defragmentation commits the values together with the applied index', asy
   run.put('a', '1');
   await run.commit();
   run.put('a', '2');
-  const maintenance = storeMaintenance(run.parts, new Chores(), (done) => run.values.defragment(() => done(undefined)));
+  const maintenance = storeMaintenance(run.parts, new TaskQueue(), (done) =>
+    run.values.defragment(() => done(undefined)),
+  );
   await new Promise((resolve) => maintenance.defragment(resolve));
   deepEqual(run.crashed(t).state, run.state);
 });

@@ -4,7 +4,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import { CorruptionChecker } from '../member/background/corruption.js';
 import { kvHashing } from '../member/background/kv-hashing.js';
@@ -14,12 +14,12 @@ import { hashKvHandler } from './hash-kv-peers.js';
 
 /** Computes hashes at once. */
 function hashingOf({ parts }: TestMember) {
-  const chores = new Chores();
-  const hashing = kvHashing(parts.store, chores, () => 0);
+  const taskQueue = new TaskQueue();
+  const hashing = kvHashing(parts.store, taskQueue, () => 0);
   return {
     hashKv(...[revision, done]: Parameters<typeof hashing.hashKv>) {
       hashing.hashKv(revision, done);
-      while (chores.run(0) === 0);
+      while (taskQueue.run(0) === 0);
     },
   };
 }

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { type Port, routeDemands } from '../auth/demands.js';
 import { noBytes, text } from '../base/bytes.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { storeMaintenance } from '../rpc/store-maintenance.js';
 import { endpointsOf } from '../server/endpoints.js';
 import { FewMembers } from '../server/fixtures/few-members.js';
@@ -29,9 +29,9 @@ const raftPaths = [...new Set(readFileSync(source, 'utf8').match(/(?<=')\/raft[a
 
 test('every row has a route', () => {
   const { parts } = new FewMembers(1, { servesV2: true }).untilLed();
-  const chores = new Chores();
-  const maintenance = storeMaintenance(parts, chores, () => {});
-  const services = memberServices(parts, chores, maintenance, {
+  const taskQueue = new TaskQueue();
+  const maintenance = storeMaintenance(parts, taskQueue, () => {});
+  const services = memberServices(parts, taskQueue, maintenance, {
     maxTxnOps: 1,
     progressNotifyMs: 1000,
     random: () => 0,
@@ -44,7 +44,7 @@ test('every row has a route', () => {
   const gateway = bodiless((_, respond) => respond(okEmpty));
   const recorder = new Recorder(parts, () => 0);
   const slowRequests = new SlowRequests(() => 0);
-  const shared = { services, recorder, slowRequests, gateway, chores, passwords: plainPasswords };
+  const shared = { services, recorder, slowRequests, gateway, taskQueue, passwords: plainPasswords };
   const endpoints = endpointsOf(parts, noProcess, options, shared);
   for (const port of ports) {
     for (const path of Object.keys(routeDemands[port])) {

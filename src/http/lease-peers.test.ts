@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes, text, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponseSchema,
@@ -14,7 +14,7 @@ import {
 import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import { Deadlines } from '../lease/deadlines.js';
 import { Lessor, noOtherLeader } from '../lease/lessor.js';
-import { LeaseBook } from '../lease/store.js';
+import { LeaseStore } from '../lease/store.js';
 import type { ReadWaiter } from '../member/front.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { leasePeerRoutes } from './lease-peers.js';
@@ -23,8 +23,8 @@ import type { HttpResponse } from './message.js';
 class Leader {
   clockMs = 0;
   failure: 'timeoutAppliedIndex' | undefined = undefined;
-  readonly book = new LeaseBook(new MemoryValues(), 2);
-  readonly deadlines = new Deadlines(this.book, () => this.clockMs);
+  readonly store = new LeaseStore(new MemoryValues(), 2);
+  readonly deadlines = new Deadlines(this.store, () => this.clockMs);
   readonly #routes;
 
   constructor() {
@@ -32,12 +32,12 @@ class Leader {
       this.failure === undefined ? waiter.confirmed() : waiter.failed(this.failure);
     const catchUp = { whenApplied };
     const proof = { isSure: true, whenSure: (waiter: ReadWaiter) => waiter.confirmed() };
-    const { book, deadlines } = this;
-    const lessor = new Lessor({ book, deadlines, catchUp, proof, chores: new Chores(), leader: noOtherLeader });
+    const { store, deadlines } = this;
+    const lessor = new Lessor({ store, deadlines, catchUp, proof, taskQueue: new TaskQueue(), leader: noOtherLeader });
     this.#routes = new Map(leasePeerRoutes({ lessor, catchUp }));
     this.deadlines.promote(0);
-    book.grant(7n as LeaseId, 60);
-    book.attach(7n as LeaseId, utf8('a'));
+    store.grant(7n as LeaseId, 60);
+    store.attach(7n as LeaseId, utf8('a'));
   }
 
   ask(path: string, body: Bytes, method = 'POST'): HttpResponse | undefined {
@@ -97,8 +97,8 @@ test('a renewal of an expired lease is answered when the lease is revoked, or wh
   });
   equal(shown(answer), '400 not a primary lessor\n');
   equal(leader.renew(7n), undefined);
-  leader.book.detach(utf8('a'));
-  leader.book.revoke(7n as LeaseId);
+  leader.store.detach(utf8('a'));
+  leader.store.revoke(7n as LeaseId);
   equal(shown(leader.renew(7n)), '404 lease not found\n');
 });
 

@@ -6,26 +6,26 @@ import type { LeaseId } from '../base/ids.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Checkpointer } from './checkpointer.js';
 import { Deadlines } from './deadlines.js';
-import { LeaseBook } from './store.js';
+import { LeaseStore } from './store.js';
 
 test('long leases are recorded once per interval, while leading', () => {
   let nowMs = 0;
-  const book = new LeaseBook(new MemoryValues(), 2);
-  const deadlines = new Deadlines(book, () => nowMs);
-  book.grant(1n as LeaseId, 1000);
+  const store = new LeaseStore(new MemoryValues(), 2);
+  const deadlines = new Deadlines(store, () => nowMs);
+  store.grant(1n as LeaseId, 1000);
   const proposed: string[] = [];
   const checkpointer = new Checkpointer({
-    book,
+    store,
     deadlines,
     intervalMs: 300_000,
     propose: (batch) => {
       for (const { id, remainingSeconds } of batch) {
         proposed.push(`${nowMs / 1000}: ${id} ${remainingSeconds}`);
-        book.checkpoint(id, remainingSeconds, true);
+        store.checkpoint(id, remainingSeconds, true);
       }
     },
   });
-  book.grant(2n as LeaseId, 300); // Not longer than the interval.
+  store.grant(2n as LeaseId, 300); // Not longer than the interval.
   const run = (untilMs: number) => {
     for (; nowMs < untilMs; nowMs += 500) checkpointer.tick(nowMs);
   };
@@ -33,11 +33,11 @@ test('long leases are recorded once per interval, while leading', () => {
   deepEqual(proposed, []);
   deadlines.promote(0); // At 400 s, so due at 1,400 s.
   run(650_000);
-  deadlines.renew(book.slotOf(1n as LeaseId));
+  deadlines.renew(store.slotOf(1n as LeaseId));
   run(1_100_000);
   // Checked at 400 (first seen), 700 and 1,000.
   deepEqual(proposed, ['700: 1 950', '1000: 1 650']);
-  for (let i = 0; i < 40; i++) book.grant(BigInt(100 + i) as LeaseId, 2000);
+  for (let i = 0; i < 40; i++) store.grant(BigInt(100 + i) as LeaseId, 2000);
   deadlines.demote();
   run(2_000_000);
   deepEqual(proposed.length, 2);

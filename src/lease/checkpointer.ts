@@ -7,7 +7,7 @@
  */
 import type { LeaseId } from '../base/ids.js';
 import type { Deadlines } from './deadlines.js';
-import type { LeaseBook, LeaseFollower, LeaseSlot } from './store.js';
+import type { LeaseFollower, LeaseSlot, LeaseStore } from './store.js';
 
 const scanEveryMs = 500;
 /** Limit on the leases in one log entry. Source: etcd `maxLeaseCheckpointBatchSize`. */
@@ -16,7 +16,7 @@ const batchMax = 1000;
 export type LeaseCheckpoint = { readonly id: LeaseId; readonly remainingSeconds: number };
 
 export interface CheckpointerParts {
-  readonly book: LeaseBook;
+  readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   /** 5 minutes in etcd (`leaseCheckpointInterval`). */
   readonly intervalMs: number;
@@ -31,21 +31,21 @@ export class Checkpointer implements LeaseFollower {
 
   constructor(parts: CheckpointerParts) {
     this.#parts = parts;
-    parts.book.follow(this);
+    parts.store.follow(this);
     this.restored();
   }
 
   /** Must be called at least twice a second. */
   tick(nowMs: number): void {
-    const { book, deadlines, propose } = this.#parts;
+    const { store, deadlines, propose } = this.#parts;
     if (nowMs < this.#nextScanMs || !deadlines.leading) return;
     this.#nextScanMs = nowMs + scanEveryMs;
     let batch: LeaseCheckpoint[] = [];
-    for (let slot = 0; slot < book.slotsEnd; slot++) {
+    for (let slot = 0; slot < store.slotsEnd; slot++) {
       if (!this.#isDue(slot, nowMs)) continue;
       const remainingSeconds = Math.ceil(deadlines.remainingMs(slot) / 1000);
-      if (remainingSeconds <= 0 || remainingSeconds >= book.ttlSecondsOf(slot)) continue;
-      batch.push({ id: book.idOf(slot), remainingSeconds });
+      if (remainingSeconds <= 0 || remainingSeconds >= store.ttlSecondsOf(slot)) continue;
+      batch.push({ id: store.idOf(slot), remainingSeconds });
       if (batch.length < batchMax) continue;
       propose(batch);
       batch = [];
@@ -57,8 +57,8 @@ export class Checkpointer implements LeaseFollower {
   #isDue(slot: LeaseSlot, nowMs: number): boolean {
     const dueMs = this.#dueMs[slot] as number;
     if (dueMs > nowMs) return false;
-    const { book, intervalMs } = this.#parts;
-    const isLong = book.idOf(slot) !== 0n && book.freshSecondsOf(slot) * 1000 > intervalMs;
+    const { store, intervalMs } = this.#parts;
+    const isLong = store.idOf(slot) !== 0n && store.freshSecondsOf(slot) * 1000 > intervalMs;
     this.#dueMs[slot] = isLong ? nowMs + intervalMs : Number.POSITIVE_INFINITY;
     return isLong && !Number.isNaN(dueMs);
   }
@@ -73,7 +73,7 @@ export class Checkpointer implements LeaseFollower {
   }
 
   restored(): void {
-    const { slotsEnd } = this.#parts.book;
+    const { slotsEnd } = this.#parts.store;
     if (slotsEnd > this.#dueMs.length) this.#grow(slotsEnd);
     this.#dueMs.fill(Number.NaN);
   }

@@ -9,13 +9,13 @@ import { Budget, finish } from '../base/work.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Deadlines } from './deadlines.js';
 import { Expiry } from './expiry.js';
-import { LeaseBook } from './store.js';
+import { LeaseStore } from './store.js';
 
 test('agrees with a plain list', () => {
   forSeeds(150, (random) => {
     let nowMs = 1000;
-    const book = new LeaseBook(new MemoryValues(), 1);
-    const deadlines = new Deadlines(book, () => nowMs);
+    const store = new LeaseStore(new MemoryValues(), 1);
+    const deadlines = new Deadlines(store, () => nowMs);
     const list = new Map<LeaseId, { seconds: number; dueMs: number; askMs: number }>();
     let leading = false;
     for (let step = 0; step < 150; step++) {
@@ -25,16 +25,16 @@ test('agrees with a plain list', () => {
         case 0:
         case 1: {
           const seconds = 1 + random.below(30);
-          if (!book.grant(id, seconds).ok) break;
+          if (!store.grant(id, seconds).ok) break;
           const dueMs = leading ? nowMs + seconds * 1000 : Number.POSITIVE_INFINITY;
           list.set(id, { seconds, dueMs, askMs: dueMs });
           break;
         }
         case 2:
-          equal(book.revoke(id), list.delete(id));
+          equal(store.revoke(id), list.delete(id));
           break;
         case 3: {
-          const slot = book.slotOf(id);
+          const slot = store.slotOf(id);
           if (entry === undefined || !leading) break;
           equal(deadlines.isDue(slot), entry.dueMs <= nowMs);
           if (deadlines.isDue(slot)) break;
@@ -65,7 +65,7 @@ test('agrees with a plain list', () => {
         }
       }
       const left = (each: LeaseId) => list.get(each)?.dueMs ?? 0;
-      const order = Array.from(finish(deadlines.inOrder(new Budget())), (slot) => book.idOf(slot));
+      const order = Array.from(finish(deadlines.inOrder(new Budget())), (slot) => store.idOf(slot));
       equal(order.length, list.size);
       if (leading)
         for (let i = 1; i < order.length; i++) ok(left(order[i - 1] as LeaseId) <= left(order[i] as LeaseId));
@@ -74,14 +74,14 @@ test('agrees with a plain list', () => {
 });
 
 test('a new leader spreads the leases that have piled up, so that no second exceeds the rate', () => {
-  const book = new LeaseBook(new MemoryValues(), 1);
+  const store = new LeaseStore(new MemoryValues(), 1);
   let nowMs = 0;
-  const deadlines = new Deadlines(book, () => nowMs);
-  for (let i = 1; i <= 3000; i++) book.grant(BigInt(i) as LeaseId, 5);
+  const deadlines = new Deadlines(store, () => nowMs);
+  for (let i = 1; i <= 3000; i++) store.grant(BigInt(i) as LeaseId, 5);
   deadlines.promote(1000);
   const perSecond: number[] = [];
   for (let second = 0; second < 12; second++) {
-    perSecond.push(deadlines.takeDue(10_000).filter((id) => book.revoke(id)).length);
+    perSecond.push(deadlines.takeDue(10_000).filter((id) => store.revoke(id)).length);
     nowMs += 1000;
   }
   equal(
@@ -98,10 +98,10 @@ test('a new leader spreads the leases that have piled up, so that no second exce
 
 test('at most sixteen revocations are in flight, and a lost one is repeated', () => {
   let nowMs = 0;
-  const book = new LeaseBook(new MemoryValues(), 1);
-  const deadlines = new Deadlines(book, () => nowMs);
+  const store = new LeaseStore(new MemoryValues(), 1);
+  const deadlines = new Deadlines(store, () => nowMs);
   deadlines.promote(0);
-  for (let i = 1; i <= 20; i++) book.grant(BigInt(i) as LeaseId, 1);
+  for (let i = 1; i <= 20; i++) store.grant(BigInt(i) as LeaseId, 1);
   const asked: LeaseId[] = [];
   const expiry = new Expiry(deadlines, { revoke: (id) => asked.push(id) });
   nowMs = 999;
@@ -111,13 +111,13 @@ test('at most sixteen revocations are in flight, and a lost one is repeated', ()
   expiry.tick(nowMs);
   equal(asked.length, 16);
   for (const id of asked.slice(0, 15)) {
-    book.revoke(id);
+    store.revoke(id);
     expiry.ended();
   }
   expiry.ended(); // The sixteenth failed.
   equal(asked.length, 20);
   for (const id of asked.slice(16)) {
-    book.revoke(id);
+    store.revoke(id);
     expiry.ended();
   }
   nowMs = 4700;

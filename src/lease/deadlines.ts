@@ -12,7 +12,7 @@ import { check } from '../base/check.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { sortedPlaces } from '../base/merge-sort.js';
 import { type Budget, cost, type Work } from '../base/work.js';
-import type { LeaseBook, LeaseFollower, LeaseSlot } from './store.js';
+import type { LeaseFollower, LeaseSlot, LeaseStore } from './store.js';
 
 /** An expired lease that still exists after this long is returned again, because its revocation may have been lost. */
 const retryMs = 3000;
@@ -21,7 +21,7 @@ const revokesPerSecondMax = 1000;
 const outside = -1;
 
 export class Deadlines implements LeaseFollower {
-  readonly #book: LeaseBook;
+  readonly #store: LeaseStore;
   readonly #nowMs: () => number;
   /** Indexed by slot. */
   #deadlineMs = new Float64Array(16).fill(Number.POSITIVE_INFINITY);
@@ -35,10 +35,10 @@ export class Deadlines implements LeaseFollower {
   /** Number of renewals since the start, for the metrics. */
   renewals = 0;
 
-  constructor(book: LeaseBook, nowMs: () => number) {
-    this.#book = book;
+  constructor(store: LeaseStore, nowMs: () => number) {
+    this.#store = store;
     this.#nowMs = nowMs;
-    book.follow(this);
+    store.follow(this);
   }
 
   get leading(): boolean {
@@ -69,7 +69,7 @@ export class Deadlines implements LeaseFollower {
   granted(slot: LeaseSlot): void {
     if (slot >= this.#place.length) this.#grow(slot);
     if (!this.#leading) return;
-    this.#set(slot, this.#nowMs() + this.#book.freshSecondsOf(slot) * 1000);
+    this.#set(slot, this.#nowMs() + this.#store.freshSecondsOf(slot) * 1000);
   }
 
   revoked(slot: LeaseSlot): void {
@@ -85,7 +85,7 @@ export class Deadlines implements LeaseFollower {
   renew(slot: LeaseSlot): void {
     check(this.#place[slot] !== outside, 'only the leader renews leases, and only those that exist');
     this.renewals++;
-    this.#set(slot, this.#nowMs() + this.#book.ttlSecondsOf(slot) * 1000);
+    this.#set(slot, this.#nowMs() + this.#store.ttlSecondsOf(slot) * 1000);
   }
 
   isDue(slot: LeaseSlot): boolean {
@@ -107,7 +107,7 @@ export class Deadlines implements LeaseFollower {
       const slot = this.#heap[0] as number;
       if ((this.#checkMs[slot] as number) > nowMs) break;
       const deadlineMs = this.#deadlineMs[slot] as number;
-      if (deadlineMs <= nowMs) due.push(this.#book.idOf(slot));
+      if (deadlineMs <= nowMs) due.push(this.#store.idOf(slot));
       this.#scheduleCheck(slot, deadlineMs <= nowMs ? nowMs + retryMs : deadlineMs);
     }
     return due;
@@ -115,11 +115,11 @@ export class Deadlines implements LeaseFollower {
 
   /** Returns the slots of all leases, sorted by remaining time. */
   *inOrder(budget: Budget): Work<Int32Array> {
-    const slots = new Int32Array(this.#book.slotsEnd);
+    const slots = new Int32Array(this.#store.slotsEnd);
     const dueMs = new Float64Array(slots.length);
     let count = 0;
     for (let slot = 0; slot < slots.length; slot++) {
-      if (this.#book.idOf(slot) !== noLease) {
+      if (this.#store.idOf(slot) !== noLease) {
         dueMs[count] = this.#deadlineMs[slot] as number;
         slots[count++] = slot;
       }
@@ -133,7 +133,7 @@ export class Deadlines implements LeaseFollower {
   }
 
   #rebuild(extendMs: number): void {
-    const slotsEnd = this.#book.slotsEnd;
+    const slotsEnd = this.#store.slotsEnd;
     if (slotsEnd > this.#place.length) this.#grow(slotsEnd);
     this.#size = 0;
     this.#place.fill(outside);
@@ -141,10 +141,10 @@ export class Deadlines implements LeaseFollower {
     if (!this.#leading) return;
     const nowMs = this.#nowMs();
     for (let slot = 0; slot < slotsEnd; slot++) {
-      if (this.#book.idOf(slot) === noLease) continue;
-      this.#set(slot, nowMs + extendMs + this.#book.freshSecondsOf(slot) * 1000);
+      if (this.#store.idOf(slot) === noLease) continue;
+      this.#set(slot, nowMs + extendMs + this.#store.freshSecondsOf(slot) * 1000);
     }
-    if (this.#book.size >= revokesPerSecondMax) this.#spread(nowMs, extendMs);
+    if (this.#store.size >= revokesPerSecondMax) this.#spread(nowMs, extendMs);
   }
 
   /**
@@ -173,7 +173,7 @@ export class Deadlines implements LeaseFollower {
       // A lease that is due n seconds after the start of the window needs n seconds less of delay.
       const delayMs = 1000 * (count / perSecond) - (dueMs - windowMs);
       windowEndMs = windowMs + delayMs;
-      this.#set(slot, nowMs + delayMs + extendMs + this.#book.freshSecondsOf(slot) * 1000);
+      this.#set(slot, nowMs + delayMs + extendMs + this.#store.freshSecondsOf(slot) * 1000);
     }
   }
 

@@ -1,7 +1,7 @@
 /**
  * Revokes expired leases on the leader. It scans twice a second, and proposes a few revocations at a time.
  *
- * Nothing is removed from the book here. A lease ends when its revocation is applied, on all members alike.
+ * Nothing is removed from the store here. A lease ends when its revocation is applied, on all members alike.
  */
 import { check } from '../base/check.js';
 import type { LeaseId } from '../base/ids.js';

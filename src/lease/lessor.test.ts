@@ -2,20 +2,20 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LeaseId } from '../base/ids.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Deadlines } from './deadlines.js';
 import { Lessor } from './lessor.js';
-import { LeaseBook } from './store.js';
+import { LeaseStore } from './store.js';
 
 test('a stopped leader renews nothing', () => {
-  const book = new LeaseBook(new MemoryValues(), 2);
-  const deadlines = new Deadlines(book, () => 0);
+  const store = new LeaseStore(new MemoryValues(), 2);
+  const deadlines = new Deadlines(store, () => 0);
   deadlines.promote(0);
   const lessor: Lessor = new Lessor({
-    book,
+    store,
     deadlines,
-    chores: new Chores(),
+    taskQueue: new TaskQueue(),
     catchUp: { whenApplied: (waiter) => waiter.confirmed() },
     leader: {
       renew: (id, waiter) => lessor.renew(id, waiter),

@@ -8,11 +8,11 @@
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
-import type { Chores } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import type { Budget } from '../base/work.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Deadlines } from './deadlines.js';
-import type { LeaseBook, LeaseFollower, LeaseSlot } from './store.js';
+import type { LeaseFollower, LeaseSlot, LeaseStore } from './store.js';
 
 export interface RenewWaiter {
   /** `ttlSeconds` is 0 if the lease does not exist. */
@@ -68,12 +68,12 @@ type Renewal = { readonly id: LeaseId; readonly waiter: RenewWaiter; readonly as
 type Waiting = { readonly renewal: Renewal; readonly slot: LeaseSlot };
 
 export interface LessorParts {
-  readonly book: LeaseBook;
+  readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   readonly catchUp: CatchUp;
   readonly leader: LeaderLessor;
   readonly proof: LeaderProof;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   /**
    * True without etcd's gate FastLeaseKeepAlive: even for a known lease, a renewal waits until all committed entries
    * are applied.
@@ -84,7 +84,7 @@ export interface LessorParts {
    * recorded.
    */
   forgetCheckpoint?(id: LeaseId, waiter: { confirmed(): void; failed(error: ErrorName): void }): void;
-  /** Whether a remaining time may be about to be recorded that the book does not show yet. */
+  /** Whether a remaining time may be about to be recorded that the store does not show yet. */
   hasPendingCheckpoint?(): boolean;
 }
 
@@ -94,7 +94,7 @@ export class Lessor implements LeaseFollower {
 
   constructor(parts: LessorParts) {
     this.#parts = parts;
-    parts.book.follow(this);
+    parts.store.follow(this);
     parts.deadlines.whenDemoted(() => this.#retry());
   }
 
@@ -120,19 +120,19 @@ export class Lessor implements LeaseFollower {
   }
 
   #renewSure(renewal: Renewal): void {
-    const { book, catchUp, alwaysCatchUp = false } = this.#parts;
-    const slot = book.slotOf(renewal.id);
+    const { store, catchUp, alwaysCatchUp = false } = this.#parts;
+    const slot = store.slotOf(renewal.id);
     if (slot >= 0 && !alwaysCatchUp) return this.#renewSlot(renewal, slot);
     // The lease may have been granted already, but not yet applied on this member.
     catchUp.whenApplied({
-      confirmed: () => this.#renewSlot(renewal, book.slotOf(renewal.id)),
+      confirmed: () => this.#renewSlot(renewal, store.slotOf(renewal.id)),
       failed: (error) => renewal.waiter.failed(error),
     });
   }
 
   #renewSlot(renewal: Renewal, slot: LeaseSlot): void {
     const { id, waiter } = renewal;
-    const { deadlines, book } = this.#parts;
+    const { deadlines, store } = this.#parts;
     // This is checked first, because another leader may know leases that this member does not.
     if (!deadlines.leading) {
       this.#notLeading(renewal);
@@ -147,7 +147,7 @@ export class Lessor implements LeaseFollower {
       });
     } else {
       deadlines.renew(slot);
-      waiter.renewed(book.ttlSecondsOf(slot));
+      waiter.renewed(store.ttlSecondsOf(slot));
     }
   }
 
@@ -156,10 +156,10 @@ export class Lessor implements LeaseFollower {
     else waiter.failed('notPrimaryLessor');
   }
 
-  /** Whether a remaining time is recorded in the book, or may soon be. */
+  /** Whether a remaining time is recorded in the store, or may soon be. */
   #hasCheckpoint(slot: LeaseSlot): boolean {
-    const { book, hasPendingCheckpoint } = this.#parts;
-    return book.checkpointedSecondsOf(slot) > 0 || hasPendingCheckpoint?.() === true;
+    const { store, hasPendingCheckpoint } = this.#parts;
+    return store.checkpointedSecondsOf(slot) > 0 || hasPendingCheckpoint?.() === true;
   }
 
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
@@ -176,17 +176,17 @@ export class Lessor implements LeaseFollower {
   }
 
   #timeToLiveSure(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
-    const { book, deadlines, catchUp, chores } = this.#parts;
+    const { store, deadlines, catchUp, taskQueue } = this.#parts;
     catchUp.whenApplied({
       confirmed: () => {
-        const slot = book.slotOf(id);
+        const slot = store.slotOf(id);
         if (!deadlines.leading) {
           waiter.failed('leaderChanged');
         } else if (slot < 0) {
           waiter.answered(noSuchLease);
         } else if (withKeys) {
-          const encode = (budget: Budget) => book.encodedKeysOf(slot, budget);
-          inSlices(chores, encode, (keys) => this.#answerTimeToLive(id, slot, keys, waiter));
+          const encode = (budget: Budget) => store.encodedKeysOf(slot, budget);
+          inSlices(taskQueue, encode, (keys) => this.#answerTimeToLive(id, slot, keys, waiter));
         } else {
           this.#answerTimeToLive(id, slot, noBytes, waiter);
         }
@@ -197,11 +197,11 @@ export class Lessor implements LeaseFollower {
 
   /** The lease may have ended while its keys were encoded. */
   #answerTimeToLive(id: LeaseId, slot: LeaseSlot, keys: Bytes, waiter: TimeToLiveWaiter): void {
-    const { book, deadlines } = this.#parts;
+    const { store, deadlines } = this.#parts;
     if (!deadlines.leading) return waiter.failed('leaderChanged');
-    if (book.slotOf(id) !== slot) return waiter.answered(noSuchLease);
+    if (store.slotOf(id) !== slot) return waiter.answered(noSuchLease);
     const ttlSeconds = Math.trunc(deadlines.remainingMs(slot) / 1000);
-    waiter.answered({ ttlSeconds, grantedSeconds: book.ttlSecondsOf(slot), keys });
+    waiter.answered({ ttlSeconds, grantedSeconds: store.ttlSecondsOf(slot), keys });
   }
 
   granted(): void {}

@@ -1,14 +1,14 @@
 /**
- * Lease book: all leases, the time to live that each was granted, and the keys attached to them.
+ * Lease store: all leases, the time to live that each was granted, and the keys attached to them.
  *
- * This is replicated state. All members have the same book, because it changes only as entries are applied. The book
+ * This is replicated state. All members have the same store, because it changes only as entries are applied. The store
  * does not say when a lease expires. Only the leader tracks that, in `deadlines.ts`, which follows the changes of the
- * book.
+ * store.
  *
  * A lease is a slot number in typed arrays, and needs no object. Each lease is also a record `lease`/id in the value
  * store, so that it is committed together with its attached keys.
  *
- * Invariant: a lease leaves the book only through `revoke`. The passing of time removes nothing.
+ * Invariant: a lease leaves the store only through `revoke`. The passing of time removes nothing.
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
@@ -33,11 +33,11 @@ export type Granted =
   | { readonly ok: true; readonly ttlSeconds: number }
   | { readonly ok: false; readonly error: 'leaseNotFound' | 'leaseExists' | 'leaseTtlTooLarge' };
 
-/** Notified after each change of the book. A revocation is reported before the slot becomes free. */
+/** Notified after each change of the store. A revocation is reported before the slot becomes free. */
 export interface LeaseFollower {
   granted(slot: LeaseSlot): void;
   revoked(slot: LeaseSlot): void;
-  /** The book was loaded again, and all earlier slots are void. */
+  /** The store was loaded again, and all earlier slots are void. */
   restored(): void;
 }
 
@@ -56,7 +56,7 @@ function hashId(id: bigint): number {
   return mixHash((idHalves[0] as number) ^ Math.imul(idHalves[1] as number, 0x9e3779b1));
 }
 
-export class LeaseBook implements LeaseAttachments {
+export class LeaseStore implements LeaseAttachments {
   readonly #values: ValueStore;
   readonly #ttlSecondsMin: number;
   readonly #keys = new AttachedKeys();
@@ -203,7 +203,7 @@ export class LeaseBook implements LeaseAttachments {
     if (this.#keys.size > 0) this.#keys.detach(key);
   }
 
-  /** Empties the book, so that `load` can fill it. */
+  /** Empties the store, so that `load` can fill it. */
   clear(): void {
     this.#keys.clear();
     this.#table.clear();

@@ -17,7 +17,7 @@ import { type MemberId, noMember } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import type { Budget } from '../base/work.js';
 import { snapshotImage } from '../cluster/snapshot-image.js';
-import type { MembershipBook } from '../cluster/store.js';
+import type { MembershipStore } from '../cluster/store.js';
 import { compareVersions, parseVersion } from '../cluster/version.js';
 import { appliedKey, buckets, confStateKey, termKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
@@ -43,7 +43,7 @@ export interface AppliedPosition {
 
 export class Applier implements CommittedState {
   readonly #machine: StateMachine;
-  readonly #members: MembershipBook;
+  readonly #members: MembershipStore;
   readonly #values: ValueStore;
   readonly #events: ClusterEvents;
   readonly #log: Logger;
@@ -66,9 +66,9 @@ export class Applier implements CommittedState {
   constructor(
     parts: {
       readonly machine: StateMachine;
-      readonly members: MembershipBook;
+      readonly members: MembershipStore;
       readonly values: ValueStore;
-      /** Notified of changes to the membership book. */
+      /** Notified of changes to the membership store. */
       readonly events: ClusterEvents;
       readonly log: Logger;
       readonly skipped: SkippedEntries;

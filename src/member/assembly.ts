@@ -7,31 +7,31 @@
  *
  * Raft starts with the membership as of the applied index, and delivers only the entries after it.
  */
-import type { AlarmBook } from '../apply/alarm-store.js';
+import type { AlarmStore } from '../apply/alarm-store.js';
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Guard } from '../auth/guard.js';
 import { SimpleTokens } from '../auth/simple-tokens.js';
-import type { AuthBook } from '../auth/store.js';
+import type { AuthStore } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { Counters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
 import type { Member as ClusterMember } from '../cluster/member.js';
-import type { MembershipBook } from '../cluster/store.js';
+import type { MembershipStore } from '../cluster/store.js';
 import { Deadlines } from '../lease/deadlines.js';
-import type { LeaseBook } from '../lease/store.js';
+import type { LeaseStore } from '../lease/store.js';
 import { autoCompactor } from '../mvcc/auto-compaction.js';
 import type { Store } from '../mvcc/store.js';
 import { WatchHub } from '../mvcc/watch/hub.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
 import type { V2Store } from '../v2/store.js';
 import { Applier } from './applier.js';
-import { Duties } from './background/background-tasks.js';
+import { BackgroundTasks } from './background/background-tasks.js';
 import { Downgrades } from './background/downgrades.js';
 import { LeaderTransfer } from './background/leader-transfer.js';
-import { LeaseDuties } from './background/lease-tasks.js';
+import { LeaseTasks } from './background/lease-tasks.js';
 import { Reconfiguration } from './background/reconfiguration.js';
 import { StorageVersion } from './background/storage-version.js';
-import { V2Duties } from './background/v2-tasks.js';
+import { V2Tasks } from './background/v2-tasks.js';
 import { ClusterEvents } from './cluster-events.js';
 import { Departure } from './departure.js';
 import { withoutCarriedV2 } from './old-v2-store.js';
@@ -56,7 +56,7 @@ import { WatchTimes } from './watch-times.js';
 import type { World } from './world.js';
 
 /** The parts of a member, for the server around it. */
-export interface Assembled extends MemberCore, MemberDuties {
+export interface Assembled extends MemberCore, MemberTasks {
   /** Begins a dump of the current state. Returns undefined while a snapshot replaces the state or an entry is partly applied. */
   beginDump(): DatabaseDump | undefined;
   readonly log: Logger;
@@ -70,14 +70,14 @@ export interface Assembled extends MemberCore, MemberDuties {
 /** The replicated state and the components that advance it. */
 interface MemberCore {
   readonly guard: Guard;
-  readonly auth: AuthBook;
+  readonly auth: AuthStore;
   readonly tokens: Tokens;
   readonly member: Replica;
   readonly store: Store;
   readonly kv: KvApplier;
-  readonly leases: LeaseBook;
-  readonly alarms: AlarmBook;
-  readonly members: MembershipBook;
+  readonly leases: LeaseStore;
+  readonly alarms: AlarmStore;
+  readonly members: MembershipStore;
   readonly events: ClusterEvents;
   readonly departure: Departure;
   readonly storageVersion: StorageVersion;
@@ -90,14 +90,14 @@ interface MemberCore {
   readonly storage: MemoryStorage;
 }
 
-/** The background duties of a member, and the changes to the cluster that clients can request. */
-interface MemberDuties {
+/** The background tasks of a member, and the changes to the cluster that clients can request. */
+interface MemberTasks {
   readonly deadlines: Deadlines;
-  readonly leaseDuties: LeaseDuties;
+  readonly leaseTasks: LeaseTasks;
   readonly reconfiguration: Reconfiguration;
   readonly transfer: LeaderTransfer;
   readonly downgrades: Downgrades;
-  readonly duties: Duties;
+  readonly background: BackgroundTasks;
 }
 
 export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'counters' | 'tokens'> {
@@ -121,11 +121,20 @@ export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'co
 export function assemble(options: MemberOptions, parts: AssemblyParts): Assembled {
   const { world, log, counters = new Counters() } = parts;
   const { dump, ...core } = coreOf(options, parts, counters);
-  const duties = dutiesOf(options, core, parts, counters);
-  core.member.listen(duties.duties);
-  duties.duties.publication.whenDone(() => core.repair.published());
+  const background = backgroundTasksOf(options, core, parts, counters);
+  core.member.listen(background.background);
+  background.background.publication.whenDone(() => core.repair.published());
   const beginDump = () => (core.restoring.active ? undefined : dump());
-  return { beginDump, log, options, counters, ...core, ...duties, peers: world.peers, wallMs: () => world.wallMs() };
+  return {
+    beginDump,
+    log,
+    options,
+    counters,
+    ...core,
+    ...background,
+    peers: world.peers,
+    wallMs: () => world.wallMs(),
+  };
 }
 
 function coreOf(
@@ -211,22 +220,22 @@ function coreOf(
   return { ...kept, member, events, departure, storageVersion, ids, committer, restoring, repair, dump };
 }
 
-function dutiesOf(
+function backgroundTasksOf(
   options: MemberOptions,
   core: MemberCore,
   { world, log }: AssemblyParts,
   counters: Counters,
-): MemberDuties {
+): MemberTasks {
   const { guard, member, store, leases, members, alarms, restoring, departure, v2 } = core;
   const deadlines = new Deadlines(leases, () => world.nowMs());
   const checkpointMs = options.leaseCheckpointMs;
-  const leaseDuties = new LeaseDuties({ guard, member, log, leases, deadlines, times: options, checkpointMs });
+  const leaseTasks = new LeaseTasks({ guard, member, log, leases, deadlines, times: options, checkpointMs });
   const reconfiguration = new Reconfiguration(
     { guard, member, world, log, members, counters: counters.server },
     options.strictReconfigCheck,
   );
   const transfer = new LeaderTransfer({ member, members, peers: world.peers, log });
-  const duties = new Duties(options, {
+  const background = new BackgroundTasks(options, {
     member,
     world,
     log,
@@ -238,16 +247,16 @@ function dutiesOf(
     reconfiguration,
     transfer,
     departure,
-    leases: leaseDuties,
-    v2: new V2Duties({ guard, member, world, log, leases, members, v2 }, options.servesV2),
+    leases: leaseTasks,
+    v2: new V2Tasks({ guard, member, world, log, leases, members, v2 }, options.servesV2),
     autoCompactor: autoCompactor(options.autoCompaction),
   });
   return {
     deadlines,
-    leaseDuties,
+    leaseTasks,
     reconfiguration,
     transfer,
-    duties,
+    background,
     downgrades: new Downgrades({ member, members, world, log }),
   };
 }

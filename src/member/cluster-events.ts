@@ -1,13 +1,13 @@
 /**
- * What a member does when the membership book changes: it logs the change, updates its connections to peers, and stops
- * if it cannot stay. The book itself is changed by the applied entry. Nothing here is replicated.
+ * What a member does when the membership store changes: it logs the change, updates its connections to peers, and stops
+ * if it cannot stay. The store itself is changed by the applied entry. Nothing here is replicated.
  */
 import { check } from '../base/check.js';
 import { idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import { apiVersion } from '../base/version.js';
 import type { Member } from '../cluster/member.js';
-import type { MembershipBook } from '../cluster/store.js';
+import type { MembershipStore } from '../cluster/store.js';
 import { compareVersions, minorOf, parseVersion, shortVersion, type Version } from '../cluster/version.js';
 import { type ConfChange, confChangeType } from '../wire/raftpb/types.js';
 import type { StorageVersion } from './background/storage-version.js';
@@ -17,7 +17,7 @@ import type { Roster } from './roster.js';
 
 export class ClusterEvents {
   readonly #own: MemberOptions;
-  readonly #members: MembershipBook;
+  readonly #members: MembershipStore;
   readonly #roster: Roster;
   readonly #departure: Departure;
   readonly #storageVersion: StorageVersion;
@@ -27,7 +27,7 @@ export class ClusterEvents {
   constructor(
     own: MemberOptions,
     parts: {
-      readonly members: MembershipBook;
+      readonly members: MembershipStore;
       readonly roster: Roster;
       readonly departure: Departure;
       readonly storageVersion: StorageVersion;
@@ -52,7 +52,7 @@ export class ClusterEvents {
     listener(this.isLearner);
   }
 
-  /** Called when the book has been loaded from this member's records or from a snapshot. */
+  /** Called when the store has been loaded from this member's records or from a snapshot. */
   loaded(): void {
     const { version, downgrade } = this.#members;
     if (downgrade.enabled) {
@@ -72,7 +72,7 @@ export class ClusterEvents {
     this.#onRole(this.isLearner);
   }
 
-  /** Called after a membership change. `before` is the member's previous entry in the book. */
+  /** Called after a membership change. `before` is the member's previous entry in the store. */
   changed({ type, nodeId }: ConfChange, before: Member | undefined): void {
     this.#roster.follow();
     if (nodeId === this.#own.memberId) this.#onRole(this.isLearner);

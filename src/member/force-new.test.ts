@@ -4,7 +4,7 @@ import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../base/ids.js';
 import { encodeContext } from '../cluster/member.js';
-import { MembershipBook } from '../cluster/store.js';
+import { MembershipStore } from '../cluster/store.js';
 import { decodeConfChange, encodeConfChange } from '../raft/conf-change-codec.js';
 import { emptyConfState } from '../raft/memory-storage.js';
 import { type ConfChangeType, confChangeType, type Entry } from '../wire/raftpb/types.js';
@@ -28,13 +28,13 @@ const change = (index: number, type: ConfChangeType, n: bigint, isPromote = fals
 
 /** Forces member 1, whose values have the voters of the log's snapshot, and checks that it ends as the only voter. */
 function force(recovered: RecoveredLog, index: number) {
-  const book = () => {
-    const members = new MembershipBook(9);
+  const store = () => {
+    const members = new MembershipStore(9);
     for (const voter of recovered.snapshot.confState?.voters ?? []) members.apply(confChange(addNode, voter));
     return members;
   };
-  const forced = forcedAlone(recovered, { index, members: book() }, id(1n));
-  const members = book();
+  const forced = forcedAlone(recovered, { index, members: store() }, id(1n));
+  const members = store();
   for (const entry of forced.recovered.entries) {
     const decoded = entry.type === 0 ? undefined : decodeConfChange(entry);
     if (decoded !== undefined && 'nodeId' in decoded && members.refusal(decoded) === undefined) members.apply(decoded);

@@ -9,7 +9,7 @@
 import { idToHex, type MemberId } from '../base/ids.js';
 import { Unservable } from '../base/unservable.js';
 import { encodeContext } from '../cluster/member.js';
-import type { MembershipBook } from '../cluster/store.js';
+import type { MembershipStore } from '../cluster/store.js';
 import { encodeConfChange } from '../raft/conf-change-codec.js';
 import { type ConfChange, confChangeType, type Entry, type HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
@@ -27,7 +27,7 @@ export interface Forced {
 export interface AppliedMembers {
   readonly index: number;
   /** The members at that index. The rest of the log is applied to it. */
-  readonly members: MembershipBook;
+  readonly members: MembershipStore;
 }
 
 /** Throws if the member cannot become the only voter. Nothing has been written then. */
@@ -58,7 +58,7 @@ export function forcedAlone(log: RecoveredLog, { index, members }: AppliedMember
   };
 }
 
-function isOnlyVoter(members: MembershipBook, self: MemberId): boolean {
+function isOnlyVoter(members: MembershipStore, self: MemberId): boolean {
   const voters = members.list().filter(({ isLearner }) => !isLearner);
   return voters.length === 1 && voters[0]?.id === self;
 }
@@ -71,7 +71,7 @@ const removal = (nodeId: MemberId): ConfChange => ({
 });
 
 /** Without this, the removals would leave a cluster that has no voter. */
-function becomingVoter(members: MembershipBook, id: MemberId): ConfChange[] {
+function becomingVoter(members: MembershipStore, id: MemberId): ConfChange[] {
   if (members.isRemoved(id)) {
     throw new Unservable(
       `--force-new-cluster cannot use member ${idToHex(id)}, because it was removed from its cluster`,
@@ -86,7 +86,7 @@ function becomingVoter(members: MembershipBook, id: MemberId): ConfChange[] {
 }
 
 /** The peer URL of a member that its own log does not know. One that another member has would be refused. */
-function unusedUrl(members: MembershipBook): string {
+function unusedUrl(members: MembershipStore): string {
   const used = members.list().flatMap(({ peerUrls }) => peerUrls);
   let port = 2380;
   while (used.includes(`http://localhost:${port}`)) port++;

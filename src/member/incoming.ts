@@ -7,7 +7,7 @@
  */
 import { kindOf } from '../apply/request-table.js';
 import type { MemberId } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/store.js';
+import type { MembershipStore } from '../cluster/store.js';
 import { isV2 } from '../raft/conf-change.js';
 import { decodeConfChange } from '../raft/conf-change-codec.js';
 import { isKnownType, isLocalMessage, isLocalTarget } from '../raft/message.js';
@@ -25,7 +25,7 @@ const request = new InternalRaftRequest();
 export function faultOf(
   message: Message,
   own: MemberId,
-  members: Pick<MembershipBook, 'isRemoved'>,
+  members: Pick<MembershipStore, 'isRemoved'>,
 ): string | undefined {
   const { type, from, to } = message;
   if (to !== own) return 'rejected Raft message to mismatch member';

@@ -42,7 +42,7 @@ test('a lease expires on all members, neither early nor much too late', () => {
   const tookMs = goneAfterMs(few);
   ok(tookMs >= 5000 && tookMs <= 5700, `${tookMs}`);
   deepEqual(
-    few.members.map(({ parts }) => parts.leaseDuties.expired),
+    few.members.map(({ parts }) => parts.leaseTasks.expired),
     few.members.map((member) => (member === leader ? 1 : 0)),
   );
 });
@@ -103,7 +103,7 @@ test('after a leader hung, it asks a quorum before it expires a lease', () => {
   const { few, leader } = led();
   grant(leader, lease, 5n);
   few.settle();
-  const isSure = (member: TestMember) => member.parts.leaseDuties.leadership.isSure;
+  const isSure = (member: TestMember) => member.parts.leaseTasks.leadership.isSure;
   few.until(() => isSure(leader), 'an answer');
   leader.isUp = false; // To the member, this looks like SIGSTOP.
   few.pass(400);
@@ -111,7 +111,7 @@ test('after a leader hung, it asks a quorum before it expires a lease', () => {
   leader.isUp = true;
   few.nowMs += 6000;
   leader.replica.tick();
-  leader.parts.duties.tick(few.nowMs);
+  leader.parts.background.tick(few.nowMs);
   equal(isSure(leader), false);
   few.pass(500);
   equal(leader.parts.leases.has(lease), true, 'it proposed nothing, because no quorum confirmed that it still leads');
@@ -126,7 +126,7 @@ test('an isolated leader stops renewing leases before another one can be elected
   few.settle();
   const ask = () => {
     const told: string[] = [];
-    leader.parts.leaseDuties.leadership.whenSure({
+    leader.parts.leaseTasks.leadership.whenSure({
       confirmed: () => told.push('sure'),
       failed: (error) => told.push(error),
     });
@@ -159,14 +159,14 @@ test('with checkpoints, a new leader continues with the remaining time', () => {
 test('a checkpoint in flight is cleared before its lease is renewed', () => {
   const { few, leader } = led({ leaseCheckpointMs: 2000 });
   grant(leader, lease, 30n);
-  const { leaseDuties, leases } = leader.parts;
-  few.until(() => leaseDuties.hasPendingCheckpoint, 'a checkpoint in flight');
-  equal(leases.checkpointedSecondsOf(leases.slotOf(lease)), 0, 'the book does not show it yet');
+  const { leaseTasks, leases } = leader.parts;
+  few.until(() => leaseTasks.hasPendingCheckpoint, 'a checkpoint in flight');
+  equal(leases.checkpointedSecondsOf(leases.slotOf(lease)), 0, 'the store does not show it yet');
   let settled = false;
   const confirmed = () => {
-    settled = !leaseDuties.hasPendingCheckpoint && leases.checkpointedSecondsOf(leases.slotOf(lease)) === 0;
+    settled = !leaseTasks.hasPendingCheckpoint && leases.checkpointedSecondsOf(leases.slotOf(lease)) === 0;
   };
-  leaseDuties.forgetCheckpoint(lease, { confirmed, failed: () => {} });
+  leaseTasks.forgetCheckpoint(lease, { confirmed, failed: () => {} });
   few.until(() => settled, 'the cleared checkpoint');
 });
 

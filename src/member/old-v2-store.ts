@@ -11,7 +11,7 @@ import { noBytes, uint64Bytes, utf8 } from '../base/bytes.js';
 import { Unservable } from '../base/unservable.js';
 import { Budget, finish } from '../base/work.js';
 import { changesClientData, type OldNode, readOldStore } from '../cluster/old-store.js';
-import { MembershipBook } from '../cluster/store.js';
+import { MembershipStore } from '../cluster/store.js';
 import { encodeLease, leaseKey } from '../lease/record.js';
 import { ttlSecondsMax } from '../lease/store.js';
 import { appliedKey, buckets, carriedV2Key, readRecordedNumber, termKey } from '../mvcc/buckets.js';
@@ -76,7 +76,7 @@ function rebuilt({ image, entries }: History): V2Store {
   const store = new V2Store(new MemoryValues(), Number.POSITIVE_INFINITY);
   const found = image instanceof Uint8Array ? readOldStore(image) : undefined;
   if (found === undefined && image !== 'fresh') throw unconvertible('cannot be read, because its .snap file is lost');
-  const members = found?.members ?? new MembershipBook(Number.POSITIVE_INFINITY);
+  const members = found?.members ?? new MembershipStore(Number.POSITIVE_INFINITY);
   const left = [...(found?.clientNodes ?? [])];
   for (let node = left.pop(); node !== undefined; node = left.pop()) {
     const path = pathOf(node.Path);

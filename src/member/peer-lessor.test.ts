@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes, utf8 } from '../base/bytes.js';
 import { type LeaseId, type MemberId, noMember } from '../base/ids.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import type { RenewWaiter, TimeToLive } from '../lease/lessor.js';
@@ -21,7 +21,7 @@ class Follower {
   clockMs = 1000;
   leader = other;
   leads = false;
-  readonly chores = new Chores();
+  readonly taskQueue = new TaskQueue();
   readonly asked: { to: MemberId; request: PeerRequest; answer: (answer: PeerAnswer | undefined) => void }[] = [];
   readonly told: string[] = [];
   readonly lessor: PeerLessor;
@@ -41,7 +41,7 @@ class Follower {
         nowMs: () => this.clockMs,
       },
       peers: { ask: (to, request, answer) => this.asked.push({ to, request, answer }) },
-      chores: this.chores,
+      taskQueue: this.taskQueue,
       requestTimeoutMs: 7000,
       leadsHere: () => this.leads,
     });
@@ -60,7 +60,7 @@ class Follower {
 
   pass(ms: number): void {
     this.clockMs += ms;
-    this.chores.run(this.clockMs);
+    this.taskQueue.run(this.clockMs);
   }
 }
 

@@ -9,7 +9,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
 import { type LeaseId, noMember } from '../base/ids.js';
-import type { Chore, Chores } from '../base/task-queue.js';
+import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import {
   LeaseKeepAliveRequestSchema,
   LeaseKeepAliveResponseSchema,
@@ -39,7 +39,7 @@ const notFound = 404;
 export interface PeerLessorParts {
   readonly front: Pick<MemberFront, 'leader' | 'memberId' | 'nowMs'>;
   readonly peers: Pick<Peers, 'ask'>;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   readonly requestTimeoutMs: number;
   /** Whether this member leads, and therefore tracks when leases expire. */
   leadsHere(): boolean;
@@ -132,7 +132,7 @@ class TimeQuestion extends Question {
   }
 }
 
-export class PeerLessor implements LeaderLessor, Chore {
+export class PeerLessor implements LeaderLessor, BackgroundTask {
   readonly #parts: PeerLessorParts;
   #own: LeaderLessor | undefined;
   /** Questions that pause before their next attempt. */
@@ -203,7 +203,7 @@ export class PeerLessor implements LeaderLessor, Chore {
 
   #queue(question: Question): void {
     this.#queued.push(question);
-    if (this.#queued.length === 1) this.#parts.chores.wake(this);
+    if (this.#queued.length === 1) this.#parts.taskQueue.wake(this);
   }
 
   #askQueued(): void {
@@ -226,9 +226,9 @@ export class PeerLessor implements LeaderLessor, Chore {
   }
 
   #askLater(question: Question): void {
-    const { front, chores } = this.#parts;
+    const { front, taskQueue } = this.#parts;
     question.askAtMs = Math.min(front.nowMs() + pauseMs, question.untilMs);
     this.#waiting.push(question);
-    chores.wake(this);
+    taskQueue.wake(this);
   }
 }

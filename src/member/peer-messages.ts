@@ -7,7 +7,7 @@
 import type { ServerCounters } from '../base/counters.js';
 import { idToHex, type MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import type { MembershipBook } from '../cluster/store.js';
+import type { MembershipStore } from '../cluster/store.js';
 import { type Message, messageType } from '../wire/raftpb/types.js';
 import { AppendTimes } from './append-times.js';
 import { CommitNotices } from './commit-notices.js';
@@ -21,7 +21,7 @@ export interface PeerMessagesParts {
   readonly world: World;
   readonly memberId: MemberId;
   readonly heartbeatMs: number;
-  readonly members: MembershipBook;
+  readonly members: MembershipStore;
   readonly snapshotSends: SnapshotSends;
   readonly log: Logger;
   readonly counters: ServerCounters;

@@ -2,7 +2,7 @@
  * The other members of the cluster: which of them are connected, and requests to them. Raft's messages do not go
  * through here.
  *
- * The peers follow the membership book, without this member itself. No call blocks: each answer arrives in a later
+ * The peers follow the membership store, without this member itself. No call blocks: each answer arrives in a later
  * turn.
  */
 import { type Bytes, noBytes } from '../base/bytes.js';

@@ -13,7 +13,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { type ClusterId, idToHex, type MemberId, noMember } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import type { MembershipBook } from '../cluster/store.js';
+import type { MembershipStore } from '../cluster/store.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
 import { localAppendThread, localApplyThread } from '../raft/message.js';
 import type { RawNode } from '../raft/raw-node.js';
@@ -62,7 +62,7 @@ export interface ReplicaParts {
   readonly node: RawNode;
   readonly storage: MemoryStorage;
   readonly applier: Applier;
-  readonly members: MembershipBook;
+  readonly members: MembershipStore;
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
   readonly departure: Departure;

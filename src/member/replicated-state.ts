@@ -2,19 +2,19 @@
  * The state that all members of a cluster share: keys, leases, users, alarms and members, loaded from the value store, and the
  * state machine that applies entries to them. It changes only as entries are applied.
  */
-import { AlarmBook } from '../apply/alarm-store.js';
+import { AlarmStore } from '../apply/alarm-store.js';
 import { KvApplier } from '../apply/kv-applier.js';
 import { answerBytesMax } from '../apply/outcome.js';
 import { StateMachine } from '../apply/state-machine.js';
 import type { Guard } from '../auth/guard.js';
-import { AuthBook } from '../auth/store.js';
+import { AuthStore } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { UserGuard } from '../auth/user-guard.js';
 import type { Counters, LeaseCounters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
-import { MembershipBook } from '../cluster/store.js';
+import { MembershipStore } from '../cluster/store.js';
 import { membershipTexts } from '../cluster/texts.js';
-import { LeaseBook, ttlSecondsMin } from '../lease/store.js';
+import { LeaseStore, ttlSecondsMin } from '../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { PagedKeyIndex, type PagedKeyIndexOptions } from '../mvcc/index/paged-key-index.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
@@ -42,14 +42,14 @@ export interface ReplicatedStateParts {
 }
 
 export class ReplicatedState {
-  readonly auth: AuthBook;
+  readonly auth: AuthStore;
   readonly tokens: Tokens;
   readonly guard: Guard;
   readonly log: Logger;
-  readonly leases: LeaseBook;
+  readonly leases: LeaseStore;
   readonly store: Store;
-  readonly members: MembershipBook;
-  readonly alarms: AlarmBook;
+  readonly members: MembershipStore;
+  readonly alarms: AlarmStore;
   readonly v2: V2Store;
   readonly kv: KvApplier;
   readonly machine: StateMachine;
@@ -59,14 +59,14 @@ export class ReplicatedState {
   constructor(options: MemberOptions, parts: ReplicatedStateParts) {
     const { values, log, counters, savedIndex, index, tokens } = parts;
     this.log = log;
-    this.auth = new AuthBook(values, tokens);
+    this.auth = new AuthStore(values, tokens);
     this.tokens = tokens;
     const { usersByCertificate } = options;
-    this.guard = parts.guard ?? new UserGuard({ book: this.auth, tokens, usersByCertificate });
+    this.guard = parts.guard ?? new UserGuard({ store: this.auth, tokens, usersByCertificate });
     this.#options = options;
     this.#indexOptions = index;
     const { electionMs, heartbeatMs, learnersMax } = options;
-    this.leases = new LeaseBook(values, ttlSecondsMin(Math.floor(electionMs / heartbeatMs), heartbeatMs));
+    this.leases = new LeaseStore(values, ttlSecondsMin(Math.floor(electionMs / heartbeatMs), heartbeatMs));
     if (options.plainIndex)
       log.warn('keys are found through the plain index, as --plain-index says: large reads are slow');
     this.store = new Store(
@@ -77,10 +77,10 @@ export class ReplicatedState {
     const loader = new StoreLoader(this.store, savedIndex?.revision);
     while (!loader.step(Number.POSITIVE_INFINITY));
     countLeases(this.leases, counters.lease);
-    this.members = new MembershipBook(learnersMax);
+    this.members = new MembershipStore(learnersMax);
     loadMembers(values, this.members);
     refuseTooManyLearners(this.members, learnersMax);
-    this.alarms = new AlarmBook(values);
+    this.alarms = new AlarmStore(values);
     this.v2 = new V2Store(values);
     while (!this.loadV2(Number.POSITIVE_INFINITY));
     // The records of the store exist as long as the lease that says so.
@@ -102,12 +102,12 @@ export class ReplicatedState {
 }
 
 /** `--max-learners` also applies to the learners that the cluster already has. */
-function refuseTooManyLearners(members: MembershipBook, max: number): void {
+function refuseTooManyLearners(members: MembershipStore, max: number): void {
   if (members.list().filter(({ isLearner }) => isLearner).length <= max) return;
   throw new Error(membershipTexts.tooManyLearners);
 }
 
-function openWithLease(leases: LeaseBook, store: V2Store): void {
+function openWithLease(leases: LeaseStore, store: V2Store): void {
   leases.follow({
     granted(slot) {
       if (leases.idOf(slot) === storeLease) store.open();
@@ -119,12 +119,12 @@ function openWithLease(leases: LeaseBook, store: V2Store): void {
   });
 }
 
-/** Follows the book only after it is loaded, because the metrics count only leases that are granted from now on. */
-function countLeases(book: LeaseBook, counters: LeaseCounters): void {
-  book.follow({
+/** Follows the store only after it is loaded, because the metrics count only leases that are granted from now on. */
+function countLeases(store: LeaseStore, counters: LeaseCounters): void {
+  store.follow({
     granted(slot) {
       counters.granted++;
-      counters.ttlSeconds.observe(book.ttlSecondsOf(slot));
+      counters.ttlSeconds.observe(store.ttlSecondsOf(slot));
     },
     revoked: () => counters.revoked++,
     restored() {},

@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../base/ids.js';
 import { encodeContext } from '../cluster/member.js';
-import { MembershipBook } from '../cluster/store.js';
+import { MembershipStore } from '../cluster/store.js';
 import { type ConfChangeType, confChangeType } from '../wire/raftpb/types.js';
 import { noPeers } from './peers.js';
 import { Roster } from './roster.js';
@@ -19,8 +19,8 @@ const member = (n: bigint, url: string) => ({
 
 test('members are added, updated and removed', () => {
   const told: string[] = [];
-  const book = new MembershipBook(1);
-  const roster = new Roster(1n as MemberId, book, {
+  const store = new MembershipStore(1);
+  const roster = new Roster(1n as MemberId, store, {
     ...noPeers,
     add: (id, urls) => told.push(`add ${id} ${urls}`),
     update: (id, urls) => told.push(`update ${id} ${urls}`),
@@ -28,7 +28,7 @@ test('members are added, updated and removed', () => {
   });
   const change = (type: ConfChangeType, n: bigint, url = '') => {
     const context = type === removeNode ? undefined : encodeContext({ member: member(n, url), isPromote: false });
-    book.apply({ id: 1n, type, nodeId: n as MemberId, context });
+    store.apply({ id: 1n, type, nodeId: n as MemberId, context });
     roster.follow();
     return told.splice(0);
   };

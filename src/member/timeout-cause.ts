@@ -1,6 +1,6 @@
 /** The reason why a proposal timed out, as far as this member can tell. Source: etcd `parseProposeCtxErr`. */
 import { type MemberId, noMember } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/store.js';
+import type { MembershipStore } from '../cluster/store.js';
 import type { Peers } from './peers.js';
 
 export interface TimeoutFacts {
@@ -9,7 +9,7 @@ export interface TimeoutFacts {
   /** When this member last became the leader; `-Infinity` if it never has. */
   readonly electedMs: number;
   readonly electionMs: number;
-  readonly members: Pick<MembershipBook, 'list'>;
+  readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs'>;
 }
 

@@ -5,7 +5,7 @@ import { utf8 } from '../base/bytes.js';
 import { idToHex, type MemberId } from '../base/ids.js';
 import { encodeContext, encodeMember, type Member } from '../cluster/member.js';
 import { snapshotImage } from '../cluster/snapshot-image.js';
-import { MembershipBook } from '../cluster/store.js';
+import { MembershipStore } from '../cluster/store.js';
 import { buckets, confStateKey, storageVersionKey } from '../mvcc/buckets.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { encodeConfChange } from '../raft/conf-change-codec.js';
@@ -32,16 +32,16 @@ function database(members: readonly Member[], voters: readonly bigint[], version
 }
 
 function imageOf(members: readonly Member[]) {
-  const book = new MembershipBook(9);
-  for (const each of members) book.load(buckets.members, idToHex(each.id), encodeMember(each));
-  return snapshotImage(book);
+  const store = new MembershipStore(9);
+  for (const each of members) store.load(buckets.members, idToHex(each.id), encodeMember(each));
+  return snapshotImage(store);
 }
 
 function found(values: MemoryValues) {
-  const book = new MembershipBook(9);
-  loadMembers(values, book);
+  const store = new MembershipStore(9);
+  loadMembers(values, store);
   const { voters, learners } = decodeConfState(values.getRecord(buckets.meta, confStateKey) ?? utf8('{}'));
-  return { members: book.list(), voters, learners };
+  return { members: store.list(), voters, learners };
 }
 
 test('etcd 3.5 has its members in the snapshot and the log, whatever its database says', () => {

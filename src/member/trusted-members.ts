@@ -18,7 +18,7 @@ import { type Bytes, text, utf8 } from '../base/bytes.js';
 import { idToHex, type MemberId } from '../base/ids.js';
 import { encodeMember, type Member } from '../cluster/member.js';
 import { applyOldRequest, changesClientData, readOldStore } from '../cluster/old-store.js';
-import { MembershipBook } from '../cluster/store.js';
+import { MembershipStore } from '../cluster/store.js';
 import {
   ClusterMemberAttrSetRequestSchema,
   ClusterVersionSetRequestSchema,
@@ -84,9 +84,9 @@ export function repairConfState(values: ValueStore): string | undefined {
 }
 
 function recordedMembers(values: ValueStore): readonly Member[] {
-  const book = new MembershipBook(Number.POSITIVE_INFINITY);
-  loadMembers(values, book);
-  return book.list();
+  const store = new MembershipStore(Number.POSITIVE_INFINITY);
+  loadMembers(values, store);
+  return store.list();
 }
 
 function confStateOf(members: readonly Member[]): ConfState {
@@ -110,50 +110,50 @@ function recordMember(values: ValueStore, member: Member): void {
 }
 
 /** A store without a version is that of a restore. The backup's version then stays. */
-function replaceMembers(values: ValueStore, book: MembershipBook): void {
+function replaceMembers(values: ValueStore, store: MembershipStore): void {
   for (const bucket of [buckets.members, buckets.membersRemoved]) {
     const keys: Bytes[] = [];
     values.scanRecords(bucket, (key) => keys.push(key.slice()));
     for (const key of keys) values.deleteRecord(bucket, key);
   }
-  for (const member of book.list()) recordMember(values, member);
-  for (const id of book.removed) values.setRecord(buckets.membersRemoved, utf8(idToHex(id)), utf8('removed'));
-  if (book.version !== undefined) values.setRecord(buckets.cluster, utf8(clusterVersionKey), utf8(book.version));
+  for (const member of store.list()) recordMember(values, member);
+  for (const id of store.removed) values.setRecord(buckets.membersRemoved, utf8(idToHex(id)), utf8('removed'));
+  if (store.version !== undefined) values.setRecord(buckets.cluster, utf8(clusterVersionKey), utf8(store.version));
 }
 
 /** The members as etcd 3.5 would find them at a start. Undefined if that cannot be told. */
-function replayedMembers({ image, entries }: History): MembershipBook | undefined {
+function replayedMembers({ image, entries }: History): MembershipStore | undefined {
   if (image === undefined) return undefined;
-  const book = image === 'fresh' ? new MembershipBook(Number.POSITIVE_INFINITY) : readOldStore(image)?.members;
-  if (book === undefined || (image !== 'fresh' && book.list().length === 0)) return undefined;
-  replayMembers(book, entries);
-  return book;
+  const store = image === 'fresh' ? new MembershipStore(Number.POSITIVE_INFINITY) : readOldStore(image)?.members;
+  if (store === undefined || (image !== 'fresh' && store.list().length === 0)) return undefined;
+  replayMembers(store, entries);
+  return store;
 }
 
-export function replayMembers(book: MembershipBook, entries: readonly Entry[]): void {
+export function replayMembers(store: MembershipStore, entries: readonly Entry[]): void {
   for (const entry of entries) {
-    if (entry.type === entryType.normal) replayRequest(book, requestIn(entry));
-    else applyChange(book, entry);
+    if (entry.type === entryType.normal) replayRequest(store, requestIn(entry));
+    else applyChange(store, entry);
   }
 }
 
-/** Returns the change, unless the book refuses it. It then has no effect, here as when the entry is applied. */
-export function applyChange(members: MembershipBook, entry: Entry): ConfChange | undefined {
+/** Returns the change, unless the store refuses it. It then has no effect, here as when the entry is applied. */
+export function applyChange(members: MembershipStore, entry: Entry): ConfChange | undefined {
   const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
   if (change === undefined || isV2(change) || members.refusal(change) !== undefined) return undefined;
   members.apply(change);
   return change;
 }
 
-function replayRequest(book: MembershipBook, request: InternalRaftRequest | undefined): void {
+function replayRequest(store: MembershipStore, request: InternalRaftRequest | undefined): void {
   const old = oldRequestIn(request);
-  if (old !== undefined) applyOldRequest(old, book);
+  if (old !== undefined) applyOldRequest(old, store);
   else if (request?.field === requestField.clusterVersionSet) {
-    book.setVersion(fromBinary(ClusterVersionSetRequestSchema, bodyOf(request)).ver);
+    store.setVersion(fromBinary(ClusterVersionSetRequestSchema, bodyOf(request)).ver);
   } else if (request?.field === requestField.clusterMemberAttrSet) {
     const { memberID, memberAttributes } = fromBinary(ClusterMemberAttrSetRequestSchema, bodyOf(request));
     const { name = '', clientUrls = [] } = memberAttributes ?? {};
-    if (book.member(memberID as MemberId) !== undefined) book.setAttributes(memberID as MemberId, name, clientUrls);
+    if (store.member(memberID as MemberId) !== undefined) store.setAttributes(memberID as MemberId, name, clientUrls);
   }
 }
 

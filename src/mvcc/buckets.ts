@@ -6,23 +6,23 @@
  *
  *     bucket             key                      value                        read and written by
  *     ─────────────────  ───────────────────────  ───────────────────────────  ─────────────────────────────────
- *     alarm              AlarmMember              empty                        apply/alarm-book.ts
- *     auth               "authEnabled"            1 byte, 0 or 1               auth/book.ts
- *                        "authRevision"           number                       auth/book.ts
- *     authRoles          name of a role           authpb.Role                  auth/book.ts
- *     authUsers          name of a user           authpb.User                  auth/book.ts
- *     cluster            "clusterVersion"         text, such as 3.7.0          cluster/book.ts
- *                        "downgrade"              JSON: target and "enabled"   cluster/book.ts
+ *     alarm              AlarmMember              empty                        apply/alarm-store.ts
+ *     auth               "authEnabled"            1 byte, 0 or 1               auth/store.ts
+ *                        "authRevision"           number                       auth/store.ts
+ *     authRoles          name of a role           authpb.Role                  auth/store.ts
+ *     authUsers          name of a user           authpb.User                  auth/store.ts
+ *     cluster            "clusterVersion"         text, such as 3.7.0          cluster/store.ts
+ *                        "downgrade"              JSON: target and "enabled"   cluster/store.ts
  *     key                revision                 KeyValue                     (see below)
  *     lease              id of a lease, a number  leasepb.Lease                lease/record.ts
- *     members            id of a member, in hex   JSON: name, URLs, isLearner  cluster/book.ts
- *     members_removed    id of a member, in hex   "removed"                    cluster/book.ts
+ *     members            id of a member, in hex   JSON: name, URLs, isLearner  cluster/store.ts
+ *     members_removed    id of a member, in hex   "removed"                    cluster/store.ts
  *     meta               "consistent_index"       number: the applied index    member/applier.ts
  *                        "term"                   number: the term of that     member/applier.ts
  *                        "confState"              JSON: voters and learners    member/conf-state-record.ts
  *                        "scheduledCompactRev"    revision                     mvcc/compaction.ts
  *                        "finishedCompactRev"     revision                     mvcc/compaction.ts
- *                        "storageVersion"         text, such as 3.7.0          member/duties/storage-version.ts
+ *                        "storageVersion"         text, such as 3.7.0          member/background tasks/storage-version.ts
  *     ─────────────────  ───────────────────────  ───────────────────────────  ─────────────────────────────────
  *     v2                 (see v2/records.ts)      events and nodes             v2/records.ts
  *     local              "skippedEntries"         text: marks of log entries   member/skipped-entries.ts
@@ -82,7 +82,7 @@ export const storageVersionKey = utf8('storageVersion');
 export const authEnabledKey = utf8('authEnabled');
 export const authRevisionKey = utf8('authRevision');
 
-// Keys in `cluster`. They are text, like the ids that `MembershipBook` uses as keys.
+// Keys in `cluster`. They are text, like the ids that `MembershipStore` uses as keys.
 export const clusterVersionKey = 'clusterVersion';
 export const downgradeKey = 'downgrade';
 

@@ -120,7 +120,7 @@ test('the hash of everything covers records and values, but not those that belon
 });
 
 test('a compaction leaves the same hash, whether or not the one before it was over when it was scheduled', () => {
-  const [patient, hasty] = [true, false].map((waits) => {
+  const [longTimeouts, hasty] = [true, false].map((waits) => {
     const store = new Store({ index: new PlainIndex(), values: new MemoryValues(), leases });
     for (let i = 0; i < 5; i++) apply(store, [{ key: 'a', value: `${i}` }]);
     for (const revision of [3, 4]) {
@@ -129,5 +129,5 @@ test('a compaction leaves the same hash, whether or not the one before it was ov
     }
     return hash(store, 4, 1e9);
   });
-  deepEqual(hasty, patient);
+  deepEqual(hasty, longTimeouts);
 });

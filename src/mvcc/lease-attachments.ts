@@ -1,5 +1,5 @@
 /**
- * The interface through which the store tells the lease book which keys are attached to which lease. `lease/`
+ * The interface through which the store tells the lease store which keys are attached to which lease. `lease/`
  * implements it.
  */
 import type { Bytes } from '../base/bytes.js';
@@ -8,7 +8,7 @@ import type { LeaseId } from '../base/ids.js';
 export interface LeaseAttachments {
   /** True when the lease exists, so that a key may be put with it. */
   has(lease: LeaseId): boolean;
-  /** Attaches `key` to `lease` and detaches it from any other lease. Ignores a lease that the book does not know. */
+  /** Attaches `key` to `lease` and detaches it from any other lease. Ignores a lease that the store does not know. */
   attach(lease: LeaseId, key: Bytes): void;
   /** Detaches `key` from its lease, because it was deleted or put without one. Does nothing if it had no lease. */
   detach(key: Bytes): void;

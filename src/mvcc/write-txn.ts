@@ -47,7 +47,7 @@ export class WriteTxn {
     return this.#changes === 0 ? this.#main - 1 : this.#main;
   }
 
-  /** The lease must exist. The caller has checked that with the lease book. */
+  /** The lease must exist. The caller has checked that with the lease store. */
   put(key: Bytes, value: Bytes, lease: LeaseId): void {
     const store = this.#store;
     const state = this.#state;

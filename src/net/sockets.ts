@@ -189,11 +189,11 @@ export class MachineSocket<S extends Stream> implements Flushable {
     if (http2.finished && !this.#ended) this.turn.markDirty(this);
   }
 
-  #endIfStuck(nowMs: number, patienceMs: number): void {
+  #endIfStuck(nowMs: number, timeoutMs: number): void {
     const heldBytes = this.socket.writableLength;
     if (heldBytes !== this.#heldBytes) {
       this.#heldBytes = heldBytes;
       this.#movedMs = nowMs;
-    } else if (nowMs - this.#movedMs >= patienceMs) this.socket.destroy();
+    } else if (nowMs - this.#movedMs >= timeoutMs) this.socket.destroy();
   }
 }

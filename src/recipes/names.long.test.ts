@@ -34,8 +34,8 @@ const limits = { timeoutMs: 60_000 };
 
 test('queues', async () => {
   const etcd = client.namespace('queues:');
-  const shelves = ['ready', 'later', 'taken', 'worker', 'idle', 'attempts', 'started', 'retry'];
-  const names = namesWith(...shelves, ...shelves.map((shelf) => `${shelf}/1`));
+  const layout = ['ready', 'later', 'taken', 'worker', 'idle', 'attempts', 'started', 'retry'];
+  const names = namesWith(...layout, ...layout.map((shelf) => `${shelf}/1`));
   for (const name of names) {
     await recipes.queue(etcd, name).addAll([name, name]);
     await recipes.queue(etcd, name).add(name, { delayMs: 1, priority: 1 });

@@ -45,7 +45,7 @@ test('the table of waits has all that the declarations have', async () => {
 });
 
 /** The client itself never gives up, so only the limits can end a call. */
-const patient = { ...access, requestTimeoutMs: 0, dialTimeoutMs: 600_000, keepaliveTimeoutMs: 600_000 };
+const longTimeouts = { ...access, requestTimeoutMs: 0, dialTimeoutMs: 600_000, keepaliveTimeoutMs: 600_000 };
 const isLate = (cause: unknown) => cause instanceof EtcdError && /deadline exceeded/.test(cause.message);
 const enough = new Error('enough');
 
@@ -92,7 +92,7 @@ async function faultsOf(
 for (const [way, [limits, isExpected]] of Object.entries(ways))
   test(`while the member hangs, every wait ends by ${way}`, async () => {
     using relay = await Relay.to(member.clientUrl);
-    await using client = connect(relay.url, patient);
+    await using client = connect(relay.url, longTimeouts);
     const prepared = await prepareAll(client, way);
     relay.stick();
     deepEqual(await faultsOf(prepared, limits, isExpected), []);
@@ -100,7 +100,7 @@ for (const [way, [limits, isExpected]] of Object.entries(ways))
 
 test('while no connection can be made, every wait whose time is over says so', async () => {
   using relay = await Relay.to(member.clientUrl);
-  await using client = connect(relay.url, patient);
+  await using client = connect(relay.url, longTimeouts);
   const prepared = await prepareAll(client, 'shut');
   relay.shut();
   while (client.lastError === undefined) await client.get('x', { timeoutMs: 100 }).catch(() => {});
@@ -115,7 +115,7 @@ test('waits for others end too, whether the member works or hangs meanwhile', as
   const { id } = await recipes.tasks(etcd, 'tasks').submit(1);
   for (const hangs of [false, true]) {
     using relay = await Relay.to(member.clientUrl);
-    await using client = connect(relay.url, patient);
+    await using client = connect(relay.url, longTimeouts);
     const limits = { timeoutMs: 1_000, ttlSeconds: 600 };
     const calls = [
       recipes.queue(client, 'queue').take(limits),
@@ -139,7 +139,7 @@ test('waits for others end too, whether the member works or hangs meanwhile', as
 
 test('done and release can be repeated after their time was over', async () => {
   using relay = await Relay.to(member.clientUrl);
-  await using client = connect(relay.url, patient);
+  await using client = connect(relay.url, longTimeouts);
   const jobs = recipes.queue(client, 'repeated');
   await jobs.addAll(['a', 'b']);
   const [first, second] = [await jobs.take({ ttlSeconds: 600 }), await jobs.take({ ttlSeconds: 600 })];
@@ -159,7 +159,7 @@ test("an item of Go's queues is put back if its taker has given up", async () =>
   const jobs = recipes.goQueue(etcd, 'put-back');
   await jobs.add('a');
   using relay = await Relay.to(member.clientUrl);
-  await using client = connect(relay.url, patient);
+  await using client = connect(relay.url, longTimeouts);
   relay.delayAnswers(300);
   const controller = new AbortController();
   const taking = recipes.goQueue(client, 'put-back').take({ signal: controller.signal });

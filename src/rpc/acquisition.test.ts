@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import {
   CampaignRequestSchema,
   CampaignResponseSchema,
@@ -22,17 +22,17 @@ import { lockMethods } from './lock.js';
 
 class Server {
   readonly member = new SoloMember();
-  readonly chores = new Chores();
+  readonly taskQueue = new TaskQueue();
   readonly #methods = new Map([...lockMethods(this.#parts()), ...electionMethods(this.#parts())]);
 
   #parts() {
     const { answers, store, hub } = this.member;
     const room = { hasRoom: () => true, outOfSpace: () => {} };
-    return { answers, store, hub, room, chores: this.chores, nextLeaseId: () => this.member.nextLeaseId() };
+    return { answers, store, hub, room, taskQueue: this.taskQueue, nextLeaseId: () => this.member.nextLeaseId() };
   }
 
   lease(id: bigint): bigint {
-    this.member.book.grant(id as LeaseId, 60);
+    this.member.leases.grant(id as LeaseId, 60);
     return id;
   }
 
@@ -126,7 +126,7 @@ test('a lock with an unknown lease is refused; without a lease it gets a new one
   const server = new Server();
   deepEqual(server.lock(9n).status, { code: 2, text: 'etcdserver: requested lease not found' });
   ok(locked(server.lock(0n)).startsWith('l/7'));
-  equal(server.member.book.ttlSecondsOf(0), 60);
+  equal(server.member.leases.ttlSecondsOf(0), 60);
   server.lease(-5n);
   equal(locked(server.lock(-5n, 'other')), 'other/-5@3');
   deepEqual(server.unlock('').status, { code: 2, text: 'etcdserver: key is not provided' });
@@ -232,14 +232,14 @@ test('observe sends the current leader, each new value and each new leader', () 
 
 test('a leader is found among very many keys in slices, and followed from then on', () => {
   const server = new Server();
-  const { member, chores } = server;
+  const { member, taskQueue } = server;
   const contestants = 30_000;
   const key = (i: number) => utf8(`e/${String(i).padStart(6, '0')}`);
   // The key that sorts last is created first.
   for (let i = contestants; i > 0; i--) member.put(key(i), utf8(`v${i}`));
   const observer = server.call('/v3electionpb.Election/Observe', LeaderRequestSchema, { name: utf8('e') });
   let slices = 0;
-  for (; chores.busy; slices++) chores.run(0);
+  for (; taskQueue.busy; slices++) taskQueue.run(0);
   ok(slices > 2, `${slices} slices`);
   deepEqual(observer.sent.map(led), [`e/030000=v${contestants}@${contestants + 1}`]);
   member.put(key(contestants), utf8('again'));

@@ -21,7 +21,7 @@ import { check } from '../base/check.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
 import { endOfKey, rangeEndOfPrefix } from '../base/range-ends.js';
-import type { Chores } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import type { Budget, Work } from '../base/work.js';
 import {
   Compare_CompareResult as CompareResult,
@@ -53,7 +53,7 @@ export interface AcquisitionParts {
   readonly store: Store;
   readonly hub: WatchHub;
   readonly room: Room;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   nextLeaseId(): LeaseId;
 }
 
@@ -199,7 +199,7 @@ export class Acquisition {
       first = created;
       return true;
     };
-    inSlices(this.parts.chores, (budget) => this.#pick(prefix, isBetter, budget), done);
+    inSlices(this.parts.taskQueue, (budget) => this.#pick(prefix, isBetter, budget), done);
   }
 
   /** Finds the living key under `prefix` that was created last, but not after `createMax`. */
@@ -210,7 +210,7 @@ export class Acquisition {
       last = created;
       return true;
     };
-    inSlices(this.parts.chores, (budget) => this.#pick(prefix, isBetter, budget), done);
+    inSlices(this.parts.taskQueue, (budget) => this.#pick(prefix, isBetter, budget), done);
   }
 
   /**

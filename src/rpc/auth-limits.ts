@@ -4,7 +4,7 @@
  */
 
 import type { Refusal } from '../auth/guard.js';
-import type { AuthBook } from '../auth/store.js';
+import type { AuthStore } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import type { AuthRoleGrantPermissionRequest, AuthUserGrantRoleRequest } from '../gen/etcdserverpb/rpc_pb.js';
 import { keyBytesMax } from '../wire/bolt/format.js';
@@ -17,14 +17,14 @@ export function nameRefusal({ name }: { readonly name: string }): Refusal {
   return utf8(name).length > keyBytesMax ? 'nameTooLong' : undefined;
 }
 
-export function roleGrantRefusal(book: AuthBook, { user, role }: AuthUserGrantRoleRequest): Refusal {
+export function roleGrantRefusal(store: AuthStore, { user, role }: AuthUserGrantRoleRequest): Refusal {
   let bytes = utf8(role).length;
-  for (const held of book.user(user)?.roles ?? []) bytes += utf8(held).length;
+  for (const held of store.user(user)?.roles ?? []) bytes += utf8(held).length;
   return bytes > grantedBytesMax ? 'tooManyGrants' : undefined;
 }
 
-export function permissionGrantRefusal(book: AuthBook, { name, perm }: AuthRoleGrantPermissionRequest): Refusal {
+export function permissionGrantRefusal(store: AuthStore, { name, perm }: AuthRoleGrantPermissionRequest): Refusal {
   let bytes = perm === undefined ? 0 : perm.key.length + perm.rangeEnd.length;
-  for (const { key, rangeEnd } of book.permissionsOf(name) ?? []) bytes += key.length + rangeEnd.length;
+  for (const { key, rangeEnd } of store.permissionsOf(name) ?? []) bytes += key.length + rangeEnd.length;
   return bytes > grantedBytesMax ? 'tooManyGrants' : undefined;
 }

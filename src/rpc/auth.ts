@@ -1,7 +1,7 @@
 /**
  * `etcdserverpb.Auth`: manages users, roles and permissions. Logins are in `login.ts`.
  *
- * Reads are answered from this member's book after a read index. Changes are proposed, and judged again when they are
+ * Reads are answered from this member's store after a read index. Changes are proposed, and judged again when they are
  * applied. A new password is hashed before it is proposed, so the log never contains a password.
  */
 import { type DescMessage, type MessageShape, toBinary } from '@bufbuild/protobuf';
@@ -10,7 +10,7 @@ import { type RequestField, requestField } from '../apply/request-field.js';
 import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
 import type { Passwords } from '../auth/passwords.js';
-import type { AuthBook } from '../auth/store.js';
+import type { AuthStore } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import type { Method } from '../wire/grpc/service.js';
@@ -23,7 +23,7 @@ const passwordBytesMax = 72;
 
 export interface AuthParts {
   readonly answers: Answers;
-  readonly book: AuthBook;
+  readonly store: AuthStore;
   readonly passwords: Passwords;
 }
 
@@ -43,7 +43,7 @@ export function authMethods(parts: AuthParts): [string, Method][] {
       requestField.userGrantRole,
       pb.AuthUserGrantRoleRequestSchema,
       pb.AuthUserGrantRoleResponseSchema,
-      (request) => roleGrantRefusal(parts.book, request),
+      (request) => roleGrantRefusal(parts.store, request),
     ),
     UserRevokeRole: change(
       requestField.userRevokeRole,
@@ -58,7 +58,7 @@ export function authMethods(parts: AuthParts): [string, Method][] {
       requestField.roleGrantPermission,
       pb.AuthRoleGrantPermissionRequestSchema,
       pb.AuthRoleGrantPermissionResponseSchema,
-      (request) => permissionGrantRefusal(parts.book, request),
+      (request) => permissionGrantRefusal(parts.store, request),
     ),
     RoleRevokePermission: change(
       requestField.roleRevokePermission,
@@ -71,12 +71,12 @@ export function authMethods(parts: AuthParts): [string, Method][] {
 
 class AuthService {
   readonly #answers: Answers;
-  readonly #book: AuthBook;
+  readonly #store: AuthStore;
   readonly #passwords: Passwords;
 
-  constructor({ answers, book, passwords }: AuthParts) {
+  constructor({ answers, store, passwords }: AuthParts) {
     this.#answers = answers;
-    this.#book = book;
+    this.#store = store;
     this.#passwords = passwords;
   }
 
@@ -101,7 +101,7 @@ class AuthService {
       pb.AuthStatusResponseSchema,
       () => undefined,
       (_, reply) => {
-        const { isEnabled: enabled, revision } = this.#book;
+        const { isEnabled: enabled, revision } = this.#store;
         reply.answer({ header: this.#header(), enabled, authRevision: BigInt(revision) });
       },
     );
@@ -113,7 +113,7 @@ class AuthService {
       pb.AuthUserGetResponseSchema,
       ({ name }, caller) => (caller.username === name ? undefined : this.#answers.guard.root(caller)),
       ({ name }, reply) => {
-        const user = this.#book.user(name);
+        const user = this.#store.user(name);
         if (user === undefined) reply.refuse('userNotFound');
         else reply.answer({ header: this.#header(), roles: user.roles });
       },
@@ -125,7 +125,7 @@ class AuthService {
       pb.AuthUserListRequestSchema,
       pb.AuthUserListResponseSchema,
       (_, caller) => this.#answers.guard.root(caller),
-      (_, reply) => reply.answer({ header: this.#header(), users: [...this.#book.users] }),
+      (_, reply) => reply.answer({ header: this.#header(), users: [...this.#store.users] }),
     );
   }
 
@@ -134,11 +134,11 @@ class AuthService {
       pb.AuthRoleGetRequestSchema,
       pb.AuthRoleGetResponseSchema,
       ({ role }, caller) => {
-        const isOwn = this.#book.user(caller.username)?.roles.includes(role) === true;
+        const isOwn = this.#store.user(caller.username)?.roles.includes(role) === true;
         return isOwn ? undefined : this.#answers.guard.root(caller);
       },
       ({ role }, reply) => {
-        const perm = this.#book.permissionsOf(role);
+        const perm = this.#store.permissionsOf(role);
         if (perm === undefined) reply.refuse('roleNotFound');
         else reply.answer({ header: this.#header(), perm: [...perm] });
       },
@@ -150,7 +150,7 @@ class AuthService {
       pb.AuthRoleListRequestSchema,
       pb.AuthRoleListResponseSchema,
       (_, caller) => this.#answers.guard.root(caller),
-      (_, reply) => reply.answer({ header: this.#header(), roles: [...this.#book.roles] }),
+      (_, reply) => reply.answer({ header: this.#header(), roles: [...this.#store.roles] }),
     );
   }
 

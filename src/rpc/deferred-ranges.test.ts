@@ -9,7 +9,7 @@ import { concatBytes, equalBytes, noBytes, utf8 } from '../base/bytes.js';
 import { ServerCounters } from '../base/counters.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { finish } from '../base/work.js';
 import { type RequestOpSchema, TxnRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
@@ -24,15 +24,15 @@ const readAll: Op = { request: { case: 'requestRange', value: everything } };
 
 function start() {
   const member = new SoloMember();
-  const { answers, store, book: leases } = member;
+  const { answers, store, leases } = member;
   const kv = new KvApplier(store, Number.POSITIVE_INFINITY);
-  const chores = new Chores();
+  const taskQueue = new TaskQueue();
   const limits = { maxTxnOps: 128, maxRequestBytes: 1_572_864, alarms: { corrupt: false } };
-  const parts = { answers, store, leases, kv, chores, counters: new ServerCounters(), outOfSpace() {}, ...limits };
+  const parts = { answers, store, leases, kv, taskQueue, counters: new ServerCounters(), outOfSpace() {}, ...limits };
   const method = new Map(kvMethods(parts)).get('/etcdserverpb.KV/Txn') as Method;
   for (let i = 0; i < 10; i++) member.put(utf8(`k${i}`), new Uint8Array(heldBytesMax / 8).fill(i));
   const run = () => {
-    while (chores.run(0) === 0);
+    while (taskQueue.run(0) === 0);
   };
   /** Begins a call whose client does not read yet. */
   const ask = (success: Op[]) => {

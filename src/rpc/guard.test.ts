@@ -6,7 +6,7 @@ import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary }
 import { type Demand, methodDemands } from '../auth/demands.js';
 import { noBytes, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { PermissionSchema } from '../gen/authpb/auth_pb.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { HealthCheckRequestSchema, HealthListRequestSchema } from '../gen/grpc/health/v1/health_pb.js';
@@ -172,14 +172,14 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
 class Server {
   readonly guard = new RecordingGuard();
   readonly few = new FewMembers(1, {}, undefined, this.guard);
-  readonly chores = new Chores();
+  readonly taskQueue = new TaskQueue();
   readonly services;
 
   constructor() {
     const { parts, replica } = this.few.untilLed();
-    const maintenance = storeMaintenance(parts, this.chores, (done) => done(undefined));
+    const maintenance = storeMaintenance(parts, this.taskQueue, (done) => done(undefined));
     const options = { maxTxnOps: 128, progressNotifyMs: 1000, random: () => 0, passwords: plainPasswords };
-    this.services = memberServices(parts, this.chores, maintenance, options).methods;
+    this.services = memberServices(parts, this.taskQueue, maintenance, options).methods;
     this.guard.isOpen = true;
     const grant = toBinary(pb.LeaseGrantRequestSchema, create(pb.LeaseGrantRequestSchema, { ID: lease, TTL: 60n }));
     replica.propose(requestField.leaseGrant, grant, 0, grant.length, { applied() {}, failed() {} });
@@ -206,7 +206,7 @@ class Server {
     call.write(request.message);
     for (let turns = 0; turns < 30; turns++) {
       this.few.turn();
-      this.chores.run(this.few.nowMs);
+      this.taskQueue.run(this.few.nowMs);
     }
     if (!call.ended) call.cancel();
     return call;

@@ -6,7 +6,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { KvApplier } from '../apply/kv-applier.js';
 import { concatBytes, utf8 } from '../base/bytes.js';
 import { ServerCounters } from '../base/counters.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { RangeStreamResponseSchema, TxnResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
@@ -16,9 +16,9 @@ import { kvMethods } from './kv.js';
 
 function start(maxTxnOps = 128, bytesMax?: number, alarms = { corrupt: false }) {
   const member = new SoloMember();
-  const { answers, store, book: leases } = member;
+  const { answers, store, leases } = member;
   const kv = new KvApplier(store, Number.POSITIVE_INFINITY, bytesMax);
-  const chores = new Chores();
+  const taskQueue = new TaskQueue();
   const counters = new ServerCounters();
   const methods = new Map(
     kvMethods({
@@ -26,7 +26,7 @@ function start(maxTxnOps = 128, bytesMax?: number, alarms = { corrupt: false }) 
       store,
       leases,
       kv,
-      chores,
+      taskQueue,
       alarms,
       maxTxnOps,
       maxRequestBytes: 1_572_864,
@@ -38,7 +38,7 @@ function start(maxTxnOps = 128, bytesMax?: number, alarms = { corrupt: false }) 
     const made = new RecordingCall(methods.get(`/etcdserverpb.KV/${name}`) as Method);
     made.write(message);
     member.settle();
-    while (chores.run(0) === 0);
+    while (taskQueue.run(0) === 0);
     return made;
   };
   return { member, call, counters };

@@ -17,7 +17,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import { Budget, finish } from '../base/work.js';
-import type { LeaseBook } from '../lease/store.js';
+import type { LeaseStore } from '../lease/store.js';
 import type { InternalLeases } from '../v2/internal-leases.js';
 import { markBits } from '../v2/keeping.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -40,7 +40,7 @@ const entryOverheadBytes = 64;
 export interface KvParts extends WriteParts, RangeParts {
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
-  readonly leases: LeaseBook;
+  readonly leases: LeaseStore;
   /** While a member's data is known to be corrupt, no writes are applied. */
   readonly alarms: { readonly corrupt: boolean };
 }

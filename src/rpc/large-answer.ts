@@ -6,7 +6,7 @@
 import { isDeferred, type Piece } from '../apply/answer-body.js';
 import { answerBytesMax } from '../apply/outcome.js';
 import type { LastingPermission } from '../auth/lasting-permission.js';
-import type { Chore, Chores } from '../base/task-queue.js';
+import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import { refuse, refuseTooLarge } from './answers.js';
@@ -16,28 +16,28 @@ const piecesPerSlice = 2;
 
 interface LargeAnswerParts {
   readonly store: Store;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
 }
 
-export class LargeAnswer implements Chore {
+export class LargeAnswer implements BackgroundTask {
   readonly #call: Call;
   readonly #pieces: Piece[];
   readonly #ranges: DeferredRanges | undefined;
-  readonly #chores: Chores;
+  readonly #taskQueue: TaskQueue;
   readonly #permission: LastingPermission | undefined;
   #next = 0;
 
   private constructor(
     call: Call,
     pieces: Piece[],
-    { store, chores }: LargeAnswerParts,
+    { store, taskQueue }: LargeAnswerParts,
     permission?: LastingPermission,
   ) {
     const deferred = pieces.filter(isDeferred);
     this.#ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
     this.#call = call;
     this.#pieces = pieces;
-    this.#chores = chores;
+    this.#taskQueue = taskQueue;
     this.#permission = permission;
   }
 
@@ -49,19 +49,19 @@ export class LargeAnswer implements Chore {
     const answer = new LargeAnswer(call, pieces, parts, permission);
     call.state = answer;
     call.beginMessage(length);
-    parts.chores.wake(answer);
+    parts.taskQueue.wake(answer);
   }
 
   /** The client canceled the call. */
   drop(): void {
     this.#pieces.length = 0;
     this.#ranges?.close();
-    this.#chores.remove(this);
+    this.#taskQueue.remove(this);
   }
 
   /** The client has room for more. */
   drained(): void {
-    this.#chores.wake(this);
+    this.#taskQueue.wake(this);
   }
 
   step(): number {

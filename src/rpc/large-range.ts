@@ -8,7 +8,7 @@
 import { answerBytesMax } from '../apply/outcome.js';
 import type { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
-import type { Chore, Chores } from '../base/task-queue.js';
+import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { RangeCursor } from '../mvcc/range-cursor.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
@@ -22,11 +22,11 @@ const planKeys = 8000;
 /** Parts of 64 KiB that one slice may send: half a millisecond of copying out of the value store. */
 const partsPerSlice = 2;
 
-export class LargeRange implements Chore {
+export class LargeRange implements BackgroundTask {
   readonly #call: Call;
   readonly #cursor: RangeCursor;
   readonly #answers: Answers;
-  readonly #chores: Chores;
+  readonly #taskQueue: TaskQueue;
   readonly #revision: number;
   readonly #permission: LastingPermission;
   /** The client's request. Log lines about slow calls are made from it. */
@@ -40,13 +40,13 @@ export class LargeRange implements Chore {
   constructor(
     call: Call,
     cursor: RangeCursor,
-    parts: { readonly answers: Answers; readonly chores: Chores; readonly permission: LastingPermission },
+    parts: { readonly answers: Answers; readonly taskQueue: TaskQueue; readonly permission: LastingPermission },
     { revision, request }: { readonly revision: number; readonly request: Bytes },
   ) {
     this.#call = call;
     this.#cursor = cursor;
     this.#answers = parts.answers;
-    this.#chores = parts.chores;
+    this.#taskQueue = parts.taskQueue;
     this.#permission = parts.permission;
     this.#revision = revision;
     this.request = request;
@@ -62,12 +62,12 @@ export class LargeRange implements Chore {
   /** The client canceled the call. */
   drop(): void {
     this.#cursor.close();
-    this.#chores.remove(this);
+    this.#taskQueue.remove(this);
   }
 
   /** The client has room for more. */
   drained(): void {
-    this.#chores.wake(this);
+    this.#taskQueue.wake(this);
   }
 
   step(): number {

@@ -13,7 +13,7 @@ import { LeaseKeepAliveRequest, writeLeaseKeepAliveResponse } from '../wire/mess
 import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
 import type { Span } from '../wire/traces/span.js';
 import type { LeaseParts } from './lease.js';
-import { judgeLease } from './lease-permission.js';
+import { checkLease } from './lease-permission.js';
 
 /** One client's stream, and the waiter for its current renewal. */
 class KeepAliveStream implements RenewWaiter {
@@ -35,7 +35,7 @@ class KeepAliveStream implements RenewWaiter {
     const caller = answers.admitted(this.call);
     if (caller === undefined) return;
     this.isWaiting = true;
-    judgeLease(this.parts, caller, { id, access: 'write' }, (refusal) => {
+    checkLease(this.parts, caller, { id, access: 'write' }, (refusal) => {
       if (refusal === undefined) this.begin(id);
       else this.failed(refusal);
     });

@@ -4,22 +4,22 @@ import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
 import type { LeaseId } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
-import type { Chores } from '../base/task-queue.js';
-import type { LeaseBook } from '../lease/store.js';
+import type { TaskQueue } from '../base/task-queue.js';
+import type { LeaseStore } from '../lease/store.js';
 import type { Answers } from './answers.js';
 
 export interface LeasePermissionParts {
   readonly answers: Answers;
-  readonly book: LeaseBook;
-  readonly chores: Chores;
+  readonly store: LeaseStore;
+  readonly taskQueue: TaskQueue;
 }
 
 /**
  * Checks whether the caller may read, or write, all keys that are attached to a lease. `judged` gets the refusal, or
  * undefined. A lease that is unknown here has no keys.
  */
-export function judgeLease(
-  { answers, book: leases, chores }: LeasePermissionParts,
+export function checkLease(
+  { answers, store: leases, taskQueue }: LeasePermissionParts,
   caller: Caller,
   asked: { readonly id: LeaseId; readonly access: 'read' | 'write' },
   judged: (refusal: Refusal) => void,
@@ -27,5 +27,5 @@ export function judgeLease(
   const { guard } = answers;
   const slot = guard.isOpen ? -1 : leases.slotOf(asked.id);
   if (slot < 0) return judged(undefined);
-  inSlices(chores, (budget) => leaseRefusal({ guard, caller, leases, budget }, slot, asked.access), judged);
+  inSlices(taskQueue, (budget) => leaseRefusal({ guard, caller, leases, budget }, slot, asked.access), judged);
 }

@@ -11,7 +11,7 @@ import {
 } from '@bufbuild/protobuf';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import {
   LeaseCheckpointRequestSchema,
   LeaseGrantRequestSchema,
@@ -41,13 +41,13 @@ class Server {
   readonly questions: TimeToLiveWaiter[] = [];
   room = true;
   alarms = 0;
-  readonly chores = new Chores();
+  readonly taskQueue = new TaskQueue();
   readonly lessor: Lessor;
   readonly methods: ReadonlyMap<string, Method>;
 
   constructor() {
     const { member } = this;
-    const { book, deadlines, answers } = member;
+    const { leases: store, deadlines, answers } = member;
     const leader = {
       renew: (_id: LeaseId, waiter: RenewWaiter) => this.renewals.push(waiter),
       timeToLive: (_id: LeaseId, _keys: boolean, waiter: TimeToLiveWaiter) => this.questions.push(waiter),
@@ -59,18 +59,18 @@ class Server {
     };
     const proof = { isSure: true, whenSure: (waiter: ReadWaiter) => waiter.confirmed() };
     this.lessor = new Lessor({
-      book,
+      store,
       deadlines,
       leader,
       proof,
       catchUp: member,
-      chores: this.chores,
+      taskQueue: this.taskQueue,
       forgetCheckpoint,
     });
     const room = { hasRoom: () => this.room, outOfSpace: () => this.alarms++ };
     const nextLeaseId = () => member.nextLeaseId();
     this.methods = new Map(
-      leaseMethods({ answers, book, deadlines, lessor: this.lessor, room, chores: this.chores, nextLeaseId }),
+      leaseMethods({ answers, store, deadlines, lessor: this.lessor, room, taskQueue: this.taskQueue, nextLeaseId }),
     );
   }
 
@@ -192,13 +192,13 @@ test('a renewal resets a checkpointed TTL', () => {
   const bytes = encodeCheckpoint(1n, 100n);
   server.member.propose(requestField.leaseCheckpoint, bytes, 0, bytes.length, { applied: () => {}, failed: () => {} });
   server.member.settle();
-  equal(server.member.book.freshSecondsOf(0), 100);
+  equal(server.member.leases.freshSecondsOf(0), 100);
   const call = server.open('LeaseKeepAlive');
   server.beat(call, 1n);
   deepEqual(beats(call), []);
   server.member.settle();
   deepEqual(beats(call), ['1 600 @1']);
-  equal(server.member.book.freshSecondsOf(0), 600);
+  equal(server.member.leases.freshSecondsOf(0), 600);
 });
 
 test('a keep-alive of an expired lease waits until the lease is revoked', () => {
@@ -264,12 +264,12 @@ function throws(body: () => unknown, message: string): void {
 
 test('very many leases, and very many keys of one lease, are listed in slices', () => {
   const server = new Server();
-  const { member, chores } = server;
+  const { member, taskQueue } = server;
   const many = 30_000;
   const key = (i: number) => utf8(`k${i}`);
   for (let i = 1; i <= many; i++) {
-    member.book.grant(BigInt(i) as LeaseId, 60 + ((i * 7) % many));
-    member.book.attach(1n as LeaseId, key(i));
+    member.leases.grant(BigInt(i) as LeaseId, 60 + ((i * 7) % many));
+    member.leases.attach(1n as LeaseId, key(i));
   }
   const told = (name: string, schema: DescMessage, request: Uint8Array, meanwhile: () => void) => {
     const call = server.open(name);
@@ -278,15 +278,15 @@ test('very many leases, and very many keys of one lease, are listed in slices', 
     ok(!call.ended, 'it takes more than one turn');
     meanwhile();
     let slices = 0;
-    for (; chores.busy; slices++) chores.run(0);
+    for (; taskQueue.busy; slices++) taskQueue.run(0);
     ok(slices > 2, `${slices} slices`);
     return fromBinary(schema, call.sent[0] ?? noBytes);
   };
   const ask = toBinary(LeaseTimeToLiveRequestSchema, create(LeaseTimeToLiveRequestSchema, { ID: 1n, keys: true }));
   const left = told('LeaseTimeToLive', LeaseTimeToLiveResponseSchema, ask, () => {
     // Keys attached or detached in the meantime may be listed or not. All others are listed once.
-    for (let i = 1; i <= 100; i++) member.book.detach(key(i * 100));
-    for (let i = 1; i <= 100; i++) member.book.attach(1n as LeaseId, utf8(`new${i}`));
+    for (let i = 1; i <= 100; i++) member.leases.detach(key(i * 100));
+    for (let i = 1; i <= 100; i++) member.leases.attach(1n as LeaseId, utf8(`new${i}`));
   }) as MessageShape<typeof LeaseTimeToLiveResponseSchema>;
   const names = left.keys
     .map((each) => text(each))
@@ -295,7 +295,7 @@ test('very many leases, and very many keys of one lease, are listed in slices', 
   equal(new Set(names).size, names.length);
 
   const list = told('LeaseLeases', LeaseLeasesResponseSchema, noBytes, () => {
-    for (let i = many - 50; i <= many; i++) member.book.revoke(BigInt(i) as LeaseId);
+    for (let i = many - 50; i <= many; i++) member.leases.revoke(BigInt(i) as LeaseId);
   }) as MessageShape<typeof LeaseLeasesResponseSchema>;
   const ids = new Set(list.leases.map(({ ID }) => ID));
   for (let i = 1; i < many - 50; i++) ok(ids.has(BigInt(i)));

@@ -4,7 +4,7 @@ import { leaseRefusal } from '../apply/permissions.js';
 import { leaseGrantCost } from '../apply/quota.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
-import type { Chores } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import { type Budget, cost, type Work } from '../base/work.js';
 import {
   LeaseGrantRequestSchema,
@@ -18,7 +18,7 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../lease/deadlines.js';
 import type { Lessor } from '../lease/lessor.js';
-import type { LeaseBook } from '../lease/store.js';
+import type { LeaseStore } from '../lease/store.js';
 import { requestField } from '../member/front.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
@@ -27,7 +27,7 @@ import { Writer } from '../wire/proto/writer.js';
 import type { Answers } from './answers.js';
 import { generatedHeader, generatedMethod, unguardedMethod, whenApplied } from './generated-method.js';
 import { KeepAliveMethod } from './lease-keep-alive.js';
-import { judgeLease } from './lease-permission.js';
+import { checkLease } from './lease-permission.js';
 
 /** Free space in the value store: see `apply/quota.ts`. */
 export interface Room {
@@ -38,11 +38,11 @@ export interface Room {
 
 export interface LeaseParts {
   readonly answers: Answers;
-  readonly book: LeaseBook;
+  readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   readonly lessor: Lessor;
   readonly room: Room;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   nextLeaseId(): LeaseId;
 }
 
@@ -116,7 +116,7 @@ function timeToLiveMethod(parts: LeaseParts): Method {
           failed: (error) => reply.refuse(error),
         });
       if (!request.keys) return ask();
-      judgeLease(parts, caller, { id: sought, access: 'read' }, (refusal) => {
+      checkLease(parts, caller, { id: sought, access: 'read' }, (refusal) => {
         if (refusal === undefined) ask();
         else reply.refuse(refusal);
       });
@@ -124,26 +124,26 @@ function timeToLiveMethod(parts: LeaseParts): Method {
   );
 }
 
-function leasesMethod({ answers, book, deadlines, chores }: LeaseParts): Method {
+function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Method {
   return generatedMethod(answers, LeaseLeasesRequestSchema, LeaseLeasesResponseSchema, (_request, reply, caller) => {
     const { guard } = answers;
     // There may be a million leases, so they are encoded directly, without an object for each.
     function* list(budget: Budget): Work<Writer | ErrorName> {
       const writer = new Writer();
       for (const slot of yield* deadlines.inOrder(budget)) {
-        if (answers.internalLeases.has(book.idOf(slot))) continue;
+        if (answers.internalLeases.has(store.idOf(slot))) continue;
         const refusal = guard.isOpen
           ? undefined
-          : yield* leaseRefusal({ guard, caller, leases: book, budget }, slot, 'read');
+          : yield* leaseRefusal({ guard, caller, leases: store, budget }, slot, 'read');
         if (refusal !== undefined) return refusal;
-        const id = book.idOf(slot);
+        const id = store.idOf(slot);
         if (id !== noLease) writeLease(writer, id);
         budget.left -= cost.key;
         if (budget.left <= 0) yield;
       }
       return writer;
     }
-    inSlices(chores, list, (listed) => {
+    inSlices(taskQueue, list, (listed) => {
       if (typeof listed === 'string') return reply.refuse(listed);
       const writer = answers.begin(answers.front.revision);
       answers.header.write(writer);

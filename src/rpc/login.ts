@@ -12,7 +12,7 @@ import type { Outcome } from '../apply/outcome.js';
 import { requestField } from '../apply/request-field.js';
 import { type LocalLogins, localLoginPath } from '../auth/local-logins.js';
 import type { Passwords } from '../auth/passwords.js';
-import type { AuthBook } from '../auth/store.js';
+import type { AuthStore } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { text } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
@@ -28,7 +28,7 @@ const shownNameMax = 200;
 
 export interface LoginParts {
   readonly answers: Answers;
-  readonly book: AuthBook;
+  readonly store: AuthStore;
   readonly tokens: Tokens;
   readonly localLogins: LocalLogins;
   readonly passwords: Passwords;
@@ -71,13 +71,13 @@ class Login {
   }
 
   checkPassword(): void {
-    const { book, passwords } = this.#parts;
+    const { store, passwords } = this.#parts;
     const { call } = this.#reply;
     if (call.ended) return;
-    if (!book.isEnabled) return this.#reply.refuse('authNotEnabled');
-    const user = book.user(this.#name);
+    if (!store.isEnabled) return this.#reply.refuse('authNotEnabled');
+    const user = store.user(this.#name);
     if (user?.options?.noPassword === true) return this.#refuse('noPasswordUser');
-    const { revision } = book;
+    const { revision } = store;
     passwords.check(call, this.#password, user && text(user.password), (isRight) => {
       if (isRight === undefined) this.#reply.refuse('tooManyRequests');
       else if (!isRight) this.#refuse('authFailed');
@@ -87,8 +87,8 @@ class Login {
   }
 
   #admitHere(checkedRevision: number): void {
-    const { answers, book, localLogins } = this.#parts;
-    if (book.revision !== checkedRevision) return this.checkPassword();
+    const { answers, store, localLogins } = this.#parts;
+    if (store.revision !== checkedRevision) return this.checkPassword();
     this.#reply.answer({ header: generatedHeader(answers), token: localLogins.issue(this.#name) });
   }
 
@@ -102,9 +102,9 @@ class Login {
   }
 
   #applied(outcome: Outcome, checkedRevision: number): void {
-    const { answers, book } = this.#parts;
+    const { answers, store } = this.#parts;
     if (outcome.kind !== 'login') return;
-    if (book.revision !== checkedRevision) return this.checkPassword();
+    if (store.revision !== checkedRevision) return this.checkPassword();
     this.#reply.answer({ header: generatedHeader(answers, outcome.revision), token: outcome.token });
   }
 

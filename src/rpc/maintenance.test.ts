@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
-import { AlarmBook } from '../apply/alarm-store.js';
+import { AlarmStore } from '../apply/alarm-store.js';
 import { noBytes } from '../base/bytes.js';
 import { AlarmType, StatusResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
@@ -12,7 +12,7 @@ import { maintenanceMethods } from './maintenance.js';
 
 function statusWith(quotaBytes: number, alarmType?: number) {
   const { answers, values, memberId } = new SoloMember();
-  const alarms = new AlarmBook(values);
+  const alarms = new AlarmStore(values);
   if (alarmType !== undefined) alarms.activate(memberId, alarmType);
   const sizes = { raftIndex: 9, appliedIndex: 8, sizeBytes: () => 100, sizeInUseBytes: () => 50 };
   const standing = { storageVersion: '3.7.0', isLearner: false, downgrade: { enabled: false, targetVersion: '' } };

@@ -1,6 +1,6 @@
 /** The methods of `etcdserverpb.Maintenance` that concern one member: alarms, status, defragmentation and hashes. */
 import { toBinary } from '@bufbuild/protobuf';
-import type { AlarmBook } from '../apply/alarm-store.js';
+import type { AlarmStore } from '../apply/alarm-store.js';
 import type { Alarm } from '../apply/outcome.js';
 import { noMember } from '../base/ids.js';
 import { apiVersion } from '../base/version.js';
@@ -28,7 +28,7 @@ import { generatedHeader, generatedMethod, unguardedMethod, whenApplied } from '
 
 /** What this service needs from the member, in addition to `MemberFront`. */
 export interface StoreMaintenance extends KvHashing {
-  readonly alarms: AlarmBook;
+  readonly alarms: AlarmStore;
   readonly raftIndex: number;
   readonly appliedIndex: number;
   readonly quotaBytes: number;
@@ -142,7 +142,7 @@ function status(answers: Answers, maintenance: StoreMaintenance) {
 }
 
 /** Errors in etcd's format: `memberID:<decimal> alarm:NOSPACE `. An id of 0 is left out. */
-function faults(front: MemberFront, alarms: AlarmBook): string[] {
+function faults(front: MemberFront, alarms: AlarmStore): string[] {
   const missing = front.leader === noMember ? [errors.noLeader.text] : [];
   const raised = alarms.list(AlarmType.NONE).map(({ memberId, alarm }) => {
     const member = memberId === noMember ? '' : `memberID:${memberId} `;

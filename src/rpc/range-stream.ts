@@ -6,7 +6,7 @@
  */
 import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import type { Chore, Chores } from '../base/task-queue.js';
+import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import { sliceCost, type Work } from '../base/work.js';
 import type { ReadWaiter } from '../member/front.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
@@ -32,7 +32,7 @@ const kvsTag = 0x12;
 export interface RangeStreamParts {
   readonly answers: Answers;
   readonly store: Store;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   readonly maxRequestBytes: number;
 }
 
@@ -45,7 +45,7 @@ export class RangeStreamMethod implements Method {
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { answers, chores } = this.#parts;
+    const { answers, taskQueue } = this.#parts;
     if (answers.refusedWithoutLeader(call)) return;
     const request = new RangeRequest();
     const failure = request.decode(bytes.slice(start, end), 0, end - start);
@@ -58,12 +58,12 @@ export class RangeStreamMethod implements Method {
     call.span?.child('range_streaming', rangeStreamAttributes(request));
     const stream = new RangeStream(call, request, this.#parts);
     call.state = stream;
-    if (request.serializable || answers.front.readsNow) chores.wake(stream);
+    if (request.serializable || answers.front.readsNow) taskQueue.wake(stream);
     else answers.front.readIndex(stream);
   }
 
   drained(call: Call): void {
-    if (call.state instanceof RangeStream) this.#parts.chores.wake(call.state);
+    if (call.state instanceof RangeStream) this.#parts.taskQueue.wake(call.state);
   }
 
   canceled(call: Call): void {
@@ -71,7 +71,7 @@ export class RangeStreamMethod implements Method {
   }
 }
 
-class RangeStream implements Chore, ReadWaiter {
+class RangeStream implements BackgroundTask, ReadWaiter {
   readonly #call: Call;
   readonly #request: RangeRequest;
   readonly #parts: RangeStreamParts;
@@ -98,11 +98,11 @@ class RangeStream implements Chore, ReadWaiter {
   /** The client canceled the call. */
   drop(): void {
     this.#cursor.close();
-    this.#parts.chores.remove(this);
+    this.#parts.taskQueue.remove(this);
   }
 
   confirmed(): void {
-    if (!this.#call.ended) this.#parts.chores.wake(this);
+    if (!this.#call.ended) this.#parts.taskQueue.wake(this);
   }
 
   failed(error: ErrorName): void {

@@ -7,7 +7,7 @@ import { beginRequest } from '../apply/request-span.js';
 import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
-import type { Chores } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import type { MemberFront } from '../member/front.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
@@ -24,7 +24,7 @@ import { validateRange } from './validate.js';
 export interface RangeParts {
   readonly answers: Answers;
   readonly store: Store;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   readonly counters: ServerCounters;
 }
 
@@ -123,7 +123,7 @@ export class RangeMethod implements Method {
       }
       const own = request.bytes.slice(request.start, request.end);
       const parts = { ...this.#parts, permission };
-      this.#parts.chores.wake(new LargeRange(call, cursor, parts, { revision, request: own }));
+      this.#parts.taskQueue.wake(new LargeRange(call, cursor, parts, { revision, request: own }));
       return undefined;
     }
     const writer = this.#answers.begin(revision);

@@ -5,7 +5,7 @@
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
-import type { Chore, Chores } from '../base/task-queue.js';
+import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import { sliceCost, type Work } from '../base/work.js';
 import type { Pinned } from '../mvcc/pins.js';
 import type { Store } from '../mvcc/store.js';
@@ -16,7 +16,7 @@ import { type Answers, refuse } from './answers.js';
 export interface ReadTxnParts {
   readonly store: Store;
   readonly kv: KvApplier;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   readonly answers: Answers;
 }
 
@@ -60,14 +60,14 @@ export class ReadTxns {
 
   /** Computes the outcome over many turns. The bytes of `request` must not change before it is done. */
   runLater(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): void {
-    const { kv, chores } = this.#parts;
+    const { kv, taskQueue } = this.#parts;
     const applier = kv.txnApplier();
     const pinnedRevision = oldestRead(request, this.#parts.store.revision);
-    chores.wake(new LargeReadTxn(call, applier, { work: applier.read(request), pinnedRevision, done }, this.#parts));
+    taskQueue.wake(new LargeReadTxn(call, applier, { work: applier.read(request), pinnedRevision, done }, this.#parts));
   }
 }
 
-export class LargeReadTxn implements Chore, Pinned {
+export class LargeReadTxn implements BackgroundTask, Pinned {
   readonly pinnedRevision: number;
   readonly #call: Call;
   readonly #work: Work<Outcome>;
@@ -109,7 +109,7 @@ export class LargeReadTxn implements Chore, Pinned {
   /** The client canceled the call. */
   drop(): void {
     this.#end();
-    this.#parts.chores.remove(this);
+    this.#parts.taskQueue.remove(this);
   }
 
   step(): number {

@@ -7,7 +7,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { concatBytes, noBytes } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
 import { Sha256 } from '../base/sha256.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { SnapshotResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import { beginDump } from '../member/snapshot/dump.js';
@@ -27,11 +27,11 @@ function begin() {
     return view();
   };
   const position = { index: 10, term: 1, confState: emptyConfState, revision: 299 };
-  const chores = new Chores();
+  const taskQueue = new TaskQueue();
   const closed: DatabaseDump[] = [];
   const methods = snapshotMethods({
     answers,
-    chores,
+    taskQueue,
     log: silentLogger,
     nowMs: () => 0,
     beginDump() {
@@ -49,7 +49,7 @@ function begin() {
   const call = new RecordingCall(new Map(methods).get('/etcdserverpb.Maintenance/Snapshot') as Method);
   call.write(noBytes);
   const run = () => {
-    while (chores.run(0) !== Number.POSITIVE_INFINITY);
+    while (taskQueue.run(0) !== Number.POSITIVE_INFINITY);
   };
   return { call, run, closed, loseView: () => loseView() };
 }

@@ -10,7 +10,7 @@ import type { Bytes } from '../base/bytes.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import type { Digest } from '../base/sha256.js';
-import type { Chore, Chores } from '../base/task-queue.js';
+import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
@@ -32,7 +32,7 @@ const fieldsBytesMax = 64;
 
 export interface SnapshotParts {
   readonly answers: Answers;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   readonly log: Logger;
   nowMs(): number;
   /** Captures the current state; undefined while another state replaces it. */
@@ -55,27 +55,27 @@ class SnapshotMethod implements Method {
   }
 
   message(call: Call): void {
-    const { answers, chores } = this.#parts;
+    const { answers, taskQueue } = this.#parts;
     if (answers.refusedWithoutLeader(call)) return;
     const permission = answers.lasting(call, (caller) => answers.guard.root(caller));
     if (permission === undefined) return;
     const stream = new SnapshotStream(call, this.#parts, permission);
     call.state = stream;
-    chores.wake(stream);
+    taskQueue.wake(stream);
   }
 
   drained(call: Call): void {
-    if (call.state instanceof SnapshotStream) this.#parts.chores.wake(call.state);
+    if (call.state instanceof SnapshotStream) this.#parts.taskQueue.wake(call.state);
   }
 
   canceled(call: Call): void {
     if (!(call.state instanceof SnapshotStream)) return;
-    this.#parts.chores.remove(call.state);
+    this.#parts.taskQueue.remove(call.state);
     call.state.close();
   }
 }
 
-class SnapshotStream implements Chore {
+class SnapshotStream implements BackgroundTask {
   readonly #call: Call;
   readonly #parts: SnapshotParts;
   readonly #permission: LastingPermission;
@@ -137,7 +137,7 @@ class SnapshotStream implements Chore {
 
   /** The rest of the database can no longer be read. The client may call again. */
   #lost(): void {
-    this.#parts.chores.remove(this);
+    this.#parts.taskQueue.remove(this);
     this.close();
     this.#parts.log.warn('gave up a database snapshot whose client is slow, for the disk space that it held back', {
       ...this.#fields(),

@@ -1,7 +1,7 @@
 /**
  * Implements what the maintenance service needs from an assembled member: sizes, hashes in slices, and defragmentation.
  */
-import type { Chores } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import type { Assembled } from '../member/assembly.js';
 import { hashSliceBytes, kvHashing } from '../member/background/kv-hashing.js';
 import { HashAllJob } from '../mvcc/hash-job.js';
@@ -9,14 +9,14 @@ import type { StoreMaintenance } from './maintenance.js';
 
 export function storeMaintenance(
   assembled: Assembled,
-  chores: Chores,
+  taskQueue: TaskQueue,
   defragment: (done: (failed: string | undefined) => void) => void,
 ): StoreMaintenance {
   const { member, members, events, store, storageVersion, alarms, options, committer, counters, log } = assembled;
   const { disk, mvcc } = counters;
   const secondsSince = (beganMs: number) => (member.nowMs() - beganMs) / 1000;
   return {
-    ...kvHashing(store, chores, () => member.nowMs()),
+    ...kvHashing(store, taskQueue, () => member.nowMs()),
     alarms,
     get raftIndex() {
       return member.committed;
@@ -57,7 +57,7 @@ export function storeMaintenance(
     hash(done) {
       const beganMs = member.nowMs();
       const job = new HashAllJob(store);
-      chores.wake({
+      taskQueue.wake({
         step: () => {
           if (!job.step(hashSliceBytes)) return 0;
           mvcc.hashSeconds.observe(secondsSince(beganMs));

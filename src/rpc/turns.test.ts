@@ -7,7 +7,7 @@ import { KvApplier } from '../apply/kv-applier.js';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { ServerCounters } from '../base/counters.js';
-import { Chores } from '../base/task-queue.js';
+import { TaskQueue } from '../base/task-queue.js';
 import { cost, sliceCost, valueCost } from '../base/work.js';
 import {
   type CompareSchema,
@@ -70,15 +70,15 @@ class Effort {
 
 function start() {
   const member = new SoloMember(new PagedKeyIndex());
-  member.book.grant(lease as never, 60);
+  member.leases.grant(lease as never, 60);
   for (let i = 0; i < keyCount; i++) member.put(utf8(`k${i * 7919}`), new Uint8Array(100).fill(i % 251), lease);
   member.put(utf8('k0'), utf8('so that there is an older revision'), lease);
-  const chores = new Chores();
+  const taskQueue = new TaskQueue();
   const parts = {
     answers: member.answers,
     store: member.store,
-    leases: member.book,
-    chores,
+    leases: member.leases,
+    taskQueue,
     counters: new ServerCounters(),
     outOfSpace() {},
   };
@@ -103,12 +103,12 @@ function start() {
   };
   const ask = (name: string, message: Bytes) => {
     const call = begin(name, message);
-    for (member.sliced(); chores.run(0) === 0; ) member.sliced();
+    for (member.sliced(); taskQueue.run(0) === 0; ) member.sliced();
     member.sliced();
     equal(call.status?.code, 0, call.status?.text);
     return call;
   };
-  return { member, open, begin, ask, chores, effort, turns: () => turns };
+  return { member, open, begin, ask, taskQueue, effort, turns: () => turns };
 }
 
 type Op = MessageInitShape<typeof RequestOpSchema>;
@@ -182,7 +182,7 @@ for (const [kind, [name, message]] of Object.entries(worst))
   });
 
 test('concurrent transactions share the turn, and canceled ones cost nothing', () => {
-  const { member, chores, effort, open } = start();
+  const { member, taskQueue, effort, open } = start();
   const message = txn({ success: many(8, () => range({})) });
   const calls = many(30, () => open('Txn', message));
   effort.turn();
@@ -191,7 +191,7 @@ test('concurrent transactions share the turn, and canceled ones cost nothing', (
   ok(effort.most <= turnCostMax, `a turn cost ${effort.most}`);
   for (const call of calls) call.cancel();
   effort.most = 0;
-  while (chores.run(0) === 0);
+  while (taskQueue.run(0) === 0);
   effort.turn();
   equal(effort.most, 0);
 });
@@ -206,7 +206,7 @@ test('no turn exceeds its slice: revoking a lease that has all keys', () => {
 });
 
 test('a transaction that reads for many turns sees one revision, despite writes and compactions', () => {
-  const { member, begin, chores } = start();
+  const { member, begin, taskQueue } = start();
   const { store } = member;
   const { revision } = store;
   // The work of compactions is not counted here.
@@ -215,7 +215,7 @@ test('a transaction that reads for many turns sees one revision, despite writes 
   const call = begin('Txn', txn({ success: ops }));
   let turns = 0;
   for (; call.status === undefined; turns++) {
-    chores.run(turns);
+    taskQueue.run(turns);
     if (turns === 2) {
       const deletion = store.begin();
       deletion.deleteRange(all.key, all.rangeEnd);

@@ -49,7 +49,7 @@ class ClientWatch implements WatchSink {
   readonly stream: WatchStream;
   /** The last caller who was permitted to watch, and the auth revision for which that holds. */
   caller: Caller | undefined;
-  #judgedRevision = 0;
+  #checkedRevision = 0;
   /** The spans of watchers by their ids, if the call is traced. They end with their watchers, or with the call. */
   readonly spans = new Map<Int64, Span>();
   /** Watchers of keys that the caller may no longer read. */
@@ -84,8 +84,8 @@ class ClientWatch implements WatchSink {
    */
   #refusal(watcher: Watcher): Refusal {
     const { revision } = this.guard;
-    if (revision !== this.#judgedRevision) {
-      this.#judgedRevision = revision;
+    if (revision !== this.#checkedRevision) {
+      this.#checkedRevision = revision;
       this.#forbidden.clear();
       const caller = this.guard.present(this.caller ?? callerOf(this.call, '', 0));
       for (const each of this.stream.watchers.values()) {

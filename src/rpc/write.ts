@@ -9,7 +9,7 @@ import type { RequestField } from '../apply/request-field.js';
 import type { Caller } from '../auth/caller.js';
 import type { LastingPermission } from '../auth/lasting-permission.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import type { Chores } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import type { MemberFront, ProposalWaiter } from '../member/front.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -26,7 +26,7 @@ export interface WriteParts {
   readonly answers: Answers;
   readonly store: Store;
   readonly kv: KvApplier;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   readonly alarms?: { readonly noSpace?: boolean; readonly corrupt: boolean };
   /** Raises the alarm that this member is out of space. */
   readonly outOfSpace: () => void;

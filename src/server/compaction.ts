@@ -1,7 +1,7 @@
 /** Runs compactions in slices, and measures each slice and the whole. */
 
 import type { MvccCounters } from '../base/counters.js';
-import type { Chore } from '../base/task-queue.js';
+import type { BackgroundTask } from '../base/task-queue.js';
 import type { Store } from '../mvcc/store.js';
 
 export interface Clock {
@@ -9,7 +9,7 @@ export interface Clock {
   wallMs(): number;
 }
 
-export class CompactionChore implements Chore {
+export class CompactionTask implements BackgroundTask {
   /** Start of the running compaction. Undefined if there is none. */
   #sinceMs: number | undefined;
 

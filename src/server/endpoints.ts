@@ -3,7 +3,7 @@
 import type { Passwords } from '../auth/passwords.js';
 import { idToHex } from '../base/ids.js';
 import type { JsonOut } from '../base/json.js';
-import type { Chores } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import type { Expirations } from '../diagnosis/vitals.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { AccessRules } from '../http/access.js';
@@ -17,7 +17,7 @@ import { HealthCounters } from '../http/health.js';
 import { leasePeerRoutes } from '../http/lease-peers.js';
 import { diagnosisFamilies, samplesAmong } from '../http/metrics/diagnosis-metrics.js';
 import { etcdFamilies } from '../http/metrics/etcd-metrics.js';
-import { type ProcessFigures, processFamilies } from '../http/metrics/process-metrics.js';
+import { type ProcessStats, processFamilies } from '../http/metrics/process-metrics.js';
 import type { Gzip } from '../http/metrics/scrape.js';
 import { peerRoutes } from '../http/peer-port.js';
 import { repairFamilies, repairPeerRoute } from '../http/repair.js';
@@ -34,7 +34,7 @@ import { v2Routes } from '../http/v2/routes.js';
 import type { Assembled } from '../member/assembly.js';
 import { hashKvPath } from '../member/background/peer-hashes.js';
 import { internalLeases } from '../v2/internal-leases.js';
-import { readFigures } from './member-metrics.js';
+import { readMetrics } from './member-metrics.js';
 import { MemberProbe } from './member-probe.js';
 import type { MemberServices } from './services.js';
 
@@ -59,7 +59,7 @@ export interface ProcessView {
   readonly argv: readonly string[];
   readonly fdLimit: number;
   /** Called for each scrape. */
-  figures(): ProcessFigures;
+  figures(): ProcessStats;
   /** The memory of the process, as Go describes it. */
   memoryStats(): JsonOut;
   /** Missing if the process cannot compress in the background. */
@@ -80,7 +80,7 @@ export interface EndpointParts {
   readonly recorder: Recorder;
   readonly slowRequests: SlowRequests;
   readonly gateway: Serve | undefined;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   readonly passwords: Passwords;
 }
 
@@ -91,7 +91,7 @@ export function endpointsOf(
   parts: EndpointParts,
 ): Endpoints {
   const { member, members, reconfiguration, storageVersion, counters, log } = assembled;
-  const { recorder, slowRequests, gateway, chores } = parts;
+  const { recorder, slowRequests, gateway, taskQueue } = parts;
   const { lessor, hashing, localLogins } = parts.services;
   const identity = {
     memberId: idToHex(member.memberId),
@@ -113,7 +113,7 @@ export function endpointsOf(
     debug: debugParts(assembled, around, options.profiler),
     versions: () => ({ cluster: members.version, storage: storageVersion.current }),
     families() {
-      readFigures(assembled, counters);
+      readMetrics(assembled, counters);
       return [
         ...etcdFamilies(counters, identity, options.extensiveMetrics),
         ...repairFamilies(assembled.repair.directory?.progress, counters.server),
@@ -133,7 +133,7 @@ export function endpointsOf(
   const comparison = new DataComparison(assembled, hashing);
   const vitalsReader = new VitalsReader(() => samplesAmong(port.families()));
   const settings = options.settings ?? [];
-  const instruments = { recorder, comparison, slowRequests, settings, chores, vitalsReader, localLogins };
+  const instruments = { recorder, comparison, slowRequests, settings, taskQueue, vitalsReader, localLogins };
   const views = bodilessRoutes(viewRoutes(assembled, instruments, options.rules));
   const page = options.page === undefined ? [] : pageRoutes(options.page);
   const old = assembled.options.servesV2 ? v2RoutesOf(assembled, keyRequests, parts) : [];
@@ -164,12 +164,21 @@ export function endpointsOf(
   };
 }
 
-function v2RoutesOf(assembled: Assembled, requests: KeyRequests, { chores, passwords }: EndpointParts): Routes {
-  const { kv, duties, reconfiguration, restoring, wallMs } = assembled;
-  const room = { hasRoom: (cost: number) => kv.admits(cost), outOfSpace: () => duties.outOfSpace() };
+function v2RoutesOf(assembled: Assembled, requests: KeyRequests, { taskQueue, passwords }: EndpointParts): Routes {
+  const { kv, background, reconfiguration, restoring, wallMs } = assembled;
+  const room = { hasRoom: (cost: number) => kv.admits(cost), outOfSpace: () => background.outOfSpace() };
   const isRestoring = () => restoring.active;
   const { usersByCertificate } = assembled.options;
-  const own = { requests, changes: reconfiguration, room, chores, passwords, usersByCertificate, isRestoring, wallMs };
+  const own = {
+    requests,
+    changes: reconfiguration,
+    room,
+    taskQueue,
+    passwords,
+    usersByCertificate,
+    isRestoring,
+    wallMs,
+  };
   return v2Routes({ ...assembled, ...own });
 }
 

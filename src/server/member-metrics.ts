@@ -4,15 +4,15 @@ import { noMember } from '../base/ids.js';
 import type { Assembled } from '../member/assembly.js';
 import { authRevisionKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 
-export function readFigures(
-  { member, events, store, hub, duties, deadlines, leaseDuties, options }: Assembled,
+export function readMetrics(
+  { member, events, store, hub, background, deadlines, leaseTasks, options }: Assembled,
   counters: Counters,
 ): void {
   const { server, mvcc, lease } = counters;
   server.hasLeader = member.leader === noMember ? 0 : 1;
   server.isLeader = member.isLeader ? 1 : 0;
   server.isLearner = events.isLearner ? 1 : 0;
-  server.leaderChangesSeen = duties.leaderChanges;
+  server.leaderChangesSeen = background.leaderChanges;
   server.proposalsCommitted = member.committed;
   server.proposalsApplied = member.applied;
   server.proposalsPending = member.pendingProposals;
@@ -33,5 +33,5 @@ export function readFigures(
   mvcc.compactedKeys = store.compactor.droppedTotal;
   mvcc.compactionRunning = store.compactor.idle ? 0 : 1;
   lease.renewed = deadlines.renewals;
-  lease.expired = leaseDuties.expired;
+  lease.expired = leaseTasks.expired;
 }

@@ -1,5 +1,5 @@
 /**
- * A complete server without sockets, disk or clock: one member of a cluster, its services and its background duties.
+ * A complete server without sockets, disk or clock: one member of a cluster, its services and its background tasks.
  *
  * It is driven by events. Production (`host/`) and the simulator (`sim/`) run the same code on different machines.
  *
@@ -11,7 +11,7 @@
 
 import type { Passwords } from '../auth/passwords.js';
 import type { Digest } from '../base/sha256.js';
-import { type Chore, Chores } from '../base/task-queue.js';
+import { type BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { Serve } from '../http/exchange.js';
 import { plainHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
@@ -28,7 +28,7 @@ import { storeMaintenance } from '../rpc/store-maintenance.js';
 import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from '../wire/grpc/server.js';
 import type { Method, Services } from '../wire/grpc/service.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
-import { CompactionChore } from './compaction.js';
+import { CompactionTask } from './compaction.js';
 import { type EndpointOptions, endpointsOf, type ProcessView } from './endpoints.js';
 import { type MemberServices, memberServices } from './services.js';
 
@@ -66,17 +66,17 @@ export class Server {
   readonly gateway: Gateway;
   /** The HTTP endpoints of each kind of port. */
   readonly http: { readonly client: Serve; readonly metrics: Serve; readonly peer: Serve };
-  readonly #chores = new Chores();
-  readonly #compaction: CompactionChore;
-  readonly #catchUp: Chore;
+  readonly #taskQueue = new TaskQueue();
+  readonly #compaction: CompactionTask;
+  readonly #catchUp: BackgroundTask;
   readonly #slowRequests: SlowRequests;
 
   constructor(options: ServerOptions, parts: ServerParts) {
     const assembled = assemble(options.member, parts);
     const { world } = parts;
     this.assembled = assembled;
-    const maintenance = storeMaintenance(assembled, this.#chores, (done) => parts.defragment(done));
-    this.services = memberServices(assembled, this.#chores, maintenance, {
+    const maintenance = storeMaintenance(assembled, this.#taskQueue, (done) => parts.defragment(done));
+    this.services = memberServices(assembled, this.#taskQueue, maintenance, {
       maxTxnOps: options.maxTxnOps,
       progressNotifyMs: options.progressNotifyMs,
       random: (below) => world.random(below),
@@ -94,13 +94,13 @@ export class Server {
       recorder,
       slowRequests: this.#slowRequests,
       gateway,
-      chores: this.#chores,
+      taskQueue: this.#taskQueue,
       passwords: parts.passwords,
     });
     const { httpApart, bodyBytesMax } = options;
     const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
     this.grpc = createGrpcServer(methods, { ...plain, ...calls });
-    this.#compaction = new CompactionChore(assembled.store, assembled.counters.mvcc, world);
+    this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world);
     this.#catchUp = { step: () => (assembled.hub.catchUp() ? 0 : Number.POSITIVE_INFINITY) };
   }
 
@@ -111,7 +111,7 @@ export class Server {
 
   /** Calls `listener` when there is work to do earlier than `work` last returned. */
   onWork(listener: () => void): void {
-    this.#chores.onWake(listener);
+    this.#taskQueue.onWake(listener);
   }
 
   /** The next `batches` batches that were given to `World.persist` are durable now. */
@@ -121,10 +121,10 @@ export class Server {
 
   /** Called once per heartbeat interval. */
   tick(): void {
-    const { member, duties, tokens } = this.assembled;
+    const { member, background, tokens } = this.assembled;
     const nowMs = member.nowMs();
     member.tick();
-    duties.tick(nowMs);
+    background.tick(nowMs);
     tokens.tick(nowMs);
     this.gateway.tick(nowMs);
     this.services.watch.tick(nowMs);
@@ -134,9 +134,9 @@ export class Server {
   endTurn(): boolean {
     const { member, hub, restoring } = this.assembled;
     member.endTurn();
-    if (hub.isBehind) this.#chores.wake(this.#catchUp);
-    if (this.#compaction.isDue) this.#chores.wake(this.#compaction);
-    return this.#chores.busy || member.isApplying || restoring.wantsStep || member.messagesDueMs < Infinity;
+    if (hub.isBehind) this.#taskQueue.wake(this.#catchUp);
+    if (this.#compaction.isDue) this.#taskQueue.wake(this.#compaction);
+    return this.#taskQueue.busy || member.isApplying || restoring.wantsStep || member.messagesDueMs < Infinity;
   }
 
   /**
@@ -148,7 +148,7 @@ export class Server {
     // All writes wait for applying, so it does not queue with the other tasks.
     const isApplying = member.applyMore();
     const nowMs = member.nowMs();
-    const restMs = Math.min(this.#chores.run(nowMs), Math.max(0, member.messagesDueMs - nowMs));
+    const restMs = Math.min(this.#taskQueue.run(nowMs), Math.max(0, member.messagesDueMs - nowMs));
     return isApplying || restoring.wantsStep ? 0 : restMs;
   }
 

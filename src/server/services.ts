@@ -7,7 +7,7 @@ import type { Passwords } from '../auth/passwords.js';
 import { check } from '../base/check.js';
 import type { LeaseId } from '../base/ids.js';
 import { type Digest, Sha256 } from '../base/sha256.js';
-import type { Chores } from '../base/task-queue.js';
+import type { TaskQueue } from '../base/task-queue.js';
 import { Lessor } from '../lease/lessor.js';
 import type { Assembled } from '../member/assembly.js';
 import { CorruptionChecker } from '../member/background/corruption.js';
@@ -55,40 +55,40 @@ export interface MemberServices {
   readonly hashCheck: HashCheck;
 }
 
-/** `chores` runs the long tasks of the services in slices. */
+/** `taskQueue` runs the long tasks of the services in slices. */
 export function memberServices(
   assembled: Assembled,
-  chores: Chores,
+  taskQueue: TaskQueue,
   maintenance: StoreMaintenance,
   options: ServiceOptions,
 ): MemberServices {
-  const { guard, auth, tokens, member, store, kv, hub, members, duties, alarms, leases, deadlines, ids, counters } =
+  const { guard, auth, tokens, member, store, kv, hub, members, background, alarms, leases, deadlines, ids, counters } =
     assembled;
   const { maxRequestBytes } = assembled.options;
   const { log, reconfiguration, transfer, downgrades } = assembled;
   const { maxTxnOps, progressNotifyMs, random, passwords } = options;
   const lifetimeMs = assembled.options.tokenLifetimeMs;
-  const localLogins = new LocalLogins({ book: auth, lifetimeMs, nowMs: () => member.nowMs(), random });
+  const localLogins = new LocalLogins({ store: auth, lifetimeMs, nowMs: () => member.nowMs(), random });
   const answers = new Answers(member, guard, internalLeases(assembled), localLogins);
   const watch = new WatchMethod(
     { answers, hub, counters: counters.server, random },
     { maxRequestBytes, progressNotifyMs },
   );
-  const outOfSpace = () => duties.outOfSpace();
+  const outOfSpace = () => background.outOfSpace();
   const room = { hasRoom: (cost: number) => kv.admits(cost), outOfSpace };
   const nextLeaseId = () => ids.nextLeaseId();
-  const lessor = lessorOf(assembled, chores);
-  const acquisition = { answers, store, hub, room, chores, nextLeaseId };
+  const lessor = lessorOf(assembled, taskQueue);
+  const acquisition = { answers, store, hub, room, taskQueue, nextLeaseId };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const services = new Map([
-    ...authMethods({ answers, book: auth, passwords }),
-    ...loginMethods({ answers, book: auth, tokens, localLogins, passwords, log }),
+    ...authMethods({ answers, store: auth, passwords }),
+    ...loginMethods({ answers, store: auth, tokens, localLogins, passwords, log }),
     ...kvMethods({
       answers,
       store,
       kv,
       leases,
-      chores,
+      taskQueue,
       alarms,
       maxTxnOps,
       maxRequestBytes,
@@ -100,7 +100,7 @@ export function memberServices(
     ...maintenanceMethods(answers, maintenance, health),
     ...snapshotMethods({
       answers,
-      chores,
+      taskQueue,
       log,
       nowMs: () => member.nowMs(),
       beginDump: () => assembled.beginDump(),
@@ -108,19 +108,19 @@ export function memberServices(
       sha256: options.sha256 ?? (() => new Sha256()),
     }),
     ...clusterMaintenanceMethods({ answers, log, transfer, downgrades, clusterVersion: () => members.version }),
-    ...leaseMethods({ answers, book: leases, deadlines, lessor, room, chores, nextLeaseId }),
+    ...leaseMethods({ answers, store: leases, deadlines, lessor, room, taskQueue, nextLeaseId }),
     ...lockMethods(acquisition),
     ...electionMethods(acquisition),
     ...health.methods(),
   ]);
   const corruption = corruptionChecker(assembled, maintenance);
-  for (const timer of corruptionTimers(assembled, corruption)) chores.wake(timer);
+  for (const timer of corruptionTimers(assembled, corruption)) taskQueue.wake(timer);
   const hashCheck = new HashCheck({ ...assembled, hashing: maintenance }, assembled.options.hashCheckMs);
   member.onTick((nowMs) => hashCheck.tick(nowMs));
   const leaders = new LeaderWatch(member, assembled.options.electionMs);
   member.onTick((nowMs) => leaders.tick(nowMs));
   const { restoring, repair } = assembled;
-  restoring.follow({ began: () => chores.pause(), ended: () => chores.resume() });
+  restoring.follow({ began: () => taskQueue.pause(), ended: () => taskQueue.resume() });
   const whole = { restoring, repair, leaders, waiting: new Waiting(assembled.options.bufferScale), member };
   const served = [...services].map(([path, method]) => {
     const demand = methodDemands[path];
@@ -137,21 +137,21 @@ function corruptionChecker({ member, members, peers, log, store }: Assembled, ha
   return new CorruptionChecker({ ...asks, front: member, hashing, compactionHashes });
 }
 
-function lessorOf({ member, leases, deadlines, leaseDuties, peers, options }: Assembled, chores: Chores): Lessor {
+function lessorOf({ member, leases, deadlines, leaseTasks, peers, options }: Assembled, taskQueue: TaskQueue): Lessor {
   const { requestTimeoutMs } = member;
   const leadsHere = () => deadlines.leading;
-  const leader = new PeerLessor({ front: member, peers, chores, requestTimeoutMs, leadsHere });
+  const leader = new PeerLessor({ front: member, peers, taskQueue, requestTimeoutMs, leadsHere });
   const lessor = new Lessor({
-    chores,
-    book: leases,
+    taskQueue,
+    store: leases,
     deadlines,
     catchUp: member,
     leader,
-    proof: leaseDuties.leadership,
+    proof: leaseTasks.leadership,
     alwaysCatchUp: !options.fastLeaseKeepAlive,
-    ...(leaseDuties.checkpoints && {
-      forgetCheckpoint: (id: LeaseId, waiter: ReadWaiter) => leaseDuties.forgetCheckpoint(id, waiter),
-      hasPendingCheckpoint: () => leaseDuties.hasPendingCheckpoint,
+    ...(leaseTasks.checkpoints && {
+      forgetCheckpoint: (id: LeaseId, waiter: ReadWaiter) => leaseTasks.forgetCheckpoint(id, waiter),
+      hasPendingCheckpoint: () => leaseTasks.hasPendingCheckpoint,
     }),
   });
   leader.answerHere(lessor);

@@ -2,11 +2,11 @@
  * Manages the users and roles of a simulated cluster at random. Auth itself stays off, because the other clients do not
  * log in.
  *
- * The judge compares what each entry changes on every member. At the end, all books must be equal, including those of
+ * The judge compares what each entry changes on every member. At the end, all stores must be equal, including those of
  * members that were restored from a snapshot.
  */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import type { AuthBook } from '../auth/store.js';
+import type { AuthStore } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import {
@@ -92,11 +92,11 @@ export class Administrator {
 }
 
 /** All users, roles and permissions as text. */
-export function bookText(book: AuthBook): string {
-  const users = book.users.map((name) => `${name}: ${book.user(name)?.roles.join()}`);
-  const roles = book.roles.map((name) => {
-    const permissions = book.permissionsOf(name) ?? [];
+export function storeText(store: AuthStore): string {
+  const users = store.users.map((name) => `${name}: ${store.user(name)?.roles.join()}`);
+  const roles = store.roles.map((name) => {
+    const permissions = store.permissionsOf(name) ?? [];
     return `${name}: ${permissions.map(({ permType, key, rangeEnd }) => `${permType} ${key}-${rangeEnd}`).join()}`;
   });
-  return `@${book.revision} users ${users.join('; ')} roles ${roles.join('; ')}`;
+  return `@${store.revision} users ${users.join('; ')} roles ${roles.join('; ')}`;
 }

@@ -31,7 +31,7 @@ export const numberField = 15_000;
 
 export type KeysRead = Pick<NaiveRange, 'key' | 'end' | 'revision' | 'limit'>;
 
-export abstract class Judge {
+export abstract class Checker {
   readonly model = new Model();
   /** The newest revision that any client has seen. */
   seenRevision = 1;

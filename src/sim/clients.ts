@@ -5,7 +5,7 @@
  */
 import { utf8 } from '../base/bytes.js';
 import type { Random } from '../base/random.js';
-import type { Judge } from './checker.js';
+import type { Checker } from './checker.js';
 import { Exchange, type OpenCall } from './exchange.js';
 import type { SimHost } from './host.js';
 import { KvClient } from './kv-client.js';
@@ -25,18 +25,18 @@ export interface ClientsOptions {
 
 export class Clients {
   readonly #random: Random;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   readonly #exchange: Exchange;
   readonly #watches: Watches;
   readonly #anybody: RandomClient;
   readonly #ordinary: OrdinaryClient | undefined;
 
-  constructor(random: Random, judge: Judge, nowMs: () => number, { ordinary, ...opened }: ClientsOptions) {
+  constructor(random: Random, checker: Checker, nowMs: () => number, { ordinary, ...opened }: ClientsOptions) {
     this.#random = random;
-    this.#judge = judge;
+    this.#checker = checker;
     const exchange = new Exchange({
       random,
-      judge,
+      checker,
       nowMs,
       callsMax: ordinary ? callsMax.ordinary : callsMax.few,
       ...opened,
@@ -44,9 +44,9 @@ export class Clients {
     this.#exchange = exchange;
     this.#watches = new Watches(exchange, random);
     const keys = ['a', 'b', 'c', 'd', 'e', 'f'].map(utf8);
-    const kv = new KvClient(exchange, judge);
-    const leases = new LeaseClient(exchange, judge, nowMs);
-    const parts = { random, exchange, judge, kv, leases, watches: this.#watches, keys, wipes: !ordinary };
+    const kv = new KvClient(exchange, checker);
+    const leases = new LeaseClient(exchange, checker, nowMs);
+    const parts = { random, exchange, checker, kv, leases, watches: this.#watches, keys, wipes: !ordinary };
     this.#anybody = new RandomClient(parts);
     if (ordinary) this.#ordinary = new OrdinaryClient(parts, keys);
   }
@@ -94,7 +94,7 @@ export class Clients {
 
   /** Handles the output of `host` after its turn, and submits its answers to the judge. */
   listen(host: SimHost): void {
-    this.#judge.follow(host);
+    this.#checker.follow(host);
     this.#exchange.listen(host);
     this.#watches.listen(host);
     this.#watches.reopen();

@@ -17,10 +17,10 @@ import type { WalBatch } from '../member/world.js';
 import { describeConfiguration } from '../raft/configuration.js';
 import type { MemoryStorage } from '../raft/index.js';
 import { type Entry, entryType, type Message, messageType } from '../wire/raftpb/types.js';
-import { Judge, rule, same } from './checker.js';
+import { Checker, rule, same } from './checker.js';
 import type { SimHost } from './host.js';
 import { decodeRequest } from './model.js';
-import { Judge as RaftJudge, type Witness as RaftWitness } from './raft-checker.js';
+import { Checker as RaftChecker, type Witness as RaftWitness } from './raft-checker.js';
 import type { Witness } from './world.js';
 
 /** How far the fastest clock advances while the world's clock advances by 1. */
@@ -53,7 +53,7 @@ export class View implements Witness {
   readonly lost: MemoryStorage[] = [];
 
   constructor(
-    readonly judge: ClusterJudge,
+    readonly checker: ClusterChecker,
     readonly id: MemberId,
   ) {}
 
@@ -61,7 +61,7 @@ export class View implements Witness {
     const [first] = entries;
     if (first !== undefined) this.written.length = Math.min(this.written.length, first.index);
     for (const entry of entries) {
-      this.judge.wrote(this.id, entry);
+      this.checker.wrote(this.id, entry);
       this.written[entry.index] = entry;
     }
     if (snapshot !== undefined && snapshot.metadata.index > this.applied) this.received = snapshot.metadata.index;
@@ -74,7 +74,7 @@ export class View implements Witness {
     rule(kept, () => `member ${this.id.toString(16)} voted in term ${voted.term}, and knows nothing of it`);
     entries.forEach((entry, at) => {
       same('index of an entry read', String(entry.index), String(snapshot.index + 1 + at));
-      this.judge.hasWritten(this.id, entry);
+      this.checker.hasWritten(this.id, entry);
     });
     // A peer's snapshot may show that the last entries can never be committed.
     const stored = this.storage?.term(snapshot.index);
@@ -109,8 +109,8 @@ export class View implements Witness {
   }
 }
 
-export class ClusterJudge extends Judge {
-  readonly raft = new RaftJudge(0, 0);
+export class ClusterChecker extends Checker {
+  readonly raft = new RaftChecker(0, 0);
   readonly #views = new Map<MemberId, View>();
   readonly #witnesses = new Map<MemberId, RaftWitness>();
   /** Entry i + 1 at position i: the entries that any member has applied. */

@@ -64,8 +64,8 @@ const plants = {
     });
   },
   /** No member expires leases. */
-  neverExpires({ assembled: { leaseDuties } }) {
-    leaseDuties.tick = () => {};
+  neverExpires({ assembled: { leaseTasks } }) {
+    leaseTasks.tick = () => {};
   },
   /** A member sometimes skips a membership change. */
   confChangeLost({ assembled: { member } }, random) {

@@ -115,28 +115,28 @@ export function seedThatShows(fault: TestedFault, seedsMax: number, ms = cluster
 }
 
 function add(cluster: SimCluster, totals: ClusterTotals): void {
-  const { counts, judge, clients, network } = cluster;
+  const { counts, checker, clients, network } = cluster;
   totals.runs++;
   totals.simulatedSeconds += Math.round(cluster.nowMs / 1000);
   for (const name of ['starts', 'powerFailures', 'kills', 'diskFailures', 'removed'] as const)
     totals[name] += counts[name];
-  totals.elections += judge.raft.counts.elections;
-  totals.entries += judge.lastIndex;
+  totals.elections += checker.raft.counts.elections;
+  totals.entries += checker.lastIndex;
   totals.answers += clients.answers;
   totals.unknown += clients.unknown;
   for (const { events } of clients.watches) totals.watchEvents += events;
-  if (judge.model.store.compacted > 0) totals.compactions++;
-  totals.expired += judge.expired;
+  if (checker.model.store.compacted > 0) totals.compactions++;
+  totals.expired += checker.expired;
   for (const { world } of cluster.machines) totals.indexesKept += world.values.index.loaded;
-  totals.keys += judge.model.store.keysOf('', '', judge.revision).length;
+  totals.keys += checker.model.store.keysOf('', '', checker.revision).length;
   totals.added += cluster.operator.counts.added;
   totals.promoted += cluster.operator.counts.promoted;
   totals.left += cluster.operator.counts.removed;
   totals.lost += cluster.operator.counts.lost;
   totals.moved += cluster.operator.counts.moved;
   totals.messages += network.messages;
-  totals.received += judge.received;
-  totals.v2Changes += judge.model.v2.changes;
-  totals.v2Expired += judge.model.v2.expired;
+  totals.received += checker.received;
+  totals.v2Changes += checker.model.v2.changes;
+  totals.v2Expired += checker.model.v2.expired;
   totals.v2Events += cluster.v2?.events ?? 0;
 }

@@ -19,5 +19,5 @@ const rare: readonly ClusterFault[] = ['staleReads', 'watchSkipsSnapshot', 'snap
 
 for (const fault of clusterFaults) {
   if (rare.includes(fault) || repairFaults.some((each) => each === fault)) continue;
-  test(`the judge sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 20, 20_000) !== undefined));
+  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 20, 20_000) !== undefined));
 }

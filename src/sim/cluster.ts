@@ -14,11 +14,11 @@ import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import { encodeConfChange } from '../raft/conf-change-codec.js';
 import { storeLease } from '../v2/keeping.js';
 import { confChangeType, type Entry } from '../wire/raftpb/types.js';
-import { Administrator, bookText } from './administrator.js';
+import { Administrator, storeText } from './administrator.js';
 import { ClientWire, DirectCall, type Metadata, type Reach, type SimCall } from './calls.js';
 import { rule, same } from './checker.js';
 import { Clients } from './clients.js';
-import { ClusterJudge, clockRateMax } from './cluster-checker.js';
+import { ClusterChecker, clockRateMax } from './cluster-checker.js';
 import { type ClusterFault, plant, tamper, worldFault } from './cluster-faults.js';
 import { behaveLikeEtcd } from './damages.js';
 import type { SimHost } from './host.js';
@@ -48,7 +48,7 @@ export class SimCluster {
   readonly schedule = new Schedule();
   readonly random: Random;
   readonly network: SimNetwork;
-  readonly judge: ClusterJudge;
+  readonly checker: ClusterChecker;
   readonly clients: Clients;
   readonly machines: Machine[] = [];
   readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0, repaired: 0, refused: 0 };
@@ -80,17 +80,17 @@ export class SimCluster {
     this.network = new SimNetwork(schedule, random.fork());
     tamper(fault, this.network);
     const nowMs = () => schedule.nowMs;
-    this.judge = new ClusterJudge(nowMs);
-    this.clients = new Clients(random.fork(), this.judge, nowMs, {
+    this.checker = new ClusterChecker(nowMs);
+    this.clients = new Clients(random.fork(), this.checker, nowMs, {
       ordinary,
       open: (host, path, metadata) => this.#open(host, path, metadata),
     });
-    this.network.onSend = (from, message) => this.judge.sends(from, message);
+    this.network.onSend = (from, message) => this.checker.sends(from, message);
     const size = random.pick(repairs ? [3, 3, 3, 3, 3, 5, 5, 4] : [3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7]);
     this.#founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
     if (repairs && random.oneIn(4))
       for (const { id } of this.#founders.slice(1 + random.below(2))) this.likeEtcd.add(id);
-    this.judge.founded(this.#founders.map(foundingEntry));
+    this.checker.founded(this.#founders.map(foundingEntry));
     for (const own of this.#founders) this.add(own, this.#founders, []);
     for (const machine of this.machines) machine.start();
     this.operator = new Operator(this, !repairs || random.oneIn(5));
@@ -127,7 +127,7 @@ export class SimCluster {
 
   /** Adds a machine without starting its first process. */
   add(own: ClusterMember, founders: readonly ClusterMember[], known: readonly ClusterMember[]): Machine {
-    const { random, schedule, network, judge } = this;
+    const { random, schedule, network, checker } = this;
     const clusterId = clusterIdOf(this.#founders.map(({ id }) => id));
     // The network port exists only after the machine has been attached.
     const port = { begin: (host: PeerProcess) => attached.begin(host) };
@@ -138,7 +138,7 @@ export class SimCluster {
       schedule,
       random: random.fork(),
       network,
-      judge,
+      checker,
       begun: (host) => {
         this.counts.starts++;
         plant(this.#fault, host, random);
@@ -169,7 +169,7 @@ export class SimCluster {
    * repaired members are inspected, and the run does not wait for leases to end.
    */
   heal(): void {
-    const { network, clients, judge } = this;
+    const { network, clients, checker } = this;
     this.healing = true;
     network.openAll();
     Object.assign(network.weather, { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 });
@@ -203,12 +203,12 @@ export class SimCluster {
       if (host === undefined || (repairs && world.counts.rebuilds === 0)) continue;
       const until = (holds: () => boolean, what: string) => this.until(holds, what);
       const reach = (act: () => void) => this.reach(host, act);
-      new Inspection(host, judge, this.random, { until, settle, reach, revisionsMax }).run();
+      new Inspection(host, checker, this.random, { until, settle, reach, revisionsMax }).run();
       this.v2?.inspect(host, until);
     }
     if (repairs) return;
     const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
-    this.until(() => [...judge.model.leases.keys()].every(isForV2), 'the end of all leases', leasesEndWithinMs);
+    this.until(() => [...checker.model.leases.keys()].every(isForV2), 'the end of all leases', leasesEndWithinMs);
     this.v2?.endAll((holds, what) => this.until(holds, what));
     settle();
     this.#compare();
@@ -234,11 +234,13 @@ export class SimCluster {
 
   /** Returns the machines of the cluster's members, according to the member that has applied most. */
   #members(): readonly Machine[] {
-    const { book } = this;
-    return this.machines.filter(({ id, retired }) => !retired && (book === undefined || book.member(id) !== undefined));
+    const { store } = this;
+    return this.machines.filter(
+      ({ id, retired }) => !retired && (store === undefined || store.member(id) !== undefined),
+    );
   }
 
-  get book() {
+  get store() {
     let newest: SimHost | undefined;
     for (const { host } of this.machines) {
       if (host !== undefined && host.assembled.member.applied >= (newest?.assembled.member.applied ?? 0)) newest = host;
@@ -249,7 +251,10 @@ export class SimCluster {
   #atRest(): boolean {
     return this.#members().every(
       ({ host }) =>
-        host?.ready === true && host.quiet && host.assembled.member.applied === this.judge.lastIndex && isSettled(host),
+        host?.ready === true &&
+        host.quiet &&
+        host.assembled.member.applied === this.checker.lastIndex &&
+        isSettled(host),
     );
   }
 
@@ -259,11 +264,11 @@ export class SimCluster {
     const [first] = members;
     for (const { host } of members) {
       if (host === undefined) continue;
-      same('users', bookText(host.assembled.auth), bookText((first?.host ?? host).assembled.auth));
-      same('applied', String(host.assembled.member.applied), String(this.judge.lastIndex));
+      same('users', storeText(host.assembled.auth), storeText((first?.host ?? host).assembled.auth));
+      same('applied', String(host.assembled.member.applied), String(this.checker.lastIndex));
       const alarms = host.assembled.alarms.list(AlarmType.NONE).map(({ alarm }) => AlarmType[alarm]);
       same('alarms', alarms.join(), '');
-      same('revision', String(host.assembled.member.revision), String(this.judge.revision));
+      same('revision', String(host.assembled.member.revision), String(this.checker.revision));
     }
   }
 

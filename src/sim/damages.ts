@@ -52,13 +52,13 @@ export class Damages {
 
   /** Whether the damage has left no quorum in a membership that a member may believe in. Nothing can heal that. */
   get isTooMuch(): boolean {
-    const { machines, book } = this.#cluster;
+    const { machines, store } = this.#cluster;
     const isIntact = (id: MemberId) => {
       const machine = this.#cluster.machine(id);
       return machine !== undefined && !machine.retired && !machine.world.isDamaged;
     };
     const living = machines.filter(({ retired }) => !retired);
-    const lists = [book?.list() ?? [], ...living.map(({ world }) => identityOn(world.disk)?.members ?? [])];
+    const lists = [store?.list() ?? [], ...living.map(({ world }) => identityOn(world.disk)?.members ?? [])];
     const voters = lists.map((members) => members.filter(({ isLearner }) => !isLearner).map(({ id }) => id));
     for (const { host, world } of living)
       if (host !== undefined && !world.isDamaged)
@@ -100,7 +100,7 @@ export class Damages {
     schedule.after(200 + this.#random.below(600), () => {
       if (this.#cluster.healing) return;
       const lastOf = ({ host }: Machine) => host?.assembled.storage.lastIndex() ?? 0;
-      const committed = Math.min(lastOf(survivor), this.#cluster.judge.raft.committed);
+      const committed = Math.min(lastOf(survivor), this.#cluster.checker.raft.committed);
       const isAhead = others.every((other) => lastOf(other) < committed);
       const gone = [leader, ...helpers];
       for (const machine of gone) for (const { id } of [survivor, ...others]) network.block(machine.id, id);

@@ -17,11 +17,11 @@ import type { Random } from '../base/random.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Metadata, SimCall } from './calls.js';
-import { type Judge, numberField } from './checker.js';
+import { type Checker, numberField } from './checker.js';
 import type { SimHost } from './host.js';
 
 /** An impatient client gives up within this time. */
-const patienceMs = 12_000;
+const timeoutMs = 12_000;
 const askForLeader = { hasleader: 'true' };
 const nothing = {};
 export const keepAlive = 'Lease/LeaseKeepAlive';
@@ -32,7 +32,7 @@ const directly: OpenCall = (host, path, metadata) => host.call(path, metadata);
 
 export interface ExchangeParts {
   readonly random: Random;
-  readonly judge: Judge;
+  readonly checker: Checker;
   readonly nowMs: () => number;
   readonly open?: OpenCall;
   /** The limit on open calls to one process. A few clients send their request although it is reached. */
@@ -120,12 +120,12 @@ export class Exchange {
     request: MessageInitShape<Q>,
     line: (answer: MessageShape<A>) => string,
   ): void {
-    const { judge } = this.#parts;
+    const { checker } = this.#parts;
     const number = ++this.number;
-    judge.asks(number);
+    checker.asks(number);
     const answered = (call: SimCall) => {
       const answer = this.answerOf(call, answers);
-      if (answer !== undefined) judge.answered(number, typeof answer === 'string' ? answer : line(answer));
+      if (answer !== undefined) checker.answered(number, typeof answer === 'string' ? answer : line(answer));
     };
     this.ask(name, toBinary(schema, create(schema, request)), answered, { number });
   }
@@ -137,8 +137,8 @@ export class Exchange {
     const waiting = this.#asked.reduce((count, each) => count + Number(each.host === asked), 0);
     if (waiting >= callsMax && host === undefined && !random.oneIn(5)) return;
     const metadata = this.drawMetadata();
-    const patient = !random.oneIn(5);
-    const untilMs = nowMs() + (patient ? Number.POSITIVE_INFINITY : random.below(patienceMs));
+    const longTimeouts = !random.oneIn(5);
+    const untilMs = nowMs() + (longTimeouts ? Number.POSITIVE_INFINITY : random.below(timeoutMs));
     const call = this.open(asked, name, metadata);
     this.#asked.push({ host: asked, call, answered, untilMs, stream: name === keepAlive });
     call.write(number === 0 ? request : concatBytes([request, numbered(number)]));

@@ -146,7 +146,7 @@ export class SimHost implements PeerProcess {
 
   /** Whether the member serves, which it does once it has published itself. */
   get ready(): boolean {
-    return this.assembled.duties.publication.done;
+    return this.assembled.background.publication.done;
   }
 
   /** Whether no work is in progress. */

@@ -28,7 +28,7 @@ import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { keyText } from '../server/fixtures/key-text.js';
 import { markBits } from '../v2/keeping.js';
 import { errors } from '../wire/errors.js';
-import { type Judge, rule, same } from './checker.js';
+import { type Checker, rule, same } from './checker.js';
 import type { SimHost } from './host.js';
 import { answerLine } from './model.js';
 import { WatchClient } from './watch-client.js';
@@ -52,24 +52,27 @@ export interface Drive {
 export class Inspection {
   readonly #host: SimHost;
   readonly #drive: Drive;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   readonly #random: Random;
   readonly #revisionsMax: number;
 
-  constructor(host: SimHost, judge: Judge, random: Random, drive: Drive = host) {
+  constructor(host: SimHost, checker: Checker, random: Random, drive: Drive = host) {
     this.#revisionsMax = drive.revisionsMax ?? revisionsMax;
     this.#host = host;
     this.#drive = drive;
-    this.#judge = judge;
+    this.#checker = checker;
     this.#random = random;
   }
 
   /** Runs the inspection. The member must be at rest, with its whole log applied. */
   run(): void {
-    const judge = this.#judge;
-    judge.follow(this.#host);
-    same('applied', String(judge.model.applied), String(judge.lastIndex));
-    rule(judge.revision >= judge.seenRevision, () => `revision ${judge.revision} is below ${judge.seenRevision}`);
+    const checker = this.#checker;
+    checker.follow(this.#host);
+    same('applied', String(checker.model.applied), String(checker.lastIndex));
+    rule(
+      checker.revision >= checker.seenRevision,
+      () => `revision ${checker.revision} is below ${checker.seenRevision}`,
+    );
     const { index } = this.#host.assembled.store;
     if (index instanceof PagedKeyIndex) checkIndex(index);
     this.#leases();
@@ -83,31 +86,31 @@ export class Inspection {
 
   /** The revisions to read: the newest, those that are left, and one that has been compacted. */
   #revisions(): number[] {
-    const { compacted } = this.#judge.model.store;
-    const { revision } = this.#judge;
+    const { compacted } = this.#checker.model.store;
+    const { revision } = this.#checker;
     const oldest = Math.max(1, compacted);
     const left = Array.from({ length: revision - oldest + 1 }, (_, i) => oldest + i);
-    const keys = this.#judge.model.store.keysOf('', '', revision).length;
+    const keys = this.#checker.model.store.keysOf('', '', revision).length;
     const most = Math.min(this.#revisionsMax, Math.ceil(keysReadMax / (keys + 1)));
     if (left.length > most) left.splice(1, left.length - 2, ...this.#random.shuffle(left.slice(1, -1)).slice(0, most));
     return compacted > 1 ? [compacted - 1, ...left, 0] : [...left, 0];
   }
 
   #range(revision: number): void {
-    const judge = this.#judge;
+    const checker = this.#checker;
     const serializable = this.#random.oneIn(4);
-    const asked = serializable ? 0 : judge.seenRevision;
+    const asked = serializable ? 0 : checker.seenRevision;
     const request = { ...everyKey, revision: BigInt(revision), serializable };
     const answer = this.#ask('KV/Range', RangeRequestSchema, request, RangeResponseSchema);
-    if (revision > 0 && revision < judge.model.store.compacted) {
+    if (revision > 0 && revision < checker.model.store.compacted) {
       same(`range at ${revision}`, typeof answer === 'string' ? answer : 'an answer', errors.compacted.text);
       return;
     }
     rule(typeof answer !== 'string', () => `range at ${revision}: ${answer}`);
     if (typeof answer === 'string') return;
     const shown = Number(answer.header?.revision ?? 0n);
-    judge.saw(shown, asked);
-    judge.read({ key: '', end: '', revision: revision || shown, limit: 0 }, answerLine(answer));
+    checker.saw(shown, asked);
+    checker.read({ key: '', end: '', revision: revision || shown, limit: 0 }, answerLine(answer));
   }
 
   #hash(revision: number): void {
@@ -118,13 +121,13 @@ export class Inspection {
       HashKVResponseSchema,
     );
     if (typeof answer === 'string') {
-      const { compacted } = this.#judge.model.store;
+      const { compacted } = this.#checker.model.store;
       rule(revision > 0 && revision < compacted, () => `hash at ${revision} of ${compacted}: ${answer}`);
-    } else this.#judge.hash(Number(answer.hashRevision), Number(answer.compactRevision), answer.hash);
+    } else this.#checker.hash(Number(answer.hashRevision), Number(answer.compactRevision), answer.hash);
   }
 
   #leases(): void {
-    const { model } = this.#judge;
+    const { model } = this.#checker;
     // A lease may end during the call. The model knows about that by the time of the answer.
     const listed = this.#ask('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
     if (typeof listed === 'string') return rule(false, () => listed);
@@ -145,7 +148,7 @@ export class Inspection {
     const schema = LeaseTimeToLiveRequestSchema;
     const answer = this.#ask('Lease/LeaseTimeToLive', schema, { ID, keys: true }, LeaseTimeToLiveResponseSchema);
     if (typeof answer === 'string') return rule(false, () => answer);
-    const { model } = this.#judge;
+    const { model } = this.#checker;
     if (!model.leases.has(ID)) return;
     same(`seconds granted to ${ID}`, String(answer.grantedTTL), String(seconds));
     same(`keys of ${ID}`, answer.keys.map(keyText).join(' '), model.keysOf(ID).join(' '));
@@ -153,11 +156,11 @@ export class Inspection {
 
   /** Watches from the oldest revision that is left, and checks that every event since then arrives. */
   #watch(): void {
-    const judge = this.#judge;
-    const watch = new WatchClient(judge, { key: '', end: '' }, Math.max(1, judge.model.store.compacted));
+    const checker = this.#checker;
+    const watch = new WatchClient(checker, { key: '', end: '' }, Math.max(1, checker.model.store.compacted));
     this.#drive.reach(() => watch.open(this.#host, this.#host.call('/etcdserverpb.Watch/Watch')));
     this.#drive.settle();
-    judge.follow(this.#host);
+    checker.follow(this.#host);
     watch.listen();
     rule(watch.caughtUp, () => 'a watch from the oldest revision is not told of all');
     watch.close();
@@ -174,7 +177,7 @@ export class Inspection {
     const call = host.call(`/etcdserverpb.${name}`);
     this.#drive.reach(() => call.write(toBinary(schema, create(schema, request))));
     this.#drive.until(() => call.ended, `an answer to ${name}`);
-    this.#judge.follow(host);
+    this.#checker.follow(host);
     const { status, sent } = call;
     return status?.code === 0 ? fromBinary(answers, sent[0] ?? noBytes) : (status?.text ?? '');
   }

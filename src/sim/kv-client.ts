@@ -19,7 +19,7 @@ import {
 import { keyText } from '../server/fixtures/key-text.js';
 import { errors } from '../wire/errors.js';
 import type { SimCall } from './calls.js';
-import { type Judge, rule } from './checker.js';
+import { type Checker, rule } from './checker.js';
 import type { Exchange } from './exchange.js';
 import type { SimHost } from './host.js';
 import { answerLine, endOf, kvLine } from './model.js';
@@ -40,11 +40,11 @@ export interface RangeAsked {
 
 export class KvClient {
   readonly #exchange: Exchange;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
 
-  constructor(exchange: Exchange, judge: Judge) {
+  constructor(exchange: Exchange, checker: Checker) {
     this.#exchange = exchange;
-    this.#judge = judge;
+    this.#checker = checker;
   }
 
   put(request: MessageInitShape<typeof PutRequestSchema>): void {
@@ -73,23 +73,23 @@ export class KvClient {
     this.#exchange.write('KV/Compact', schemas, { revision: BigInt(revision), physical }, (answer) => {
       if (!physical) return `compacted ${at(answer)}`;
       // A physical compaction answers with the revision at the time when it has finished.
-      this.#judge.saw(revisionOf(answer), revision);
-      const outcome = this.#judge.outcomeOf(number);
+      this.#checker.saw(revisionOf(answer), revision);
+      const outcome = this.#checker.outcomeOf(number);
       return outcome.startsWith('compacted') ? outcome : 'compacted';
     });
   }
 
   range(asked: RangeAsked, host?: SimHost): void {
     const { key, rangeEnd, revision, limit, serializable } = asked;
-    const floor = serializable ? 0 : this.#judge.floor;
+    const floor = serializable ? 0 : this.#checker.floor;
     const request = { key, rangeEnd, revision: BigInt(revision), limit: BigInt(limit), serializable };
     const judged = (call: SimCall) => {
       const answer = this.#exchange.answerOf(call, RangeResponseSchema);
       if (typeof answer === 'string') this.#refusedRevision(revision, serializable, answer);
       else if (answer !== undefined) {
-        this.#judge.saw(revisionOf(answer), floor);
+        this.#checker.saw(revisionOf(answer), floor);
         const keys = { key: keyText(key), end: endOf(rangeEnd), limit };
-        this.#judge.read({ ...keys, revision: revision || revisionOf(answer) }, answerLine(answer));
+        this.#checker.read({ ...keys, revision: revision || revisionOf(answer) }, answerLine(answer));
       }
     };
     const bytes = toBinary(RangeRequestSchema, create(RangeRequestSchema, request));
@@ -100,7 +100,7 @@ export class KvClient {
     // A member that lags may refuse a revision as future although other members have already returned it.
     if (local && refusal.endsWith(errors.futureRevision.text)) return;
     if (refusal.endsWith(errors.notSupportedForLearner.text)) return;
-    const { compacted } = this.#judge.model.store;
+    const { compacted } = this.#checker.model.store;
     const rightly = revision > 0 && revision < compacted && refusal.endsWith(errors.compacted.text);
     rule(rightly, () => `range at ${revision} of ${compacted}: ${refusal}`);
   }
@@ -110,8 +110,8 @@ export class KvClient {
     this.#exchange.ask('Maintenance/HashKV', toBinary(HashKVRequestSchema, request), (call) => {
       const answer = this.#exchange.answerOf(call, HashKVResponseSchema);
       if (answer === undefined || typeof answer === 'string') return;
-      this.#judge.saw(revisionOf(answer), 0);
-      this.#judge.hash(Number(answer.hashRevision), Number(answer.compactRevision), answer.hash);
+      this.#checker.saw(revisionOf(answer), 0);
+      this.#checker.hash(Number(answer.hashRevision), Number(answer.compactRevision), answer.hash);
     });
   }
 }

@@ -11,23 +11,23 @@ import {
   LeaseTimeToLiveRequestSchema,
   LeaseTimeToLiveResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import { type Judge, rule, same } from './checker.js';
+import { type Checker, rule, same } from './checker.js';
 import { type Exchange, keepAlive } from './exchange.js';
 import { at, revisionOf } from './kv-client.js';
 
 export class LeaseClient {
   readonly #exchange: Exchange;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   readonly #nowMs: () => number;
 
-  constructor(exchange: Exchange, judge: Judge, nowMs: () => number) {
+  constructor(exchange: Exchange, checker: Checker, nowMs: () => number) {
     this.#exchange = exchange;
-    this.#judge = judge;
+    this.#checker = checker;
     this.#nowMs = nowMs;
   }
 
   grant(ID: bigint, seconds: number): void {
-    this.#judge.leaseEndsMs.set(ID, this.#nowMs() + this.#judge.leaseMs(seconds));
+    this.#checker.leaseEndsMs.set(ID, this.#nowMs() + this.#checker.leaseMs(seconds));
     const schemas = [LeaseGrantRequestSchema, LeaseGrantResponseSchema] as const;
     this.#exchange.write('Lease/LeaseGrant', schemas, { ID, TTL: BigInt(seconds) }, (answer) => {
       return `granted ${answer.ID} ${answer.TTL} ${at(answer)}`;
@@ -41,10 +41,10 @@ export class LeaseClient {
 
   keepAlive(ID: bigint): void {
     const sentMs = this.#nowMs();
-    const { leases } = this.#judge.model;
+    const { leases } = this.#checker.model;
     const alive = leases.get(ID);
-    const dead = this.#judge.model.ended.has(ID);
-    const { term } = this.#judge;
+    const dead = this.#checker.model.ended.has(ID);
+    const { term } = this.#checker;
     const request = toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID }));
     this.#exchange.ask(keepAlive, request, (call) => {
       if (call.sent.length === 0) return;
@@ -53,16 +53,16 @@ export class LeaseClient {
       else {
         rule(!dead, () => `lease ${ID} had ended and is renewed`);
         same(`time to live of ${ID}`, String(TTL), String(alive ?? leases.get(ID) ?? TTL));
-        const promised = this.#judge.leads(Number(header?.raftTerm ?? 0n), term);
-        if (promised) this.#judge.leaseEndsMs.set(ID, sentMs + this.#judge.leaseMs(Number(TTL)));
+        const promised = this.#checker.leads(Number(header?.raftTerm ?? 0n), term);
+        if (promised) this.#checker.leaseEndsMs.set(ID, sentMs + this.#checker.leaseMs(Number(TTL)));
       }
-      this.#judge.saw(revisionOf({ header }), 0);
+      this.#checker.saw(revisionOf({ header }), 0);
       call.cancel();
     });
   }
 
   timeToLive(ID: bigint): void {
-    const { leases, ended } = this.#judge.model;
+    const { leases, ended } = this.#checker.model;
     const [alive, dead] = [leases.get(ID), ended.has(ID)];
     const schema = LeaseTimeToLiveRequestSchema;
     const request = toBinary(schema, create(schema, { ID, keys: true }));

@@ -14,7 +14,7 @@ import { memberDefaults } from '../member/options.js';
 import type { RepairDirectory } from '../member/repair/directory.js';
 import { DiskFailure } from '../wire/wal/disk.js';
 import { rule } from './checker.js';
-import type { ClusterJudge } from './cluster-checker.js';
+import type { ClusterChecker } from './cluster-checker.js';
 import { type CrashMode, SimCrash } from './disk.js';
 import { SimHost } from './host.js';
 import type { SimNetwork, Station } from './network.js';
@@ -32,7 +32,7 @@ export interface MachineParts {
   readonly schedule: Schedule;
   readonly random: Random;
   readonly network: SimNetwork;
-  readonly judge: ClusterJudge;
+  readonly checker: ClusterChecker;
   /** Called when something has happened in the process, so that its output can be read. */
   readonly looked: (host: SimHost) => void;
   readonly begun: (host: SimHost) => void;
@@ -110,19 +110,19 @@ export class Machine implements Station {
   }
 
   #open(directory: RepairDirectory | undefined): void {
-    const { judge, begun } = this.#parts;
+    const { checker, begun } = this.#parts;
     const { world } = this;
     const assembled = (host: SimHost) => {
       this.host = host;
       begun(host);
-      judge.begins(host);
+      checker.begins(host);
     };
     try {
       const damage = directory?.damageAtStart();
       if (damage !== undefined) throw new SimDamage(damage);
       if (world.isDamaged && directory?.canRepair === false && world.disk.list(logFolder)?.some(isSegment) !== true)
         throw new SimDamage({ cause: 'log', path: logFolder, error: 'there is no log' });
-      this.host = new SimHost(world, judge.viewOf(this.id), assembled, directory);
+      this.host = new SimHost(world, checker.viewOf(this.id), assembled, directory);
     } catch (error) {
       if (!(error instanceof SimDamage) || directory === undefined) throw error;
       rule(world.isDamaged, () => `a member finds damage where there is none: ${error.message}`);
@@ -223,7 +223,7 @@ export class Machine implements Station {
       try {
         host.stop();
       } finally {
-        this.#parts.judge.follow(host);
+        this.#parts.checker.follow(host);
       }
       this.#end('stopped', () => this.world.kill());
     } catch (error) {
@@ -263,7 +263,7 @@ export class Machine implements Station {
       this.#failed(error);
       return;
     }
-    this.#parts.judge.look(host);
+    this.#parts.checker.look(host);
     this.#parts.looked(host);
     if (this.life !== life) return;
     if (host.removed) return this.#end('removed', () => this.world.kill());

@@ -13,7 +13,7 @@ import { type Fault, type MemberFault, memberViolations } from './faults.js';
 import { SimHost } from './host.js';
 import { Inspection } from './inspection.js';
 import { isOrdinary, ordinaryOptions } from './ordinary-client.js';
-import { SoloJudge } from './solo-checker.js';
+import { SoloChecker } from './solo-checker.js';
 import { SimWorld, type WorldOptions } from './world.js';
 
 const modes: readonly CrashMode[] = ['drop', 'keep', 'tear'];
@@ -51,7 +51,7 @@ type Life = { readonly host: SimHost } | 'crashed';
 class Run {
   readonly random: Random;
   readonly world: SimWorld;
-  readonly judge: SoloJudge;
+  readonly checker: SoloChecker;
   readonly clients: Clients;
   crashes = 0;
 
@@ -60,8 +60,8 @@ class Run {
     const [world, options] = [this.random.fork(), worldOptions(this.random.fork(), fault)];
     this.world = new SimWorld(world, { ...options, ...(isOrdinary(seed) && ordinaryOptions) });
     const nowMs = () => this.world.nowMs;
-    this.judge = new SoloJudge(nowMs);
-    this.clients = new Clients(this.random.fork(), this.judge, nowMs, { ordinary: isOrdinary(seed) });
+    this.checker = new SoloChecker(nowMs);
+    this.clients = new Clients(this.random.fork(), this.checker, nowMs, { ordinary: isOrdinary(seed) });
   }
 
   /** Starts a process and works for some turns, unless the power fails at the disk call `crashAt`, counted from now. */
@@ -70,7 +70,7 @@ class Run {
     let host: SimHost | undefined;
     world.disk.crashAtCall = world.disk.calls + crashAt;
     try {
-      const begun = new SimHost(world, this.judge);
+      const begun = new SimHost(world, this.checker);
       host = begun;
       begun.until(() => begun.ready, 'a member that serves');
       clients.meet(begun);
@@ -93,7 +93,7 @@ class Run {
 
   inspect(host: SimHost): void {
     host.settle();
-    new Inspection(host, this.judge, this.random).run();
+    new Inspection(host, this.checker, this.random).run();
   }
 
   crash(mode: CrashMode): void {
@@ -122,22 +122,22 @@ class Run {
     this.world.nowMs += 20_000;
     host.until(() => {
       this.clients.listen(host);
-      return this.judge.model.leases.size === 0 && host.atRest;
+      return this.checker.model.leases.size === 0 && host.atRest;
     }, 'the end of all leases');
   }
 
   /** Waits until all clients have their answers and every watch has caught up. */
   #rest(host: SimHost): void {
-    const { clients, judge } = this;
+    const { clients, checker } = this;
     host.until(() => {
       clients.listen(host);
       return !clients.waiting && host.atRest && clients.watches.every((watch) => watch.caughtUp);
     }, 'clients that have been answered');
-    rule(judge.revision === host.assembled.member.revision, () => 'revisions differ at the end');
+    rule(checker.revision === host.assembled.member.revision, () => 'revisions differ at the end');
   }
 
   add(totals: Totals): void {
-    const { world, clients, judge } = this;
+    const { world, clients, checker } = this;
     const { starts, snapshots, cuts, purges, repairs } = world.counts;
     totals.runs++;
     totals.crashes += this.crashes;
@@ -146,14 +146,14 @@ class Run {
     totals.cuts += cuts;
     totals.purges += purges;
     totals.repairs += repairs;
-    totals.entries += judge.lastIndex;
+    totals.entries += checker.lastIndex;
     totals.answers += clients.answers;
     totals.unknown += clients.unknown;
     for (const { events } of clients.watches) totals.watchEvents += events;
-    if (judge.model.store.compacted > 0) totals.compactions++;
-    totals.expired += judge.expired;
+    if (checker.model.store.compacted > 0) totals.compactions++;
+    totals.expired += checker.expired;
     totals.indexesKept += world.values.index.loaded;
-    totals.keys += judge.model.store.keysOf('', '', judge.revision).length;
+    totals.keys += checker.model.store.keysOf('', '', checker.revision).length;
   }
 }
 

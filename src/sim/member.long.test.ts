@@ -21,7 +21,7 @@ test('120 members survive crashes, kills and stops', () => {
 });
 
 for (const fault of faults)
-  test(`the judge sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, seedsFrom(1, 400)) !== undefined));
+  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, seedsFrom(1, 400)) !== undefined));
 
 /** A bug that once existed: the 341st of the keys key000, key001, ... crashed a member, and every start after that. */
 test('ordinary use reveals a page of the index that overflows', () => {

@@ -24,7 +24,7 @@ const frequent: readonly MemberFault[] = [
 ];
 
 for (const fault of frequent)
-  test(`the judge sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, seedsFrom(1, 40)) !== undefined));
+  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, seedsFrom(1, 40)) !== undefined));
 
 test('the same seed gives the same run', () => {
   const [once, again] = [noTotals(), noTotals()];

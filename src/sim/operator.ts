@@ -3,7 +3,7 @@
  * replaces those that have lost their disk, and moves leadership. It uses the RPCs of a real operator, and is as
  * careful as one should be:
  *
- *     a member is started once it is in the membership book
+ *     a member is started once it is in the membership store
  *     a disk is destroyed only while all other members have theirs, and its member is the next one to be removed
  */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
@@ -23,7 +23,7 @@ import type { SimHost } from './host.js';
 import type { Machine } from './machine.js';
 
 const membersMax = 7;
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 /** After this time a removal has either been applied or been lost. */
 const removalOverMs = 15_000;
 /** In some runs the membership never changes. */
@@ -59,7 +59,7 @@ export class Operator {
   }
 
   /**
-   * Completes everything that was started, now that nothing fails any more. Returns true when every member of the book
+   * Completes everything that was started, now that nothing fails any more. Returns true when every member of the store
    * has a working machine.
    */
   tidy(): boolean {
@@ -87,21 +87,21 @@ export class Operator {
     this.#calls = this.#calls.filter(({ call, host }) => !call.ended && this.#cluster.serving.includes(host));
   }
 
-  /** Starts the members that are in the book but do not have a machine yet. */
+  /** Starts the members that are in the store but do not have a machine yet. */
   startAdded(): void {
     const cluster = this.#cluster;
-    for (const member of cluster.book?.list() ?? []) {
+    for (const member of cluster.store?.list() ?? []) {
       if (cluster.machine(member.id) !== undefined) continue;
       const name = `m${++this.#names}`;
-      cluster.add({ ...member, name }, [], cluster.book?.list() ?? []).start();
+      cluster.add({ ...member, name }, [], cluster.store?.list() ?? []).start();
     }
   }
 
   #act(): void {
     const random = this.#random;
-    const { book, leader } = this.#cluster;
-    if (book === undefined || this.#calls.length > 5) return;
-    const members = book.list();
+    const { store, leader } = this.#cluster;
+    if (store === undefined || this.#calls.length > 5) return;
+    const members = store.list();
     if (members.length === 0) return;
     const voters = members.filter(({ isLearner }) => !isLearner);
     const learners = members.filter(({ isLearner }) => isLearner);
@@ -128,10 +128,10 @@ export class Operator {
     machine.lose();
   }
 
-  /** Returns a machine that will never start again although its member is still in the book. */
+  /** Returns a machine that will never start again although its member is still in the store. */
   #lost(): Machine | undefined {
-    const { book, machines } = this.#cluster;
-    return machines.find(({ id, retired }) => retired && book?.member(id) !== undefined);
+    const { store, machines } = this.#cluster;
+    return machines.find(({ id, retired }) => retired && store?.member(id) !== undefined);
   }
 
   #add(isLearner: boolean): void {
@@ -170,7 +170,7 @@ export class Operator {
     const bytes = toBinary(schema, create(schema, request));
     this.#cluster.reach(asked, () => {
       const call = asked.call(`/etcdserverpb.${name}`);
-      this.#calls.push({ host: asked, call, done, untilMs: this.#cluster.nowMs + patienceMs });
+      this.#calls.push({ host: asked, call, done, untilMs: this.#cluster.nowMs + timeoutMs });
       call.write(bytes);
     });
   }

@@ -57,7 +57,7 @@ export class OrdinaryClient {
   }
 
   #ask(action: Action): void {
-    const { kv, leases, judge } = this.#parts;
+    const { kv, leases, checker } = this.#parts;
     switch (action.kind) {
       case 'put':
         this.#lend(action.key);
@@ -81,7 +81,7 @@ export class OrdinaryClient {
       case 'revoke':
         return leases.revoke(leaseOf(action.lease));
       case 'compact':
-        return kv.compact(Math.max(1, judge.seenRevision - action.behind), false);
+        return kv.compact(Math.max(1, checker.seenRevision - action.behind), false);
     }
   }
 

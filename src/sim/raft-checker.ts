@@ -22,7 +22,7 @@ export interface Witness {
   readonly storage: MemoryStorage;
 }
 
-export class Judge {
+export class Checker {
   readonly #leaders = new Map<number, MemberId>();
   /** By node and term: the candidate that the node has sent its vote to. */
   readonly #votes = new Map<string, MemberId>();

@@ -33,7 +33,7 @@ import {
   messageType,
   type Snapshot,
 } from '../wire/raftpb/types.js';
-import { Judge, type Witness } from './raft-checker.js';
+import { Checker, type Witness } from './raft-checker.js';
 import { type FaultlessCluster, Liveness } from './raft-liveness.js';
 
 /**
@@ -73,7 +73,7 @@ const electionTicks = 10;
 const networkMax = 150;
 
 export class RaftCluster {
-  readonly judge = new Judge(firstIndex, 1);
+  readonly checker = new Checker(firstIndex, 1);
   readonly #random: Random;
   readonly #members: Member[] = [];
   #network: Message[] = [];
@@ -158,7 +158,7 @@ export class RaftCluster {
     else if (kind < 996) member.node.campaign();
     else if (kind < 997) member.node.forgetLeader();
     else this.#compact(member);
-    this.judge.look(member, this.#members);
+    this.checker.look(member, this.#members);
   }
 
   /** Faults of nodes and links. */
@@ -211,7 +211,7 @@ export class RaftCluster {
       settle: () => this.#settle(),
       restart: (id) => this.#restart(this.#member(id)),
     };
-    return new Liveness(cluster, electionTicks).judge();
+    return new Liveness(cluster, electionTicks).checker();
   }
 
   #settle(): void {
@@ -225,9 +225,9 @@ export class RaftCluster {
   /** Completes everything that was requested from the node's disk and state machine. */
   #finish(member: Member): void {
     while (member.appends.length > 0) this.#append(member);
-    this.judge.look(member, this.#members);
+    this.checker.look(member, this.#members);
     while (member.applies.length > 0) this.#apply(member);
-    this.judge.look(member, this.#members);
+    this.checker.look(member, this.#members);
   }
 
   /** Describes each node in one line, for debugging. */
@@ -248,7 +248,7 @@ export class RaftCluster {
   }
 
   #send(member: Member, message: Message): void {
-    this.judge.sends(member, message);
+    this.checker.sends(member, message);
     if (this.#network.length < networkMax) this.#network.push(message);
     else {
       const at = this.#random.below(networkMax);
@@ -280,7 +280,7 @@ export class RaftCluster {
     if (message.type === messageType.snap) while (to.applies.length > 0) this.#apply(to);
     to.node.step(message);
     if (message.type === messageType.snap) this.#member(message.from).node.reportSnapshot(to.id, 'finished');
-    this.judge.look(to, this.#members);
+    this.checker.look(to, this.#members);
   }
 
   #ready(member: Member): void {
@@ -288,7 +288,7 @@ export class RaftCluster {
     if (!node.hasReady()) return;
     const ready = node.ready();
     for (const { context, index } of ready.readStates) {
-      if (this.#safeReads) this.judge.answers(String.fromCharCode(...context), index);
+      if (this.#safeReads) this.checker.answers(String.fromCharCode(...context), index);
     }
     if (!member.config.asyncStorageWrites) {
       this.#store(member, ready.hardState, ready, ready.mustSync);
@@ -316,7 +316,7 @@ export class RaftCluster {
       storage.applied = snapshot.metadata.index;
       storage.confState = snapshot.metadata.confState;
     }
-    this.judge.writes(storage, entries);
+    this.checker.writes(storage, entries);
     storage.append(entries);
     if (synced || snapshot !== undefined) member.synced = storage.initialState().hardState;
   }
@@ -345,7 +345,7 @@ export class RaftCluster {
     for (const response of work.responses) {
       if (response.to !== member.id) this.#send(member, response);
       else {
-        this.judge.sends(member, response);
+        this.checker.sends(member, response);
         member.node.step(response);
       }
     }
@@ -356,14 +356,14 @@ export class RaftCluster {
     for (const entry of entries) {
       if (entry.index <= storage.applied) continue;
       check(entry.index === storage.applied + 1, `node ${member.id} applies in order`);
-      this.judge.applies(member.id, entry);
+      this.checker.applies(member.id, entry);
       storage.applied = entry.index;
       if (entry.type === entryType.normal) continue;
       const change = decodeConfChange(entry);
       check(change !== undefined, 'a committed change can be read');
       storage.confState = member.node.applyConfChange(change);
       const { configuration } = member.node.raft.tracker;
-      this.judge.reconfigures(member.id, entry.index, configuration);
+      this.checker.reconfigures(member.id, entry.index, configuration);
       if (entry.index > this.#newestAt) {
         this.#newestAt = entry.index;
         this.#newest = configuration;
@@ -379,7 +379,7 @@ export class RaftCluster {
 
   #read(member: Member): void {
     const mark = `r${++this.#reads}`;
-    this.judge.asks(mark);
+    this.checker.asks(mark);
     member.node.readIndex(utf8(mark));
   }
 
@@ -436,7 +436,7 @@ export class RaftCluster {
       storage.confState = metadata.confState;
     }
     member.node = new RawNode({ ...member.config, applied: storage.applied });
-    this.judge.restarted(member.id);
+    this.checker.restarted(member.id);
   }
 
   /**
@@ -458,7 +458,7 @@ export class RaftCluster {
 }
 
 /** How often each rule was checked. `stranded` counts the clusters that were exempt from the liveness check. */
-export type RaftCounts = Judge['counts'] & { readonly stranded: number };
+export type RaftCounts = Checker['counts'] & { readonly stranded: number };
 
 /** Runs one seed for `steps` steps, then ends all faults. Throws at the first broken rule. */
 export function runRaft(seed: number, steps: number): RaftCounts {
@@ -468,7 +468,7 @@ export function runRaft(seed: number, steps: number): RaftCounts {
     for (; at < steps; at++) cluster.step();
     const healed = cluster.heal();
     check(healed !== 'dead', 'a leader commits soon after the faults have ended');
-    return { ...cluster.judge.counts, stranded: healed === 'stranded' ? 1 : 0 };
+    return { ...cluster.checker.counts, stranded: healed === 'stranded' ? 1 : 0 };
   } catch (cause) {
     throw new Error(`seed ${seed}, step ${at}: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
   }

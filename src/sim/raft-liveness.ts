@@ -43,7 +43,7 @@ export class Liveness {
   }
 
   /** Runs the cluster for at most 40 election timeouts. */
-  judge(): 'live' | 'stranded' | 'dead' {
+  checker(): 'live' | 'stranded' | 'dead' {
     for (let tick = 1; tick <= 40 * this.#electionTicks; tick++) {
       for (const member of this.#cluster.members) this.#tick(member, tick);
       for (let round = 0; round < roundsPerTick; round++) this.#cluster.settle();

@@ -8,7 +8,7 @@ import {
   Compare_CompareTarget as CompareTarget,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { keyText } from '../server/fixtures/key-text.js';
-import type { Judge } from './checker.js';
+import type { Checker } from './checker.js';
 import type { Exchange } from './exchange.js';
 import type { SimHost } from './host.js';
 import type { KvClient } from './kv-client.js';
@@ -23,7 +23,7 @@ const allBehind = Uint8Array.of(0);
 export interface ClientParts {
   readonly random: Random;
   readonly exchange: Exchange;
-  readonly judge: Judge;
+  readonly checker: Checker;
   readonly kv: KvClient;
   readonly leases: LeaseClient;
   readonly watches: Watches;
@@ -107,15 +107,15 @@ export class RandomClient {
   }
 
   #watch(): void {
-    const { random, judge, watches } = this.#parts;
+    const { random, checker, watches } = this.#parts;
     const [key, rangeEnd] = this.#someKeys();
-    const start = random.oneIn(2) ? 0 : 1 + random.below(judge.seenRevision + 1);
-    watches.add(new WatchClient(judge, { key: keyText(key), end: endOf(rangeEnd) }, start));
+    const start = random.oneIn(2) ? 0 : 1 + random.below(checker.seenRevision + 1);
+    watches.add(new WatchClient(checker, { key: keyText(key), end: endOf(rangeEnd) }, start));
   }
 
   #revision(): number {
-    const { random, judge } = this.#parts;
-    return 1 + random.below(judge.seenRevision);
+    const { random, checker } = this.#parts;
+    return 1 + random.below(checker.seenRevision);
   }
 
   /** Draws a single key, or a key and all keys after it. */

@@ -16,5 +16,5 @@ test('clusters keep their rules while disks are damaged, and recover', () => {
 });
 
 for (const fault of repairFaults) {
-  test(`the judge sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 60, runMs) !== undefined));
+  test(`the checker sees the planted fault: ${fault}`, () => ok(seedThatShows(fault, 60, runMs) !== undefined));
 }

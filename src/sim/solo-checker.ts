@@ -9,12 +9,12 @@ import { equalBytes } from '../base/bytes.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
 import type { WalBatch } from '../member/world.js';
 import type { Entry } from '../wire/raftpb/types.js';
-import { Judge, rule, same } from './checker.js';
+import { Checker, rule, same } from './checker.js';
 import type { SimHost } from './host.js';
 import { decodeRequest } from './model.js';
 import type { Witness } from './world.js';
 
-export class SoloJudge extends Judge implements Witness {
+export class SoloChecker extends Checker implements Witness {
   /** Entry i + 1 at position i: all entries written to the log and not found missing later. */
   readonly #entries: Entry[] = [];
   #lastNumber = 0;

@@ -5,7 +5,7 @@
 import { utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import { DirectCall, type Reach } from './calls.js';
-import type { Judge } from './checker.js';
+import type { Checker } from './checker.js';
 import { Exchange } from './exchange.js';
 import type { SimHost } from './host.js';
 import { KvClient } from './kv-client.js';
@@ -24,7 +24,7 @@ class Patience extends Random {
 }
 
 export interface StageClientParts {
-  readonly judge: Judge;
+  readonly checker: Checker;
   readonly nowMs: () => number;
   readonly reach: Reach;
   /** Number of its first request. Clients use separate ranges. */
@@ -34,21 +34,21 @@ export interface StageClientParts {
 export class StageClient {
   readonly kv: KvClient;
   readonly leases: LeaseClient;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   readonly #exchange: Exchange;
   readonly #watches: Watches;
   /** Opening a watch makes the process act, which calls `join` or `listen` again. This flag prevents the recursion. */
   #opening = false;
 
-  constructor({ judge, nowMs, reach, firstNumber }: StageClientParts) {
+  constructor({ checker, nowMs, reach, firstNumber }: StageClientParts) {
     const random = new Patience(1);
     const open = (host: SimHost, path: string) => new DirectCall(host, reach, path, {});
-    this.#judge = judge;
-    this.#exchange = new Exchange({ random, judge, nowMs, callsMax, open });
+    this.#checker = checker;
+    this.#exchange = new Exchange({ random, checker, nowMs, callsMax, open });
     this.#exchange.number = firstNumber;
     this.#watches = new Watches(this.#exchange, random);
-    this.kv = new KvClient(this.#exchange, judge);
-    this.leases = new LeaseClient(this.#exchange, judge, nowMs);
+    this.kv = new KvClient(this.#exchange, checker);
+    this.leases = new LeaseClient(this.#exchange, checker, nowMs);
   }
 
   get waiting(): boolean {
@@ -78,7 +78,7 @@ export class StageClient {
    * continues with its next process.
    */
   watch(next = 0): WatchClient {
-    const watch = new WatchClient(this.#judge, { key: '', end: '' }, next);
+    const watch = new WatchClient(this.#checker, { key: '', end: '' }, next);
     this.#open(() => this.#watches.add(watch));
     return watch;
   }

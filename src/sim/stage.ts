@@ -12,7 +12,7 @@ import { clusterIdOf } from '../cluster/ids.js';
 import type { MemberOptions } from '../member/options.js';
 import { rule, same } from './checker.js';
 import { foundingEntry } from './cluster.js';
-import { ClusterJudge } from './cluster-checker.js';
+import { ClusterChecker } from './cluster-checker.js';
 import type { CrashMode } from './disk.js';
 import type { Fault } from './faults.js';
 import type { SimHost } from './host.js';
@@ -25,7 +25,7 @@ import { founder } from './site.js';
 import { StageClient } from './stage-client.js';
 import { SimWorld } from './world.js';
 
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 const numbersPerClient = 1_000_000;
 
 export interface StageOptions {
@@ -44,7 +44,7 @@ export class Stage {
   readonly schedule = new Schedule();
   readonly random: Random;
   readonly network: SimNetwork;
-  readonly judge: ClusterJudge;
+  readonly checker: ClusterChecker;
   readonly machines: readonly Machine[];
   readonly #clients = new Map<Machine, StageClient>();
   readonly #fault: StageFault;
@@ -53,10 +53,10 @@ export class Stage {
     this.random = new Random(seed);
     this.#fault = fault;
     this.network = new SimNetwork(this.schedule, this.random.fork());
-    this.judge = new ClusterJudge(() => this.schedule.nowMs);
-    this.network.onSend = (from, message) => this.judge.sends(from, message);
+    this.checker = new ClusterChecker(() => this.schedule.nowMs);
+    this.network.onSend = (from, message) => this.checker.sends(from, message);
     const founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
-    this.judge.founded(founders.map(foundingEntry));
+    this.checker.founded(founders.map(foundingEntry));
     this.machines = founders.map((own) => this.#machineOf(own, founders, options));
     for (const machine of this.machines) machine.start();
     this.settle();
@@ -87,7 +87,7 @@ export class Stage {
     const known = this.#clients.get(machine);
     if (known !== undefined) return known;
     const client = new StageClient({
-      judge: this.judge,
+      checker: this.checker,
       nowMs: () => this.schedule.nowMs,
       reach: (host, act) => this.reach(host, act),
       firstNumber: (this.#clients.size + 1) * numbersPerClient,
@@ -108,7 +108,7 @@ export class Stage {
   }
 
   until(holds: () => boolean, what: string): void {
-    const untilMs = this.schedule.nowMs + patienceMs;
+    const untilMs = this.schedule.nowMs + timeoutMs;
     while (!holds()) if (!this.schedule.step(untilMs)) rule(holds(), () => `timed out waiting for ${what}`);
   }
 
@@ -169,13 +169,13 @@ export class Stage {
     this.settle();
     for (const machine of this.machines) this.#inspect(this.hostOf(machine));
     for (const { host } of this.machines)
-      same('revision', String(host?.assembled.member.revision), String(this.judge.revision));
+      same('revision', String(host?.assembled.member.revision), String(this.checker.revision));
   }
 
   #inspect(host: SimHost): void {
     const until = (holds: () => boolean, what: string) => this.until(holds, what);
     const reach = (act: () => void) => this.reach(host, act);
-    new Inspection(host, this.judge, this.random, {
+    new Inspection(host, this.checker, this.random, {
       until,
       reach,
       settle: () => this.settle(),
@@ -184,18 +184,20 @@ export class Stage {
   }
 
   #atRest(): boolean {
-    const { judge } = this;
+    const { checker } = this;
     return (
       [...this.#clients.values()].every(({ waiting, caughtUp }) => !waiting && caughtUp) &&
       this.machines.every(({ host }) => {
         const member = host?.assembled.member;
-        return host?.ready === true && host.quiet && member?.leader !== noMember && member?.applied === judge.lastIndex;
+        return (
+          host?.ready === true && host.quiet && member?.leader !== noMember && member?.applied === checker.lastIndex
+        );
       })
     );
   }
 
   #machineOf(own: ReturnType<typeof founder>, founders: readonly (typeof own)[], options: StageOptions): Machine {
-    const { random, schedule, network, judge } = this;
+    const { random, schedule, network, checker } = this;
     // The network port is needed before the machine exists, so it is resolved later.
     const port = { begin: (host: PeerProcess) => attached.begin(host) };
     const site = { own, clusterId: clusterIdOf(founders.map(({ id }) => id)), founders, known: [], network: port };
@@ -204,7 +206,7 @@ export class Stage {
       schedule,
       random: random.fork(),
       network,
-      judge,
+      checker,
       begun: (host) => {
         if (typeof this.#fault === 'function') this.#fault(host, this);
       },

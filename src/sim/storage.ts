@@ -142,7 +142,7 @@ export class SimStorage {
 function checkValues({ disk, values }: SimWorld, folder: string): void {
   if (disk.list(folder)?.length === 0) {
     values.clear();
-    disk.open(`${folder}/book`).close();
+    disk.open(`${folder}/store`).close();
   }
   disk.syncDirectoryNow(folder);
   if (values.isDamaged) throw new SimDamage({ cause: 'values', path: folder, error: 'the catalog is damaged' });

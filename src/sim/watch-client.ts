@@ -11,7 +11,7 @@ import { keyBytes, keyText } from '../server/fixtures/key-text.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import type { SimCall } from './calls.js';
-import { type Judge, rule, same } from './checker.js';
+import { type Checker, rule, same } from './checker.js';
 import type { SimHost } from './host.js';
 import { factLine, kvLine } from './model.js';
 
@@ -24,7 +24,7 @@ export interface WatchedKeys {
 export class WatchClient {
   events = 0;
   compactions = 0;
-  readonly #judge: Judge;
+  readonly #checker: Checker;
   readonly #keys: WatchedKeys;
   /** 0: the watch starts at the revision at which it is created. */
   #next: number;
@@ -33,15 +33,15 @@ export class WatchClient {
   /** The process that serves the watch; undefined if that process has ended. */
   host: SimHost | undefined;
 
-  constructor(judge: Judge, keys: WatchedKeys, next: number) {
-    this.#judge = judge;
+  constructor(checker: Checker, keys: WatchedKeys, next: number) {
+    this.#checker = checker;
     this.#keys = keys;
     this.#next = next;
   }
 
   /** Whether all events so far have arrived. */
   get caughtUp(): boolean {
-    return this.#next > 0 && this.#missing(this.#judge.revision).length === 0;
+    return this.#next > 0 && this.#missing(this.#checker.revision).length === 0;
   }
 
   /** Opens the watch again. `call` is a new call of the watch method on `host`. */
@@ -84,7 +84,7 @@ export class WatchClient {
 
   #hear({ header, created, events }: WatchResponse): void {
     const revision = Number(header?.revision ?? 0n);
-    rule(revision <= this.#judge.revision, () => `a watch is told of revision ${revision}`);
+    rule(revision <= this.#checker.revision, () => `a watch is told of revision ${revision}`);
     if (created) {
       if (this.#next === 0) this.#next = revision + 1;
       return;
@@ -94,7 +94,7 @@ export class WatchClient {
     same(`events from ${this.#next} to ${to}`, events.map(eventLine).join(', '), wanted.join(', '));
     this.events += events.length;
     this.#next = Math.max(this.#next, to + 1);
-    this.#judge.saw(revision, 0);
+    this.#checker.saw(revision, 0);
   }
 
   /**
@@ -102,7 +102,7 @@ export class WatchClient {
    */
   #startAnew({ compactRevision, cancelReason }: WatchResponse): void {
     const compacted = Number(compactRevision);
-    const right = this.#next < compacted && compacted <= this.#judge.model.store.compacted;
+    const right = this.#next < compacted && compacted <= this.#checker.model.store.compacted;
     rule(right, () => `a watch from ${this.#next} is canceled at ${compacted}: ${cancelReason}`);
     this.compactions++;
     this.#next = compacted;
@@ -111,7 +111,7 @@ export class WatchClient {
 
   #missing(to: number): string[] {
     const { key, end } = this.#keys;
-    return this.#judge.events(key, end, this.#next, to).map(factLine);
+    return this.#checker.events(key, end, this.#next, to).map(factLine);
   }
 
   #send(requestUnion: MessageRequest): void {

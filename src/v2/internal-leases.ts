@@ -5,8 +5,8 @@
  * members must agree. Only the exact ids are reserved, because clients may choose any other id.
  */
 import { type LeaseId, noLease } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/store.js';
-import { type LeaseBook, ttlSecondsMax } from '../lease/store.js';
+import type { MembershipStore } from '../cluster/store.js';
+import { type LeaseStore, ttlSecondsMax } from '../lease/store.js';
 import { keeperLease, storeLease } from './keeping.js';
 import type { V2Store } from './store.js';
 
@@ -27,16 +27,16 @@ export const noInternalLeases: InternalLeases = {
   isAbandoned: () => false,
 };
 
-interface Books {
-  readonly members: Pick<MembershipBook, 'list'>;
-  readonly leases: LeaseBook;
+interface Stores {
+  readonly members: Pick<MembershipStore, 'list'>;
+  readonly leases: LeaseStore;
   readonly v2: Pick<V2Store, 'state'>;
 }
 
 const lastMarked = storeLease + (1n << 48n) - 1n;
 const isMarked = (id: LeaseId): boolean => id >= storeLease && id <= lastMarked;
 
-export function internalLeases({ members, leases, v2 }: Books): InternalLeases {
+export function internalLeases({ members, leases, v2 }: Stores): InternalLeases {
   const isNamed = (id: LeaseId) => id === storeLease || members.list().some((each) => keeperLease(each.id) === id);
   // The lease of a removed member stays. Only its mark and its lifetime tell what it is.
   const isEndless = (id: LeaseId) => leases.has(id) && leases.ttlSecondsOf(leases.slotOf(id)) === ttlSecondsMax;

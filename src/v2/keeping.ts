@@ -8,8 +8,8 @@
  *     a store without records  is empty if there is no lease for it, and lost if there is
  */
 import { idToHex, type LeaseId, type MemberId } from '../base/ids.js';
-import type { MembershipBook } from '../cluster/store.js';
-import type { LeaseBook } from '../lease/store.js';
+import type { MembershipStore } from '../cluster/store.js';
+import type { LeaseStore } from '../lease/store.js';
 
 /** The ids of these leases begin with the letters "v2", where others have the id of a member. */
 export const markBits = 0x7632;
@@ -31,13 +31,13 @@ export function keeperLease(id: MemberId): LeaseId {
 
 const nobody: readonly MemberId[] = [];
 
-export interface KeepingBooks {
-  readonly members: Pick<MembershipBook, 'list'>;
-  readonly leases: Pick<LeaseBook, 'has'>;
+export interface KeepingStores {
+  readonly members: Pick<MembershipStore, 'list'>;
+  readonly leases: Pick<LeaseStore, 'has'>;
 }
 
 /** The members that have started and do not keep the store. */
-export function withoutStore({ members, leases }: KeepingBooks): readonly MemberId[] {
+export function withoutStore({ members, leases }: KeepingStores): readonly MemberId[] {
   let without: MemberId[] | undefined;
   for (const { id, name } of members.list()) {
     if (name === '' || leases.has(keeperLease(id))) continue;
@@ -48,8 +48,8 @@ export function withoutStore({ members, leases }: KeepingBooks): readonly Member
 }
 
 /** Why nothing may be written to the store now; undefined if it may. */
-export function writeRefusal(books: KeepingBooks): string | undefined {
-  const without = withoutStore(books);
+export function writeRefusal(stores: KeepingStores): string | undefined {
+  const without = withoutStore(stores);
   if (without.length > 0) return `etcdserver: not all members keep the v2 store: ${without.map(idToHex).join(', ')}`;
-  return books.leases.has(storeLease) ? undefined : 'etcdserver: the v2 store is not open yet';
+  return stores.leases.has(storeLease) ? undefined : 'etcdserver: the v2 store is not open yet';
 }

@@ -12,7 +12,7 @@ import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../dist/base/logger.js';
 import { selfSigned } from '../../dist/net/tls/certificate.js';
-import { judgeChain } from '../../dist/net/tls/certificate-rules.js';
+import { checkChain } from '../../dist/net/tls/certificate-rules.js';
 import { Handshakes } from '../../dist/net/tls/handshakes.js';
 import { SecureDialing } from '../../dist/net/tls/secure-dialing.js';
 import { connectSecurely } from '../../dist/net/tls/secure-socket.js';
@@ -55,7 +55,7 @@ function verdictOn({ trusted, presented }, rules) {
   } catch ({ message }) {
     return { ok: false, error: message };
   }
-  return judgeChain(bytesOf(presented), { trusted: pool, isAllowed: () => true, ...rules });
+  return checkChain(bytesOf(presented), { trusted: pool, isAllowed: () => true, ...rules });
 }
 
 for (const [role, field, rules] of [

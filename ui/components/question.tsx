@@ -56,7 +56,7 @@ export function askFirst(question: Asked): void {
 export const Question = () => asked.value && <Shown {...asked.value} />;
 
 /** The deed of a question: how far it is, and how it has ended. */
-function useDeed(run: Asked['run']) {
+function useAction(run: Asked['run']) {
   const [done, setDone] = useState('');
   const [progress, tell] = useState('');
   const stopping = useRef<AbortController | undefined>(undefined);
@@ -81,7 +81,7 @@ function useDeed(run: Asked['run']) {
 }
 
 function Shown({ title, cost, command, label, isDanger = false, fields = [], run }: Asked) {
-  const { refusal, isSending, submit, done, progress, stop } = useDeed(run);
+  const { refusal, isSending, submit, done, progress, stop } = useAction(run);
   const form = useRef<HTMLFormElement>(null);
   const [filled, setFilled] = useState(new FormData());
   const look = () => setFilled(new FormData(form.current ?? undefined));

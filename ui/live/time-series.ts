@@ -8,7 +8,7 @@ import type { Figure, Row, View } from '../../src/http/ui-api/views';
 export const secondsShown = 600;
 const minutesShown = 1440;
 
-interface Tape {
+interface TimeSeries {
   last: number;
   readonly rows: Map<Figure, Row>;
   minutes: Row;
@@ -16,17 +16,17 @@ interface Tape {
   minuteRevisions: Row;
   lastMinute: number;
 }
-const tapes = new Map<string, Tape>();
+const timeSeries = new Map<string, TimeSeries>();
 
 /** The second that all plots end with. */
 export const newestSecond = signal(0);
 
 /** The values of a member in the last ten minutes, oldest first. All rows end with the same second. */
 export function rowOf(id: string, figure: Figure): Row {
-  const tape = tapes.get(id);
+  const series = timeSeries.get(id);
   const end = newestSecond.value;
-  const row = tape?.rows.get(figure) ?? [];
-  const late = tape === undefined ? 0 : end - tape.last;
+  const row = series?.rows.get(figure) ?? [];
+  const late = series === undefined ? 0 : end - series.last;
   return Array.from({ length: secondsShown }, (_, i) => row[row.length - secondsShown + i + late] ?? null);
 }
 
@@ -37,46 +37,53 @@ export function lastOf(id: string, figure: Figure) {
   return at < 0 ? undefined : { value: row[at] as number, ageSeconds: row.length - 1 - at };
 }
 
-export const minutesOf = (id: string): Row => tapes.get(id)?.minutes ?? [];
+export const minutesOf = (id: string): Row => timeSeries.get(id)?.minutes ?? [];
 
 /**
  * When a revision was written, to the second. Only a member that led at that time knows: others may have caught up with
  * it later. For older ones, the minute is known. Undefined if that is longer ago than the figures go back.
  */
 export function timeOf(revision: number): number | undefined {
-  for (const { rows, last } of tapes.values()) {
+  for (const { rows, last } of timeSeries.values()) {
     const [revisions = [], leads = []] = [rows.get('revision'), rows.get('leads')];
     const at = revisions.findIndex((each, i) => each !== null && each >= revision && leads[i] === 1);
     if (at > 0 && leads[at - 1] === 1 && (revisions[at - 1] ?? revision) < revision)
       return last - (revisions.length - 1 - at);
   }
-  const minutes = [...tapes.values()].flatMap((tape) => minuteOf(tape, revision) ?? []);
+  const minutes = [...timeSeries.values()].flatMap((series) => minuteOf(series, revision) ?? []);
   return minutes.length === 0 ? undefined : Math.min(...minutes) * 60;
 }
 
 /** The minute at whose beginning the member first had the revision. */
-function minuteOf({ minuteRevisions: revisions, lastMinute }: Tape, revision: number): number | undefined {
+function minuteOf({ minuteRevisions: revisions, lastMinute }: TimeSeries, revision: number): number | undefined {
   const at = revisions.findIndex((each) => each !== null && each >= revision);
   return at > 0 && revisions[at - 1] !== null ? lastMinute - (revisions.length - 1 - at) : undefined;
 }
 
 /** How many seconds are new since the member's last answer. */
-export const newSeconds = (id: string, { seconds }: View): number => seconds.last - (tapes.get(id)?.last ?? 0);
+export const newSeconds = (id: string, { seconds }: View): number => seconds.last - (timeSeries.get(id)?.last ?? 0);
 
 export function record(id: string, view: View): void {
   const { seconds, minutes } = view;
-  const known = tapes.get(id);
+  const known = timeSeries.get(id);
   const added = newSeconds(id, view);
   const isNew = known === undefined || added < 0 || added > secondsShown;
-  const tape: Tape = isNew ? { last: 0, rows: new Map(), minutes: [], minuteRevisions: [], lastMinute: 0 } : known;
+  const series: TimeSeries = isNew
+    ? { last: 0, rows: new Map(), minutes: [], minuteRevisions: [], lastMinute: 0 }
+    : known;
   for (const [name, row] of Object.entries(seconds)) {
-    if (typeof row !== 'number') tape.rows.set(name as Figure, joined(tape.rows.get(name as Figure), row, added));
+    if (typeof row !== 'number') series.rows.set(name as Figure, joined(series.rows.get(name as Figure), row, added));
   }
-  tape.minutes = joined(tape.minutes, minutes.sizeBytes, minutes.last - tape.lastMinute, minutesShown);
-  tape.minuteRevisions = joined(tape.minuteRevisions, minutes.revision, minutes.last - tape.lastMinute, minutesShown);
-  tape.last = seconds.last;
-  tape.lastMinute = minutes.last;
-  tapes.set(id, tape);
+  series.minutes = joined(series.minutes, minutes.sizeBytes, minutes.last - series.lastMinute, minutesShown);
+  series.minuteRevisions = joined(
+    series.minuteRevisions,
+    minutes.revision,
+    minutes.last - series.lastMinute,
+    minutesShown,
+  );
+  series.last = seconds.last;
+  series.lastMinute = minutes.last;
+  timeSeries.set(id, series);
 }
 
 /** `before` with the last `added` values of `row`. Those that it does not have are missing. */

@@ -12,7 +12,7 @@ import { type Asked, askFirst } from '../components/question';
 import { hasQuorum } from '../live/facts';
 import { backup } from './backup';
 
-interface Deed {
+interface Action {
   readonly label: string;
   readonly about: string;
   readonly command: string;
@@ -45,16 +45,16 @@ export function Maintenance() {
         <p class="quiet">{t('Only users with the role root may do these things.')}</p>
       )}
       <ul class="deeds">
-        {[...unfinishedMove(), ...deeds()].map(({ label, about, command, asked: deed, onlyReads }) => (
+        {[...unfinishedMove(), ...actions()].map(({ label, about, command, asked: action, onlyReads }) => (
           <li key={label}>
             <div>
               <h2>{label}</h2>
               <p class="quiet">{about}</p>
             </div>
             <Command text={command} />
-            {(onlyReads ? isRoot.value && hasFullLogin() : mayAct()) && deed !== undefined && (
-              <button type="button" onClick={() => askFirst(deed)}>
-                {deed.label}…
+            {(onlyReads ? isRoot.value && hasFullLogin() : mayAct()) && action !== undefined && (
+              <button type="button" onClick={() => askFirst(action)}>
+                {action.label}…
               </button>
             )}
           </li>
@@ -64,7 +64,7 @@ export function Maintenance() {
   );
 }
 
-function unfinishedMove(): Deed[] {
+function unfinishedMove(): Action[] {
   const version = cluster.value?.members.find(({ view }) => view?.keptVersion !== undefined)?.view?.keptVersion;
   if (version === undefined) return [];
   const about = t(
@@ -92,7 +92,7 @@ function File({ sizeBytes, inUseBytes, quotaBytes }: View) {
   );
 }
 
-function deeds(): readonly Deed[] {
+function actions(): readonly Action[] {
   const revision = ownMember.value?.view?.revision ?? 0;
   const name = ownMember.value?.name ?? '';
   const alarms = cluster.value?.alarms ?? [];

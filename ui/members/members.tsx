@@ -40,7 +40,7 @@ function facts(): readonly Fact[] {
         view?.vitals?.diskSizeBytes ? partOf(view.vitals.diskAvailableBytes, view.vitals.diskSizeBytes) : '–',
     ],
     [t('Watchers'), ({ view }) => (view === null ? '–' : whole(view.watchers))],
-    [t('Program'), ({ view, state }) => view?.program ?? (state === 'withoutFigures' ? 'etcd' : '–')],
+    [t('Program'), ({ view, state }) => view?.program ?? (state === 'withoutMetrics' ? 'etcd' : '–')],
     [t('For clients'), ({ clientUrls }) => clientUrls.join(' ') || '–', true],
     [t('For members'), ({ peerUrls }) => peerUrls.join(' '), true],
     ['ID', ({ id }) => id, true],

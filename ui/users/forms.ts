@@ -7,7 +7,7 @@ import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { type Asked, textIn } from '../components/question';
 import { quoted, quotedKey } from '../keys/quoted';
-import { type Book, type Permission, shownRange, typedRange, wireRange } from './store';
+import { type Accounts, type Permission, shownRange, typedRange, wireRange } from './store';
 
 export interface Form extends Asked {
   /** What opens it. */
@@ -37,7 +37,7 @@ export const userForms = {
     run: (form) => ask('v3/auth/user/add', { name: textIn(form, 'name'), password: textIn(form, 'password') }),
   }),
 
-  roles: (roles: Book['roles'], user: string, held: readonly string[]): Form => ({
+  roles: (roles: Accounts['roles'], user: string, held: readonly string[]): Form => ({
     button: t('Roles'),
     title: t('The roles of {name}', { name: user }),
     cost: t('Its clients can do more, or less, from the next request on.'),
@@ -144,7 +144,7 @@ export const roleForms = {
   }),
 };
 
-export const switchForm = ({ isEnabled }: Book): Form =>
+export const switchForm = ({ isEnabled }: Accounts): Form =>
   isEnabled
     ? {
         button: '',

@@ -13,13 +13,13 @@ export interface Permission {
   readonly end: Uint8Array;
 }
 
-export interface Book {
+export interface Accounts {
   readonly isEnabled: boolean;
   readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
   readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
 }
 
-export const book = signal<Book | undefined>(undefined);
+export const store = signal<Accounts | undefined>(undefined);
 export const refusal = signal('');
 
 interface Perm {
@@ -28,7 +28,7 @@ interface Perm {
   readonly range_end?: string;
 }
 
-export async function readBook(): Promise<void> {
+export async function readAccounts(): Promise<void> {
   try {
     const { enabled = false } = await ask<{ enabled?: boolean }>('v3/auth/status', {});
     const { users = [] } = await ask<{ users?: string[] }>('v3/auth/user/list', {});
@@ -41,7 +41,7 @@ export async function readBook(): Promise<void> {
       name,
       permissions: ((await ask<{ perm?: Perm[] }>('v3/auth/role/get', { role: name })).perm ?? []).map(permissionOf),
     });
-    book.value = {
+    store.value = {
       isEnabled: enabled,
       users: await Promise.all(users.map(rolesOf)),
       roles: await Promise.all(roles.map(permissionsOf)),
@@ -83,7 +83,7 @@ export const wireRange = ({ key, end }: Pick<Permission, 'key' | 'end'>) => ({
 
 /** The role by which a user may do something with a key. Undefined if there is none. */
 export function roleThatLets(
-  { users, roles }: Book,
+  { users, roles }: Accounts,
   user: string,
   access: 'READ' | 'WRITE',
   key: string,

@@ -8,11 +8,11 @@ import { Command } from '../components/command';
 import { askFirst } from '../components/question';
 import { quoted } from '../keys/quoted';
 import { type Form, roleForms, switchForm, userForms } from './forms';
-import { type Book, book, readBook, refusal, roleThatLets, shownRange } from './store';
+import { type Accounts, readAccounts, refusal, roleThatLets, shownRange, store } from './store';
 
 export function Users() {
-  useEffect(() => void readBook(), []);
-  const found = book.value;
+  useEffect(() => void readAccounts(), []);
+  const found = store.value;
   return (
     <div class="page">
       <header>
@@ -55,7 +55,7 @@ function Refusal() {
   );
 }
 
-function May({ found }: { found: Book }) {
+function May({ found }: { found: Accounts }) {
   const [chosen, setName] = useState('');
   const { name = '' } = found.users.find((each) => each.name === chosen) ?? found.users[0] ?? {};
   const [access, setAccess] = useState<'READ' | 'WRITE'>('READ');
@@ -100,7 +100,7 @@ function May({ found }: { found: Book }) {
   );
 }
 
-function UserList({ users, roles: all }: Book) {
+function UserList({ users, roles: all }: Accounts) {
   return (
     <section>
       <div class="head">
@@ -130,7 +130,7 @@ function UserList({ users, roles: all }: Book) {
   );
 }
 
-function RoleList({ roles }: Book) {
+function RoleList({ roles }: Accounts) {
   return (
     <section>
       <div class="head">
@@ -170,7 +170,7 @@ function open(form: Form): void {
     ...form,
     async run(filled, running) {
       await form.run(filled, running);
-      await readBook();
+      await readAccounts();
     },
   });
 }

@@ -8,7 +8,7 @@ import { leaderAmong, type MemberStatus, statusesOf } from './status.js';
 
 export const clusterToken = 'quorate-dev';
 /** Members that have not stopped within this time are killed. That costs them nothing but a slower next start. */
-const allStopPatienceMs = 3000;
+const allStopTimeoutMs = 3000;
 
 export function placesOf(
   { members, basePort, auth: hasUsers }: DevOptions,
@@ -55,7 +55,7 @@ export class DevCluster {
    * leadership to.
    */
   async stop(): Promise<void> {
-    await Promise.all(this.members.map((member) => member.stop(allStopPatienceMs)));
+    await Promise.all(this.members.map((member) => member.stop(allStopTimeoutMs)));
   }
 
   async kill(): Promise<void> {

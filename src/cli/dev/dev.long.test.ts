@@ -15,7 +15,7 @@ import { isTelling, memberLine } from './view.js';
 
 const program = new URL('./dev.js', import.meta.url).href;
 const quick = ['--', '--heartbeat-interval=50', '--election-timeout=500'];
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 
 class Dev {
   readonly child: ChildProcess;
@@ -40,7 +40,7 @@ class Dev {
 
   /** Waits for a match in the output that follows the previous match. */
   async until(pattern: RegExp): Promise<string> {
-    const untilMs = Date.now() + patienceMs;
+    const untilMs = Date.now() + timeoutMs;
     for (;;) {
       const found = pattern.exec(this.output.slice(this.#read));
       if (found !== null) {
@@ -93,7 +93,7 @@ test('three members can be killed, restarted and paused, and all end when their 
   await dev.until(/there is no member 'm9'/);
 
   dev.child.kill('SIGKILL');
-  const untilMs = Date.now() + patienceMs;
+  const untilMs = Date.now() + timeoutMs;
   for (let at = 0; at < 6; at++) {
     while ((await portRefusal(port + at)) !== undefined) {
       ok(Date.now() < untilMs, `port ${port + at} is still held`);

@@ -33,7 +33,7 @@ export interface MemberListener {
 const program = fileURLToPath(new URL('./child.js', import.meta.url));
 const waker = fileURLToPath(new URL('./waker.js', import.meta.url));
 /** A member that has not shut down cleanly within this time is killed. */
-const stopPatienceMs = 15_000;
+const stopTimeoutMs = 15_000;
 
 export class MemberProcess {
   readonly place: MemberPlace;
@@ -78,12 +78,12 @@ export class MemberProcess {
   }
 
   /** Shuts the member down cleanly. */
-  async stop(patienceMs = stopPatienceMs): Promise<void> {
+  async stop(timeoutMs = stopTimeoutMs): Promise<void> {
     if (!this.isAlive) return;
     this.resume();
     this.state = 'stopped';
     if (this.#child?.connected === true) this.#child.disconnect();
-    const late = setTimeout(() => this.#child?.kill('SIGKILL'), patienceMs);
+    const late = setTimeout(() => this.#child?.kill('SIGKILL'), timeoutMs);
     await this.#exited;
     clearTimeout(late);
   }

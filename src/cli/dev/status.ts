@@ -6,8 +6,8 @@ import type { MemberProcess } from './member-process.js';
 import { clientOf } from './users.js';
 
 /** For connecting too. */
-const patienceMs = 2000;
-const movePatienceMs = 10_000;
+const timeoutMs = 2000;
+const moveTimeoutMs = 10_000;
 
 export type MemberStatus =
   | { readonly ok: true; readonly member: MemberProcess; readonly status: StatusResponse }
@@ -22,7 +22,7 @@ async function statusOf(member: MemberProcess): Promise<MemberStatus> {
   try {
     using client = clientOf(member.place);
     await client.logIn();
-    const status = await client.call(maintenanceService.status, {}, { timeoutMs: patienceMs });
+    const status = await client.call(maintenanceService.status, {}, { timeoutMs });
     return { ok: true, member, status };
   } catch (cause) {
     return { ok: false, member, why: `does not answer: ${faultText(cause)}` };
@@ -44,7 +44,7 @@ export async function moveLeader(from: MemberProcess, to: MemberStatus): Promise
   try {
     using client = clientOf(from.place);
     const targetID = to.status.header?.memberId ?? noMember;
-    await client.call(maintenanceService.moveLeader, { targetID }, { timeoutMs: movePatienceMs });
+    await client.call(maintenanceService.moveLeader, { targetID }, { timeoutMs: moveTimeoutMs });
     return undefined;
   } catch (cause) {
     return faultText(cause);

@@ -10,7 +10,7 @@ const password = 'root';
 export const userFlag = `--user=${name}:${password}`;
 
 /** On a busy machine, the first calls to a new cluster take long. */
-const patient = { timeoutMs: 180_000 };
+const longTimeouts = { timeoutMs: 180_000 };
 
 /** Opens a client of one member. Once auth is enabled, it is root. */
 export function clientOf({ clientUrl, certificates, hasUsers }: MemberPlace): Channel {
@@ -21,9 +21,9 @@ export function clientOf({ clientUrl, certificates, hasUsers }: MemberPlace): Ch
 /** Creates the user, and makes all clients log in. Does nothing if an earlier run on the same data has done so. */
 export async function enableAuth(place: MemberPlace): Promise<void> {
   using client = clientOf(place);
-  await client.call(authService.userAdd, { name, password }, patient).catch(unless('userExists'));
-  await client.call(authService.userGrantRole, { user: name, role: name }, patient);
-  await client.call(authService.authEnable, {}, patient);
+  await client.call(authService.userAdd, { name, password }, longTimeouts).catch(unless('userExists'));
+  await client.call(authService.userGrantRole, { user: name, role: name }, longTimeouts);
+  await client.call(authService.authEnable, {}, longTimeouts);
 }
 
 /** Ignores one error of the server. */

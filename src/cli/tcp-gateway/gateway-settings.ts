@@ -50,13 +50,13 @@ export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> 
  * Reads `10.0.0.1:2379` or `https://10.0.0.1:2379`. With authorities to verify certificates with, an endpoint must have
  * one (CVE-2020-15136: etcd ignores the flag here).
  */
-function endpointOf(text: string, hasAuthorities: boolean): Parsed<Endpoint> {
+function endpointOf(text: string, hasCas: boolean): Parsed<Endpoint> {
   const [, scheme, address = text] = /^([a-z]+):\/\/([^/]*)/i.exec(text.trim()) ?? [];
   const place = hostAndPort(address.trim());
   if (place === undefined || place.port === 0) return refused(`error parsing endpoint ${quote(address)}`);
-  if (hasAuthorities && scheme === 'http')
+  if (hasCas && scheme === 'http')
     return refused(`${quote(text)} is insecure, and --trusted-ca-file requires a certificate`);
-  return parsed({ ...place, priority: 0, weight: 0, needsProof: hasAuthorities });
+  return parsed({ ...place, priority: 0, weight: 0, needsProof: hasCas });
 }
 
 /** Go reads ports that are no numbers as 0. */

@@ -16,7 +16,7 @@ import type { ChannelOptions } from './options.js';
 
 const { put, range } = kvService;
 /** Time limits are long, because the machine may be busy. */
-const patient: ChannelOptions = { order: 'given', requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
+const longTimeouts: ChannelOptions = { order: 'given', requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
 /** No server listens on this port. */
 const nobody = 'http://127.0.0.1:1';
 
@@ -43,7 +43,7 @@ describe('a channel', () => {
   after(() => member.close());
 
   test('finds the endpoint that answers among others that refuse or hang', async () => {
-    using channel = new Channel({ ...patient, endpoints: [nobody, await silentServer(), member.clientUrl] });
+    using channel = new Channel({ ...longTimeouts, endpoints: [nobody, await silentServer(), member.clientUrl] });
     await channel.call(put, { key: utf8('config/port'), value: utf8('8080') });
     deepEqual(await get(channel, 'config/port'), ['8080']);
   });
@@ -51,7 +51,7 @@ describe('a channel', () => {
   test('goes on through another endpoint when one is cut off, and comes back to it', async () => {
     using one = await Relay.to(member.clientUrl);
     using two = await Relay.to(member.clientUrl);
-    using channel = new Channel({ ...patient, endpoints: [one.url, two.url] });
+    using channel = new Channel({ ...longTimeouts, endpoints: [one.url, two.url] });
     for (let i = 0; i < 10; i++) {
       await channel.call(put, { key: utf8('round'), value: utf8(`${i}`) });
       (i % 2 === 0 ? one : two).cut();
@@ -63,7 +63,11 @@ describe('a channel', () => {
     for (const fault of ['mute', 'stick'] as const) {
       const key = utf8(`settings/${fault}`);
       using relay = await Relay.to(member.clientUrl);
-      using channel = new Channel({ ...patient, endpoints: [relay.url, member.clientUrl], keepaliveTimeoutMs: 500 });
+      using channel = new Channel({
+        ...longTimeouts,
+        endpoints: [relay.url, member.clientUrl],
+        keepaliveTimeoutMs: 500,
+      });
       await channel.call(put, { key, value: utf8('before') });
       relay[fault]();
       const written = failure(channel.call(put, { key, value: utf8('after') }));
@@ -82,7 +86,7 @@ describe('a channel', () => {
     using relay = await Relay.to(member.clientUrl);
     const endpoints = [relay.url, member.clientUrl];
     // No ping ends the connection in time.
-    using channel = new Channel({ ...patient, endpoints, keepaliveTimeoutMs: 600_000, requestTimeoutMs: 300_000 });
+    using channel = new Channel({ ...longTimeouts, endpoints, keepaliveTimeoutMs: 600_000, requestTimeoutMs: 300_000 });
     const key = utf8('hung');
     await channel.call(put, { key, value: utf8('1') });
     relay.stick();
@@ -94,7 +98,7 @@ describe('a channel', () => {
 
   test('a stream that begins as soon as its server is given up is served by another one', async () => {
     using relay = await Relay.to(member.clientUrl);
-    using channel = new Channel({ ...patient, endpoints: [relay.url, member.clientUrl], keepaliveTimeoutMs: 500 });
+    using channel = new Channel({ ...longTimeouts, endpoints: [relay.url, member.clientUrl], keepaliveTimeoutMs: 500 });
     const watch = (events: StreamEvents<WatchResponse>) =>
       channel.open(watchService.watch, events).send({ createRequest: { key: utf8('a') } });
     await new Promise<unknown>((resolve, reject) => {
@@ -113,14 +117,18 @@ describe('a channel', () => {
         open(channel, { message, ended });
       });
     using relay = await Relay.to(member.clientUrl);
-    using hanging = new Channel({ ...patient, endpoints: [relay.url, member.clientUrl], keepaliveTimeoutMs: 600_000 });
+    using hanging = new Channel({
+      ...longTimeouts,
+      endpoints: [relay.url, member.clientUrl],
+      keepaliveTimeoutMs: 600_000,
+    });
     await served(hanging);
     relay.stick();
     open(hanging, { message: () => {}, ended: () => {} }).cancel('unanswered');
     await served(hanging);
 
     await using lonely = await ScriptedServer.start([watchService.watch.path], () => 'noLeader');
-    using refused = new Channel({ ...patient, endpoints: [lonely.url, member.clientUrl] });
+    using refused = new Channel({ ...longTimeouts, endpoints: [lonely.url, member.clientUrl] });
     await new Promise<unknown>((resolve) => {
       open(refused, { message: () => {}, ended: resolve });
     });
@@ -131,12 +139,12 @@ describe('a channel', () => {
   test('a member without a leader has applied nothing, so even a write is repeated, elsewhere if possible', async () => {
     let failures = 3;
     await using lonely = await scripted(() => (failures-- > 0 ? 'noLeader' : undefined));
-    using single = new Channel({ ...patient, endpoints: lonely.url });
+    using single = new Channel({ ...longTimeouts, endpoints: lonely.url });
     await single.call(put, { key: utf8('a') });
     equal(lonely.calls.length, 4);
 
     await using never = await scripted(() => 'noLeader');
-    using both = new Channel({ ...patient, endpoints: [never.url, member.clientUrl] });
+    using both = new Channel({ ...longTimeouts, endpoints: [never.url, member.clientUrl] });
     await both.call(put, { key: utf8('led'), value: utf8('yes') });
     deepEqual(await get(both, 'led'), ['yes']);
   });
@@ -144,17 +152,17 @@ describe('a channel', () => {
   test('a call that one member cannot serve goes to another, and fails if there is none', async () => {
     for (const refusal of ['notCapable', 'notSupportedForLearner'] as const) {
       await using unable = await scripted(() => refusal);
-      using both = new Channel({ ...patient, endpoints: [unable.url, member.clientUrl] });
+      using both = new Channel({ ...longTimeouts, endpoints: [unable.url, member.clientUrl] });
       await both.call(put, { key: utf8('able'), value: utf8(refusal) });
-      using single = new Channel({ ...patient, endpoints: unable.url });
+      using single = new Channel({ ...longTimeouts, endpoints: unable.url });
       equal((await failure(single.call(put, { key: utf8('able') }))).error, refusal);
-      using other = new Channel({ ...patient, endpoints: [unable.url, nobody] });
+      using other = new Channel({ ...longTimeouts, endpoints: [unable.url, nobody] });
       equal((await failure(other.call(put, { key: utf8('able') }))).error, refusal);
     }
   });
 
   test('an error that another attempt would not change is reported at once, with its place', async () => {
-    using channel = new Channel({ ...patient, endpoints: member.clientUrl });
+    using channel = new Channel({ ...longTimeouts, endpoints: member.clientUrl });
     const error = await failure(channel.call(put, { key: utf8('') }));
     equal(error.error, 'emptyKey');
     equal(error.text, 'etcdserver: key is not provided');
@@ -164,7 +172,7 @@ describe('a channel', () => {
   test('after a timeout in the cluster, reads are repeated and writes are not', async () => {
     let answers = 0;
     await using slow = await scripted(() => (answers++ % 2 === 0 ? 'timeout' : undefined));
-    using channel = new Channel({ ...patient, endpoints: slow.url });
+    using channel = new Channel({ ...longTimeouts, endpoints: slow.url });
     await channel.call(range, { key: utf8('a') });
     deepEqual(slow.calls, [range.path, range.path]);
     equal((await failure(channel.call(put, { key: utf8('a') }))).error, 'timeout');
@@ -182,7 +190,7 @@ describe('a channel', () => {
   });
 
   test('a call can insist on one endpoint', async () => {
-    using channel = new Channel({ ...patient, endpoints: [nobody, member.clientUrl] });
+    using channel = new Channel({ ...longTimeouts, endpoints: [nobody, member.clientUrl] });
     const { version } = await channel.call(maintenanceService.status, {}, { endpoint: member.clientUrl });
     match(version, /^3\./);
     const refused = () => channel.call(maintenanceService.status, {}, { endpoint: nobody, timeoutMs: 100 });
@@ -206,7 +214,7 @@ describe('a channel', () => {
   test('time limits and signals end a call wherever it is', async () => {
     await using silent = await scripted(() => 'silence');
     for (const endpoints of [silent.url, nobody, await silentServer()]) {
-      using channel = new Channel({ ...patient, endpoints });
+      using channel = new Channel({ ...longTimeouts, endpoints });
       const late = await failure(channel.call(put, { key: utf8('a') }, { timeoutMs: 50 }));
       equal(late.error, 'contextDeadlineExceeded');
       equal(late.code, grpcCode.deadlineExceeded);
@@ -221,7 +229,7 @@ describe('a channel', () => {
 
   test('closing ends all calls at once, and refuses further ones', async () => {
     await using silent = await scripted(() => 'silence');
-    const channel = new Channel({ ...patient, endpoints: silent.url });
+    const channel = new Channel({ ...longTimeouts, endpoints: silent.url });
     const calls = [1, 2, 3].map(() => failure(channel.call(put, { key: utf8('a') })));
     while (silent.calls.length < 3) await new Promise(setImmediate);
     channel.close();

@@ -16,7 +16,7 @@ import type { ChannelOptions } from './options.js';
 // All members are in this process, so it must not matter if it stands still for a while.
 calmClock();
 
-const patient: ChannelOptions = { order: 'given', requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
+const longTimeouts: ChannelOptions = { order: 'given', requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
 const key = utf8('jobs/1');
 
 describe('a cluster of three members', () => {
@@ -33,7 +33,7 @@ describe('a cluster of three members', () => {
     for (const member of members) await member.close();
   });
 
-  const open = () => new Channel({ ...patient, endpoints: members.map(({ clientUrl }) => clientUrl) });
+  const open = () => new Channel({ ...longTimeouts, endpoints: members.map(({ clientUrl }) => clientUrl) });
   const status = (channel: Channel) => channel.call(maintenanceService.status, {});
 
   /** Writes until the leader itself answers. */
@@ -62,7 +62,7 @@ describe('a cluster of three members', () => {
 
   test('a client that knows one member learns of the others, and survives without the first', async () => {
     const relay = await Relay.to(members[0]?.clientUrl ?? '');
-    using channel = new Channel({ ...patient, endpoints: relay.url });
+    using channel = new Channel({ ...longTimeouts, endpoints: relay.url });
     await channel.sync();
     deepEqual(channel.endpoints.toSorted(), [relay.url, ...members.map(({ clientUrl }) => clientUrl)].toSorted());
     relay.close();
@@ -77,13 +77,13 @@ describe('a cluster of three members', () => {
     await using server = await NameServer.start({ '_etcd-client._tcp.example.test': records });
     const dns = new Resolver();
     dns.setServers([server.address]);
-    using channel = new Channel({ ...patient, srv: 'example.test', dns });
+    using channel = new Channel({ ...longTimeouts, srv: 'example.test', dns });
     await channel.call(kvService.put, { key });
     deepEqual(
       channel.endpoints,
       members.map(({ clientUrl }) => clientUrl),
     );
-    using lost = new Channel({ ...patient, srv: 'missing.test', dns, dialTimeoutMs: 100 });
+    using lost = new Channel({ ...longTimeouts, srv: 'missing.test', dns, dialTimeoutMs: 100 });
     const { message } = await refusal(() => lost.call(kvService.put, { key }));
     match(message, /^no endpoint can be reached: dns lookup errors: lookup _etcd-client-ssl\._tcp\.missing\.test on /);
   });

@@ -15,14 +15,14 @@ import { ScriptedServer } from '../fixtures/scripted-server.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 
-const patient: ChannelOptions = { requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
+const longTimeouts: ChannelOptions = { requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
 const root = { user: 'root', password: 'secret' };
 const key = utf8('services/web/1');
 
 test('one login serves all calls that are made meanwhile', async () => {
   const paths = [authService.authenticate.path, kvService.range.path];
   await using server = await ScriptedServer.start(paths, () => undefined);
-  using channel = new Channel({ ...patient, ...root, endpoints: server.url });
+  using channel = new Channel({ ...longTimeouts, ...root, endpoints: server.url });
   await Promise.all(Array.from({ length: 20 }, () => channel.call(kvService.range, { key })));
   equal(server.calls.filter((path) => path === authService.authenticate.path).length, 1);
 });
@@ -35,7 +35,7 @@ test('a call with a token of its own keeps it when a second member is asked, bec
     );
   await using one = await start();
   await using other = await start();
-  using channel = new Channel({ ...patient, authToken: 'of the channel', endpoints: [one.url, other.url] });
+  using channel = new Channel({ ...longTimeouts, authToken: 'of the channel', endpoints: [one.url, other.url] });
   await channel.call(kvService.range, { key }, { token: 'of the call' });
   deepEqual(tokens, ['of the call', 'of the call']);
 });
@@ -63,7 +63,7 @@ writeFileSync(secret, 'not very secret');
 for (const authToken of ['simple', `jwt,sign-method=HS256,priv-key=${secret}`]) {
   describe(`with ${authToken.split(',')[0]} tokens`, () => {
     let member: TestedMember;
-    const open = (options: ChannelOptions) => new Channel({ ...patient, ...options, endpoints: member.clientUrl });
+    const open = (options: ChannelOptions) => new Channel({ ...longTimeouts, ...options, endpoints: member.clientUrl });
     /** Makes all present tokens invalid. */
     const changeUsers = async () => {
       using other = open(root);

@@ -17,6 +17,7 @@ import { clientClosed, EtcdError, unreachable } from '../errors.js';
 import type { HistoryResetError } from '../history-reset-error.js';
 import { backoffMs } from './backoff.js';
 import type { Call, Terms } from './call.js';
+import { CallTimer } from './call-timer.js';
 import type { Credentials } from './credentials.js';
 import { History, type HistoryHost } from './history.js';
 import { LeaderSearch } from './leader-search.js';
@@ -24,10 +25,9 @@ import type { Link } from './link.js';
 import type { Links } from './links.js';
 import { Login } from './login.js';
 import type { Monitor } from './monitor.js';
-import { Pulse } from './pulse.js';
 import type { Repeat } from './repeats.js';
 import type { RequestCall } from './request-call.js';
-import { Silence } from './silence.js';
+import { StallDetector } from './stall-detector.js';
 import { traitsOf } from './traits.js';
 import { type Answered, UnaryCall } from './unary-call.js';
 
@@ -62,14 +62,14 @@ export class Dispatcher {
   readonly #headers: () => Terms['headers'];
   readonly #tick: (nowMs: number) => void;
   readonly #resume: (nowMs: number) => void;
-  readonly #pulse = new Pulse({
+  readonly #callTimer = new CallTimer({
     beat: () => this.#beat(),
     quickened: (hadStopped) => (hadStopped ? this.#resume : this.#tick)(this.nowMs()),
     rested: () => this.monitor.rested(),
   });
   readonly #calls = new Set<Call>();
   readonly #leaderSearch: LeaderSearch;
-  readonly #silence: Silence;
+  readonly #stallDetector: StallDetector;
   #waiting: Call[] = [];
   readonly #login: Login;
   #isClosed = false;
@@ -84,7 +84,7 @@ export class Dispatcher {
     this.#headers = options.headers;
     this.#tick = tick;
     this.#resume = resume;
-    this.#silence = new Silence(links);
+    this.#stallDetector = new StallDetector(links);
     this.#leaderSearch = new LeaderSearch(links, (link) => this.#askStatus(link));
     this.#login = new Login(credentials, monitor, {
       authenticate: async (name, password, timeoutMs) =>
@@ -105,7 +105,7 @@ export class Dispatcher {
 
   submit(call: Call): void {
     this.#calls.add(call);
-    if (call.terms.isBackground !== true) this.#pulse.hold(call.isStream);
+    if (call.terms.isBackground !== true) this.#callTimer.hold(call.isStream);
     // Later, because whoever opens a stream does not have it yet.
     if (this.#isClosed) return queueMicrotask(() => call.fail(clientClosed(call.context())));
     if (!this.#begin(call)) this.#wait(call);
@@ -113,7 +113,7 @@ export class Dispatcher {
 
   /** Called by each call when it has ended. */
   ended(call: Call): void {
-    if (this.#calls.delete(call) && call.terms.isBackground !== true) this.#pulse.release(call.isStream);
+    if (this.#calls.delete(call) && call.terms.isBackground !== true) this.#callTimer.release(call.isStream);
   }
 
   /** Called with each response. */
@@ -196,7 +196,7 @@ export class Dispatcher {
   #wait(call: Call): void {
     call.hasWaited = true;
     this.#waiting.push(call);
-    this.#pulse.quicken();
+    this.#callTimer.quicken();
     if (call.waitingSinceMs > 0) this.#seek(call, this.nowMs());
   }
 
@@ -243,7 +243,7 @@ export class Dispatcher {
     const nowMs = this.nowMs();
     this.#tick(nowMs);
     this.#links.tick(nowMs);
-    for (const call of this.#silence.late(this.#calls, nowMs)) this.#askAnother(call, nowMs);
+    for (const call of this.#stallDetector.late(this.#calls, nowMs)) this.#askAnother(call, nowMs);
     if (this.#waiting.length > 0) this.pump();
   }
 
@@ -319,7 +319,7 @@ export class Dispatcher {
     this.#isClosed = true;
     for (const call of this.#calls) call.fail(clientClosed(call.context()));
     this.#waiting = [];
-    this.#pulse.stop();
+    this.#callTimer.stop();
     this.monitor.closed();
   }
 }

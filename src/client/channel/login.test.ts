@@ -7,7 +7,7 @@ import { failure } from '../fixtures/failure.js';
 import { ScriptedServer } from '../fixtures/scripted-server.js';
 import { Channel } from './channel.js';
 
-const patient = { requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
+const longTimeouts = { requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
 const login = authService.authenticate.path;
 const { defragment, snapshot } = maintenanceService;
 
@@ -19,7 +19,7 @@ for (const text of ['auth: user name is empty', 'auth: invalid auth token', 'aut
       call.fail(grpcCode.unknown, text);
       return 'silence';
     });
-    using channel = new Channel({ ...patient, user: 'root', password: 'secret', endpoints: server.url });
+    using channel = new Channel({ ...longTimeouts, user: 'root', password: 'secret', endpoints: server.url });
     await channel.call(defragment, {});
     const error = await new Promise((ended) => channel.open(snapshot, { message() {}, ended }).send({}));
     equal(error, undefined);
@@ -34,7 +34,7 @@ test('a password that changes during a login is tried at once, and an unchanged 
     password = 'new';
     return 'authFailed';
   });
-  const options = { ...patient, credentials: () => ({ user: 'ada', password }), endpoints: server.url };
+  const options = { ...longTimeouts, credentials: () => ({ user: 'ada', password }), endpoints: server.url };
   using channel = new Channel(options);
   await channel.call(defragment, {});
   deepEqual(server.calls.splice(0), [login, login, defragment.path]);

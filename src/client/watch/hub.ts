@@ -12,7 +12,7 @@ import type { Monitor } from '../channel/monitor.js';
 import { clientClosed, type EtcdError, isClientClosed } from '../errors.js';
 import type { HistoryResetError } from '../history-reset-error.js';
 import { Backoff, isPassing } from '../retry.js';
-import { Beginnings } from './beginnings.js';
+import { StartRevisions } from './start-revisions.js';
 import { WatchStream } from './stream.js';
 import type { Watcher, WatcherHost } from './watcher.js';
 
@@ -30,7 +30,7 @@ export class WatchHub implements WatcherHost {
   /** The last time that the history went back. */
   lastReset: HistoryResetError | undefined;
   readonly #watchers = new Set<Watcher>();
-  readonly #beginnings: Beginnings;
+  readonly #startRevisions: StartRevisions;
   #stream: WatchStream<Watcher> | undefined;
   readonly #backoff = new Backoff();
   #isClosed = false;
@@ -45,7 +45,7 @@ export class WatchHub implements WatcherHost {
     this.monitor = monitor;
     this.#caller = caller;
     this.#left = left;
-    this.#beginnings = new Beginnings(caller, {
+    this.#startRevisions = new StartRevisions(caller, {
       found: (watcher, revision) => this.#place(watcher, revision),
       failed: (watcher, cause) => this.#fail(watcher, cause),
     });
@@ -57,7 +57,7 @@ export class WatchHub implements WatcherHost {
     watcher.host = this;
     this.#watchers.add(watcher);
     if (this.#mayBeLost(watcher.nextRevision)) watcher.isPlaced = false;
-    if (!watcher.isPlaced) this.#beginnings.add(watcher);
+    if (!watcher.isPlaced) this.#startRevisions.add(watcher);
     else if (!watcher.isFull) this.attach(watcher);
   }
 
@@ -86,7 +86,7 @@ export class WatchHub implements WatcherHost {
   remove(watcher: Watcher): void {
     this.#apart.get(watcher)?.remove(watcher);
     this.#watchers.delete(watcher);
-    this.#beginnings.remove(watcher);
+    this.#startRevisions.remove(watcher);
     this.detach(watcher);
     if (this.#watchers.size > 0) return;
     clearTimeout(this.#retry);

@@ -17,7 +17,7 @@ import { faultText } from '../../base/fault.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
-import { MembershipBook } from '../../cluster/store.js';
+import { MembershipStore } from '../../cluster/store.js';
 import { loadMembers } from '../../member/recorded-members.js';
 import { replayMembers } from '../../member/trusted-members.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
@@ -187,7 +187,7 @@ async function fill(
 
 /** Members of etcd 3.4 stop for good at the first entry that a later version proposes. */
 function refuseTooOld(values: StoredValues, dataDir: string, { entries }: OpenWal): void {
-  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(values, members);
   const applied = readRecordedNumber(values, appliedKey);
   replayMembers(

@@ -2,7 +2,7 @@
 import { uint64Bytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { Unservable } from '../../base/unservable.js';
-import { MembershipBook } from '../../cluster/store.js';
+import { MembershipStore } from '../../cluster/store.js';
 import { forcedAlone } from '../../member/force-new.js';
 import { carryV2Store } from '../../member/old-v2-store.js';
 import { loadMembers } from '../../member/recorded-members.js';
@@ -44,7 +44,7 @@ export async function importV2Data(
   { forceNewCluster }: V2Wishes,
 ): Promise<void> {
   const index = readRecordedNumber(values, appliedKey);
-  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(values, members);
   const { discarded, batch } = forcedAlone(log, { index, members }, self);
   if (index < log.snapshot.index || (batch.entries.length > 0 && forceNewCluster !== true)) {

@@ -14,7 +14,7 @@ import type { Logger } from '../../base/logger.js';
 import { clusterIdOf } from '../../cluster/ids.js';
 import { encodeContext, encodeMember, type Member } from '../../cluster/member.js';
 import { snapshotImage } from '../../cluster/snapshot-image.js';
-import { MembershipBook } from '../../cluster/store.js';
+import { MembershipStore } from '../../cluster/store.js';
 import { encodeConfState } from '../../member/conf-state-record.js';
 import { appliedKey, authEnabledKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import { scheduleCompaction } from '../../mvcc/compaction.js';
@@ -169,9 +169,9 @@ async function make(options: RestoreOptions, identity: WalMetadata): Promise<voi
     await values.close();
   }
 
-  const book = new MembershipBook(1);
-  for (const founder of founders) book.load(buckets.members, idToHex(founder.id), encodeMember(founder));
-  const snapshot = { data: snapshotImage(book), metadata: { index: founders.length, term, confState } };
+  const store = new MembershipStore(1);
+  for (const founder of founders) store.load(buckets.members, idToHex(founder.id), encodeMember(founder));
+  const snapshot = { data: snapshotImage(store), metadata: { index: founders.length, term, confState } };
   const snaps = new SnapDirectory(disk, folders.snap, checksum, log);
   await new Promise<void>((resolve, reject) =>
     snaps.save(snapshot, (failure) => (failure === undefined ? resolve() : reject(failure))),

@@ -2,10 +2,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../base/logger.js';
 import {
+  checkFirstStart,
   entryOf,
   type FirstStart,
   hasRun,
-  judgeFirstStart,
   type PeerState,
   sharesUrl,
   type Verdict,
@@ -66,11 +66,11 @@ class Survey {
   /** Judges only when all have had their time, so that a quick "no" cannot overtake a slow "yes". */
   async round(ask: AskOptions): Promise<Verdict> {
     await this.#askEach(this.#others, (member) => stateOf(member, ask));
-    const verdict = judgeFirstStart(this.#start, this.#answers);
+    const verdict = checkFirstStart(this.#start, this.#answers);
     if (verdict.kind !== 'wait') return verdict;
     const running = this.#others.filter((member) => this.#answers.get(member)?.kind === 'running');
     await this.#askEach(running, (member) => currentStateOf(member, ask));
-    return judgeFirstStart(this.#start, this.#answers);
+    return checkFirstStart(this.#start, this.#answers);
   }
 
   reasonFor(member: Member): string {

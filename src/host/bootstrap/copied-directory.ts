@@ -4,7 +4,7 @@
  */
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import { MembershipBook } from '../../cluster/store.js';
+import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/recorded-members.js';
 
@@ -19,13 +19,13 @@ export function warnOfCopy(
   { name, advertisePeerUrls }: Configured,
   log: Logger,
 ): void {
-  const book = new MembershipBook(Number.POSITIVE_INFINITY);
-  loadMembers(values, book);
-  const owner = book.member(identity.memberId);
+  const store = new MembershipStore(Number.POSITIVE_INFINITY);
+  loadMembers(values, store);
+  const owner = store.member(identity.memberId);
   if (owner === undefined || owner.name === '' || owner.name === name) return;
   if (owner.peerUrls.some((url) => advertisePeerUrls.includes(url))) return;
   // The backup of a single server is often restored without a name, which then comes with the first start.
-  if (book.list().length === 1 && owner.clientUrls.length === 0) return;
+  if (store.list().length === 1 && owner.clientUrls.length === 0) return;
   log.warn('this data directory is that of another member; was it copied?', {
     'member-id': idToHex(identity.memberId),
     'member-name': owner.name,

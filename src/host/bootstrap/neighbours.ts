@@ -2,7 +2,7 @@
 
 import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
-import { MembershipBook } from '../../cluster/store.js';
+import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/recorded-members.js';
 import { clusterAt } from '../../net/running-cluster.js';
@@ -12,9 +12,9 @@ import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 const timeoutMs = 1000;
 
 export function neighboursOf({ identity, values }: Pick<Storage, 'identity' | 'values'>): readonly Member[] {
-  const book = new MembershipBook(Number.POSITIVE_INFINITY);
-  loadMembers(values, book);
-  return book.list().filter(({ id }) => id !== identity.memberId);
+  const store = new MembershipStore(Number.POSITIVE_INFINITY);
+  loadMembers(values, store);
+  return store.list().filter(({ id }) => id !== identity.memberId);
 }
 
 /** Resolves to what the member knows of its cluster, or to undefined if it does not answer. */

@@ -8,7 +8,7 @@
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { Member as ClusterMember } from '../../cluster/member.js';
-import { MembershipBook } from '../../cluster/store.js';
+import { MembershipStore } from '../../cluster/store.js';
 import type { Identity, Storage } from '../../disk/storage.js';
 import { forcedAlone } from '../../member/force-new.js';
 import { loadMembers } from '../../member/recorded-members.js';
@@ -28,7 +28,7 @@ export interface Beginnings {
   readonly known: readonly ClusterMember[];
 }
 
-export interface BeginningsParts {
+export interface StartStateParts {
   readonly log: Logger;
   readonly dataDir: string;
   readonly forceNewCluster: boolean;
@@ -39,7 +39,7 @@ export interface BeginningsParts {
   bootstrap(): Promise<Bootstrap>;
 }
 
-export async function beginningsOf(storage: Storage, parts: BeginningsParts): Promise<Beginnings> {
+export async function startStateOf(storage: Storage, parts: StartStateParts): Promise<Beginnings> {
   const logged = storage.takeRecovered();
   const recovered = parts.directory?.opened(storage.identity, logged) ?? logged;
   if (isEmpty(recovered)) {
@@ -72,7 +72,7 @@ function refuseAnothersLog({ memberId }: Identity, { members }: Bootstrap, dataD
 }
 
 async function forceAlone(storage: Storage, recovered: RecoveredLog, log: Logger): Promise<RecoveredLog> {
-  const members = new MembershipBook(Number.POSITIVE_INFINITY);
+  const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(storage.values, members);
   const index = readRecordedNumber(storage.values, appliedKey);
   const forced = forcedAlone(recovered, { index, members }, storage.identity.memberId);

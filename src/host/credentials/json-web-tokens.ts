@@ -120,7 +120,7 @@ export class JsonWebTokens implements Tokens {
     return 0;
   }
 
-  /** A signed token cannot be revoked, but the book knows when the logins of a user ended: `AuthBook.isLoggedIn`. */
+  /** A signed token cannot be revoked, but the store knows when the logins of a user ended: `AuthStore.isLoggedIn`. */
   revoke(): void {}
   revokeAll(): void {}
   tick(): void {}

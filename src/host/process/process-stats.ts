@@ -8,7 +8,7 @@ import { type Bytes, plainBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { JsonOut } from '../../base/json.js';
 import { openArguments } from '../../base/open-arguments.js';
-import type { ProcessFigures } from '../../http/metrics/process-metrics.js';
+import type { ProcessStats } from '../../http/metrics/process-metrics.js';
 import type { ProcessView } from '../../server/endpoints.js';
 import { timestamp } from '../logging/log-line.js';
 import { GarbageCollections } from './garbage-collections.js';
@@ -17,7 +17,7 @@ import { memoryLimitBytes } from './memory-limit.js';
 import { memoryStats } from './memory-stats.js';
 
 /** Figures that parts of the host count anyway. */
-export interface HostFigures {
+export interface HostStats {
   clientConnections(): number;
   /** Passwords that are being checked or hashed, or wait for it. */
   waitingPasswords(): number;
@@ -30,16 +30,16 @@ const unlimited = 2 ** 64;
 export class ProcessWatch implements ProcessView {
   readonly argv = openArguments(process.argv.slice(1));
   readonly fdLimit = fdLimit();
-  readonly #host: HostFigures;
+  readonly #host: HostStats;
   readonly #delay = new LoopDelay();
   readonly #collections = new GarbageCollections();
   readonly #virtualBytesMax = softLimit('Max address space');
 
-  constructor(host: HostFigures) {
+  constructor(host: HostStats) {
     this.#host = host;
   }
 
-  figures(): ProcessFigures {
+  figures(): ProcessStats {
     const cpu = process.cpuUsage();
     const memory = process.memoryUsage();
     const [receivedBytes, sentBytes] = networkBytes();

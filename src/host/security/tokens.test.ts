@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { AuthBook, root } from '../../auth/store.js';
+import { AuthStore, root } from '../../auth/store.js';
 import { noTokens } from '../../auth/tokens.js';
 import { UserGuard } from '../../auth/user-guard.js';
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
@@ -118,11 +118,11 @@ const ofServer = authority.issue({ commonName: 'server', hosts: ['127.0.0.1'], .
 
 /** A secure port that tells callers who they are, by the guard of a member with `--client-cert-auth`. */
 async function securePort(t: TestContext): Promise<string> {
-  const book = new AuthBook(new MemoryValues(), noTokens);
-  book.addUser(root, utf8('hash'));
-  book.grantRole(root, root);
-  book.enable();
-  const guard = new UserGuard({ book, tokens: noTokens, usersByCertificate: true });
+  const store = new AuthStore(new MemoryValues(), noTokens);
+  store.addUser(root, utf8('hash'));
+  store.grantRole(root, root);
+  store.enable();
+  const guard = new UserGuard({ store, tokens: noTokens, usersByCertificate: true });
   const whoAmI: Method = {
     kind: 'unary',
     message(call) {

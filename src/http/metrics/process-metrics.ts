@@ -4,7 +4,7 @@ import { areaFamilies, type Rows } from './metric-rows.js';
 import type { Family } from './metrics-text.js';
 
 /** Read again for each scrape. */
-export type ProcessFigures = {
+export type ProcessStats = {
   readonly cpuSeconds: number;
   readonly openFds: number;
   readonly maxFds: number;
@@ -32,7 +32,7 @@ export type ProcessFigures = {
   readonly nodeVersion: string;
 };
 
-const rows: Rows<ProcessFigures> = [
+const rows: Rows<ProcessStats> = [
   ['process_cpu_seconds_total', 'counter', 'cpuSeconds', 'Total user and system CPU time spent in seconds.'],
   ['process_open_fds', 'gauge', 'openFds', 'Number of open file descriptors.'],
   ['process_max_fds', 'gauge', 'maxFds', 'Maximum number of open file descriptors.'],
@@ -85,7 +85,7 @@ const rows: Rows<ProcessFigures> = [
   ],
 ];
 
-export function processFamilies(figures: ProcessFigures): readonly Family[] {
+export function processFamilies(figures: ProcessStats): readonly Family[] {
   return [
     ...areaFamilies(figures, rows),
     {

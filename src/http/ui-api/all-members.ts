@@ -55,7 +55,7 @@ export function askAll(
     else {
       peers.ask(id, request, (answer) => {
         const json = jsonIn(answer);
-        answered(id, json !== undefined ? 'answers' : isUnavailable(answer) ? 'silent' : 'withoutFigures', json);
+        answered(id, json !== undefined ? 'answers' : isUnavailable(answer) ? 'silent' : 'withoutMetrics', json);
       });
     }
   }

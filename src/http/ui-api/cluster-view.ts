@@ -2,7 +2,7 @@
 import type { LocalLogins } from '../../auth/local-logins.js';
 import { idToHex } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
-import type { Chores } from '../../base/task-queue.js';
+import type { TaskQueue } from '../../base/task-queue.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Assembled } from '../../member/assembly.js';
 import { askAll, membersJson } from './all-members.js';
@@ -25,7 +25,7 @@ export interface Instruments {
   /** What this member was started with. */
   readonly settings: readonly Setting[];
   /** Runs searches. */
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
 }
 
 /** Asking all members costs milliseconds. So pages that ask the same within this time share one answer. */

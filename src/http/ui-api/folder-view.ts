@@ -20,7 +20,7 @@ import type { Query } from './query.js';
 const patternLettersMax = 1000;
 
 export function folderView(parts: KeyViewParts, asked: Query, answer: (found: KeyAnswer) => void): void {
-  const { store, readable, chores } = parts;
+  const { store, readable, taskQueue } = parts;
   const { limit, revision } = asked;
   const prefix = asked.get('under') ?? noBytes;
   const folder = { prefix, from: asked.get('from') ?? noBytes, limit, revision };
@@ -35,7 +35,7 @@ export function folderView(parts: KeyViewParts, asked: Query, answer: (found: Ke
   const refused = fault() ?? (compiled?.ok === false ? `the pattern is not understood: ${compiled.fault}` : undefined);
   if (refused !== undefined) answer({ fault: refused });
   else if (compiled?.ok)
-    chores.wake(
+    taskQueue.wake(
       new KeySearch(parts, folder, compiled.pattern, (page) =>
         page === undefined ? answer({ fault: 'the pattern takes too long' }) : found(page, undefined),
       ),

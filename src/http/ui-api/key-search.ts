@@ -5,7 +5,7 @@
 import type { KeyRange } from '../../auth/key-range.js';
 import type { Bytes } from '../../base/bytes.js';
 import { endOfKey, endOfPrefix } from '../../base/range-ends.js';
-import type { Chore } from '../../base/task-queue.js';
+import type { BackgroundTask } from '../../base/task-queue.js';
 import type { Store } from '../../mvcc/store.js';
 import {
   entryOf,
@@ -34,7 +34,7 @@ export interface SearchParts {
   nowMs(): number;
 }
 
-export class KeySearch implements Chore {
+export class KeySearch implements BackgroundTask {
   readonly #parts: SearchParts;
   readonly #folder: Folder;
   readonly #pattern: Pattern;

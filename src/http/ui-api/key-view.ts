@@ -2,17 +2,17 @@
 import { compareEnds, type KeyRange } from '../../auth/key-range.js';
 import { compareBytes } from '../../base/bytes.js';
 import type { JsonOut } from '../../base/json.js';
-import type { Chores } from '../../base/task-queue.js';
-import type { LeaseBook } from '../../lease/store.js';
+import type { TaskQueue } from '../../base/task-queue.js';
+import type { LeaseStore } from '../../lease/store.js';
 import type { Store } from '../../mvcc/store.js';
 import { errors } from '../../wire/errors.js';
 import type { Query } from './query.js';
 
 export interface KeyViewParts {
   readonly store: Store;
-  readonly leases: LeaseBook;
+  readonly leases: LeaseStore;
   readonly readable: readonly KeyRange[];
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   nowMs(): number;
 }
 

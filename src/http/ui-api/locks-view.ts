@@ -21,7 +21,7 @@ const workerKey = /^(.+)\/worker\/(.+)$/s;
 
 export const locksView: KeyView = (parts, { limit }, answer) =>
   inSlices(
-    parts.chores,
+    parts.taskQueue,
     (budget) => locksOf(parts, limit, budget),
     (json) => answer({ json }),
   );

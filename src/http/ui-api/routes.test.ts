@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { LocalLogins } from '../../auth/local-logins.js';
 import { noBytes, text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
-import { Chores } from '../../base/task-queue.js';
+import { TaskQueue } from '../../base/task-queue.js';
 import { samplesIn } from '../../diagnosis/vitals.js';
 import { Permission_Type as Type } from '../../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -27,23 +27,23 @@ const rules = { cors: ['*'], hostWhitelist: ['*'] };
 
 /** Servers whose members answer each other, and a function that asks one of them. */
 function served(count: number) {
-  const chores = new Chores();
+  const taskQueue = new TaskQueue();
   const servers = new FewServers(count);
   const localLoginsOf: LocalLogins[] = [];
   const routes = new Map(
     servers.members.map(({ id, parts }) => {
       const recorder = new Recorder(parts, () => 1_700_000_000_000 + servers.nowMs);
-      const hashing = kvHashing(parts.store, chores, () => servers.nowMs);
+      const hashing = kvHashing(parts.store, taskQueue, () => servers.nowMs);
       const comparison = new DataComparison(parts, hashing);
       const hashes = hashKvHandler({ clusterId: parts.member.clusterId, hashing, log: parts.log });
       const slowRequests = new SlowRequests(() => servers.nowMs);
       slowRequests.add({ operation: 'put', details: [['key', 'a']], tookMs: 120, steps: [] });
       const settings = [{ flag: 'name', value: `m${id}`, origin: '--name', about: '' }];
       const vitalsReader = new VitalsReader(() => samplesIn(`process_cpu_seconds_total ${servers.nowMs / 4000}`));
-      const logins = { book: parts.auth, lifetimeMs: 300_000, nowMs: () => servers.nowMs, random: () => Number(id) };
+      const logins = { store: parts.auth, lifetimeMs: 300_000, nowMs: () => servers.nowMs, random: () => Number(id) };
       const localLogins = new LocalLogins(logins);
       localLoginsOf.push(localLogins);
-      const instruments = { recorder, comparison, slowRequests, settings, chores, vitalsReader, localLogins };
+      const instruments = { recorder, comparison, slowRequests, settings, taskQueue, vitalsReader, localLogins };
       const all = [
         ...viewRoutes(parts, instruments, rules),
         ...peerViewRoutes(parts, instruments),
@@ -72,7 +72,7 @@ function served(count: number) {
       found = { status, body: shown, json: () => JSON.parse(shown) };
     });
     servers.until(() => {
-      chores.run(servers.nowMs);
+      taskQueue.run(servers.nowMs);
       return found !== undefined;
     }, target);
     return found as NonNullable<typeof found>;
@@ -233,7 +233,7 @@ test('a member without figures, such as one of etcd, still counts as present', (
     members.map(({ state, view }: Row) => [state, view === null]),
     [
       ['answers', false],
-      ['withoutFigures', true],
+      ['withoutMetrics', true],
     ],
   );
 });

@@ -46,7 +46,7 @@ export function peerViewRoutes(assembled: Assembled, instruments: Instruments): 
 
 export function viewRoutes(assembled: Assembled, instruments: Instruments, rules: AccessRules): readonly HttpRoute[] {
   const { store, leases, restoring, member, guard } = assembled;
-  const { chores, recorder, localLogins, settings } = instruments;
+  const { taskQueue, recorder, localLogins, settings } = instruments;
   const clusterViews = new ClusterViews(assembled, instruments);
   const port = { rules, localLogins };
   const forReaders = forUsers(assembled, port, (caller) => guard.readable(caller));
@@ -70,7 +70,7 @@ export function viewRoutes(assembled: Assembled, instruments: Instruments, rules
           if (restoring.active) return respond(busyRestoring);
           const asked = new Query(query);
           if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));
-          view({ store, leases, readable, chores, nowMs: () => member.nowMs() }, asked, (found) =>
+          view({ store, leases, readable, taskQueue, nowMs: () => member.nowMs() }, asked, (found) =>
             respond(
               'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
             ),

@@ -12,7 +12,7 @@ const keysPerSlice = 2000;
 
 export const sizeView: KeyView = (parts, query, answer) =>
   inSlices(
-    parts.chores,
+    parts.taskQueue,
     () => sizeOf(parts, query.get('under') ?? noBytes),
     (json) => answer({ json }),
   );

@@ -81,8 +81,8 @@ export type Member = {
   readonly isLearner: boolean;
   readonly clientUrls: readonly string[];
   readonly peerUrls: readonly string[];
-  /** `withoutFigures`: it runs etcd, which reports none. */
-  readonly state: 'answers' | 'silent' | 'withoutFigures';
+  /** `withoutMetrics`: it runs etcd, which reports none. */
+  readonly state: 'answers' | 'silent' | 'withoutMetrics';
   /** A silent member that is connected may only be busy. */
   readonly isConnected: boolean;
   /** Of a member that is silent because it rebuilds its data. */

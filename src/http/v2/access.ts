@@ -11,10 +11,10 @@ import type { Exchange } from '../exchange.js';
 import { rootCaller } from '../root-refusal.js';
 import type { V2Parts } from './parts.js';
 import { messageResponse } from './responses.js';
-import type { UserBook } from './user-store.js';
+import type { UserStore } from './user-store.js';
 
 export interface AccessParts extends Pick<V2Parts, 'guard'> {
-  readonly book: UserBook;
+  readonly store: UserStore;
   readonly passwords: Passwords;
   /** `--client-cert-auth`: without a password, the common name of a certificate is the user. */
   readonly usersByCertificate: boolean;
@@ -37,8 +37,8 @@ export class Access {
   }
 
   toKey(exchange: Exchange, use: KeyUse, decided: Decided): void {
-    const { book, guard } = this.#parts;
-    if (!book.isEnabled) {
+    const { store, guard } = this.#parts;
+    if (!store.isEnabled) {
       const caller = this.#openCaller(exchange);
       return decided(caller, () => this.#isStillAllowed(exchange, use, caller));
     }
@@ -53,7 +53,7 @@ export class Access {
     // The rule for recursive requests does not concern guests.
     const asked = user === 'guest' ? { ...use, recursive: false } : use;
     return names.some((name) => {
-      const role = this.#parts.book.role(name);
+      const role = this.#parts.store.role(name);
       return role !== undefined && permits(role, asked);
     });
   }
@@ -63,28 +63,28 @@ export class Access {
    * check, so a login counts as long as its user has the same hash.
    */
   #isStillAllowed(exchange: Exchange, use: KeyUse, before: Caller | User | 'guest' | undefined): boolean {
-    const { book, guard } = this.#parts;
-    if (!book.isEnabled) {
+    const { store, guard } = this.#parts;
+    if (!store.isEnabled) {
       if (guard.isOpen) return true;
       const caller = before instanceof Caller ? guard.present(before) : this.#openCaller(exchange);
       return typeof caller === 'object' && guard.root(caller) === undefined;
     }
     if (typeof before !== 'object' || before instanceof Caller)
       return this.#permits(this.#withoutPassword(exchange), use);
-    const user = book.user(before.user);
+    const user = store.user(before.user);
     return user !== undefined && user.password === before.password && this.#permits(user, use);
   }
 
   #withoutPassword({ head: { commonName } }: Exchange): User | 'guest' {
-    const { book, usersByCertificate } = this.#parts;
-    return (usersByCertificate && commonName !== undefined ? book.user(commonName) : undefined) ?? 'guest';
+    const { store, usersByCertificate } = this.#parts;
+    return (usersByCertificate && commonName !== undefined ? store.user(commonName) : undefined) ?? 'guest';
   }
 
   /** Serves a request that is not for keys, or refuses it. Only root may make it, unless etcd answers everybody. */
   whenPermitted(exchange: Exchange, isForAll: boolean, serve: () => void): void {
     const decided = (may: boolean) =>
       may ? serve() : exchange.answer(messageResponse(401, 'Insufficient credentials'));
-    if (!this.#parts.book.isEnabled) return decided(this.#openCaller(exchange) !== undefined);
+    if (!this.#parts.store.isEnabled) return decided(this.#openCaller(exchange) !== undefined);
     if (isForAll) return decided(true);
     this.#identify(exchange, (user) => decided(typeof user === 'object' && user.roles?.includes(rootName) === true));
   }
@@ -96,16 +96,16 @@ export class Access {
 
   /** Passes on undefined for wrong credentials. */
   #identify(exchange: Exchange, identified: (user: User | 'guest' | undefined) => void): void {
-    const { book, passwords } = this.#parts;
+    const { store, passwords } = this.#parts;
     const { headers } = exchange.head;
     if (!headers.authorization) return identified(this.#withoutPassword(exchange));
     const [, given] = basic.exec(headers.authorization) ?? [];
     const [, name, password] = /^([^:]*):(.*)$/s.exec(given === undefined ? '' : text(base64Decode(given))) ?? [];
     if (name === undefined || password === undefined) return identified(undefined);
-    const user = book.user(name);
+    const user = store.user(name);
     const checked = (isRight?: boolean) => {
       // The user may have changed while the password was checked.
-      const present = book.user(name);
+      const present = store.user(name);
       identified(isRight === true && present?.password === user?.password ? present : undefined);
     };
     passwords.check(passwordCall(exchange), password, user?.password, checked);

@@ -23,7 +23,7 @@ import { type Access, passwordCall } from './access.js';
 import type { V2Parts } from './parts.js';
 import { faultResponse, jsonAnswer, messageResponse, wrongMethod } from './responses.js';
 import { readRole, readUser } from './user-json.js';
-import { isMissing, isThere, type UserBook } from './user-store.js';
+import { isMissing, isThere, type UserStore } from './user-store.js';
 import { failure } from './writes.js';
 
 type Respond = (response: HttpResponse) => void;
@@ -33,10 +33,10 @@ const methods = ['GET', 'PUT', 'DELETE'];
 
 export function authRoutes(
   parts: V2Parts,
-  book: UserBook,
+  store: UserStore,
   access: Access,
 ): readonly (readonly [path: string, serve: Serve])[] {
-  const auth = new Auth(parts, book);
+  const auth = new Auth(parts, store);
   const served = (
     serve: (request: HttpRequest, exchange: Exchange, respond: Respond) => void,
     isOpen = false,
@@ -67,11 +67,11 @@ export function authRoutes(
 
 class Auth {
   readonly #parts: V2Parts;
-  readonly #book: UserBook;
+  readonly #store: UserStore;
 
-  constructor(parts: V2Parts, book: UserBook) {
+  constructor(parts: V2Parts, store: UserStore) {
     this.#parts = parts;
-    this.#book = book;
+    this.#store = store;
   }
 
   /** Changes depend on what is there now, so this member must not be behind. */
@@ -80,21 +80,21 @@ class Auth {
   }
 
   enable({ method }: HttpRequest, respond: Respond): void {
-    const book = this.#book;
-    if (method === 'GET') return respond(jsonAnswer({ enabled: book.isEnabled }));
+    const store = this.#store;
+    if (method === 'GET') return respond(jsonAnswer({ enabled: store.isEnabled }));
     this.#whenCurrent(respond, () => {
       const isWanted = method === 'PUT';
-      if (book.isEnabled === isWanted) return refuse(respond, 409, `auth: already ${isWanted ? 'en' : 'dis'}abled`);
+      if (store.isEnabled === isWanted) return refuse(respond, 409, `auth: already ${isWanted ? 'en' : 'dis'}abled`);
       const set = () =>
-        book.enable(
+        store.enable(
           isWanted,
           done(respond, () => empty),
         );
       if (!isWanted) return set();
-      if (book.user(rootName) === undefined)
+      if (store.user(rootName) === undefined)
         return refuse(respond, 409, 'auth: No root user available, please create one');
-      if (book.role(guestName) !== undefined) return set();
-      book.putRole(guestRole, true, (answer) => (isFault(answer) ? respond(faultResponse(answer)) : set()));
+      if (store.role(guestName) !== undefined) return set();
+      store.putRole(guestRole, true, (answer) => (isFault(answer) ? respond(faultResponse(answer)) : set()));
     });
   }
 
@@ -102,7 +102,7 @@ class Auth {
     const { method, path, body } = request;
     const name = nameIn(path);
     if (name === undefined)
-      return respond(jsonAnswer({ users: listOrNull(this.#book.users.map((user) => this.#shown(user))) }));
+      return respond(jsonAnswer({ users: listOrNull(this.#store.users.map((user) => this.#shown(user))) }));
     if (method === 'GET') return this.#showUser(name, respond);
     if (method === 'DELETE') return this.#whenCurrent(respond, () => this.#deleteUser(name, respond));
     const change = readUser(text(body));
@@ -112,7 +112,7 @@ class Auth {
     if (isChange && isGiven(change.roles))
       return refuse(respond, 400, 'User JSON contains both roles and grant/revoke');
     this.#whenCurrent(respond, () => {
-      const old = this.#book.user(name);
+      const old = this.#store.user(name);
       if (!isChange && (isGiven(change.roles) || old === undefined)) this.#createUser(change, exchange, respond);
       else if (old === undefined) refuse(respond, 404, `auth: User ${name} does not exist.`);
       else this.#changeUser(old, change, exchange, respond);
@@ -120,15 +120,15 @@ class Auth {
   }
 
   #showUser(name: string, respond: Respond): void {
-    const user = this.#book.user(name);
+    const user = this.#store.user(name);
     if (user === undefined) return refuse(respond, 404, `auth: User ${name} does not exist.`);
-    const missing = (user.roles ?? []).find((role) => this.#book.role(role) === undefined);
+    const missing = (user.roles ?? []).find((role) => this.#store.role(role) === undefined);
     if (missing !== undefined) return refuse(respond, 404, `auth: Role ${missing} does not exist.`);
     respond(jsonAnswer(this.#shown(name)));
   }
 
   #shown(name: string): JsonOut {
-    const roles = (this.#book.user(name)?.roles ?? []).flatMap((role) => this.#book.role(role) ?? []);
+    const roles = (this.#store.user(name)?.roles ?? []).flatMap((role) => this.#store.role(role) ?? []);
     return { user: name, roles: roles.length > 0 ? roles : undefined };
   }
 
@@ -138,7 +138,7 @@ class Auth {
     this.#hash(exchange, password, (hash) => {
       const status = isGiven(change.roles) ? 200 : 201;
       const created = done(respond, () => jsonAnswer({ user, roles }, status));
-      this.#book.putUser({ user, password: hash, roles }, true, (answer) => {
+      this.#store.putUser({ user, password: hash, roles }, true, (answer) => {
         if (isThere(answer)) refuse(respond, 409, `auth: User ${user} already exists.`);
         else created(answer);
       });
@@ -150,7 +150,7 @@ class Auth {
       const changed = changedUser(old, change, hash);
       if (isUserFault(changed)) return refuse(respond, changed.status, changed.why);
       const { user, roles } = changed;
-      this.#book.putUser(
+      this.#store.putUser(
         changed,
         false,
         done(respond, () => jsonAnswer({ user, roles })),
@@ -168,16 +168,17 @@ class Auth {
   }
 
   #deleteUser(name: string, respond: Respond): void {
-    if (this.#book.isEnabled && name === rootName)
+    if (this.#store.isEnabled && name === rootName)
       return refuse(respond, 403, 'auth: Cannot delete root user while auth is enabled.');
-    this.#book.deleteUser(name, deleted(respond, `auth: User ${name} does not exist`));
+    this.#store.deleteUser(name, deleted(respond, `auth: User ${name} does not exist`));
   }
 
   roles({ method, path, body }: HttpRequest, respond: Respond): void {
-    const book = this.#book;
+    const store = this.#store;
     const name = nameIn(path);
-    if (name === undefined) return respond(jsonAnswer({ roles: book.roles.flatMap((role) => book.role(role) ?? []) }));
-    const role = book.role(name);
+    if (name === undefined)
+      return respond(jsonAnswer({ roles: store.roles.flatMap((role) => store.role(role) ?? []) }));
+    const role = store.role(name);
     if (method === 'GET')
       return role === undefined
         ? refuse(respond, 404, `auth: Role ${name} does not exist.`)
@@ -191,15 +192,15 @@ class Auth {
     }
     if (name === rootName) return refuse(respond, 403, 'auth: Cannot modify role root: is root role.');
     this.#whenCurrent(respond, () => {
-      if (change === undefined) book.deleteRole(name, deleted(respond, `auth: Role ${name} doesn't exist.`));
-      else if (isChange(change)) this.#changeRole(book.role(name), change, respond);
+      if (change === undefined) store.deleteRole(name, deleted(respond, `auth: Role ${name} doesn't exist.`));
+      else if (isChange(change)) this.#changeRole(store.role(name), change, respond);
       else this.#createRole(change, respond);
     });
   }
 
   #createRole({ role, permissions }: RoleChange, respond: Respond): void {
     const created = done(respond, () => jsonAnswer({ role, permissions }, 201));
-    this.#book.putRole({ role, permissions }, true, (answer) => {
+    this.#store.putRole({ role, permissions }, true, (answer) => {
       if (isThere(answer)) refuse(respond, 409, `auth: Role ${role} already exists.`);
       else created(answer);
     });
@@ -210,7 +211,7 @@ class Auth {
     const changed = changedRole(old, change);
     if (isUserFault(changed)) refuse(respond, changed.status, changed.why);
     else
-      this.#book.putRole(
+      this.#store.putRole(
         changed,
         false,
         done(respond, () => jsonAnswer(changed)),

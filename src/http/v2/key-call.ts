@@ -75,7 +75,7 @@ export class KeyCall extends WholeBody implements Write {
   }
 
   #list(asked: KeyRequest, isAllowed: () => boolean): void {
-    const { v2, wallMs, chores } = this.#keys.parts;
+    const { v2, wallMs, taskQueue } = this.#keys.parts;
     if (asked.recursive) v2.stats.recursiveReads++;
     const listing = v2.stats.counted('gets', v2.read(asked.path, asked, wallMs()));
     if (isFault(listing)) return this.#answer(faultResponse(listing));
@@ -87,7 +87,7 @@ export class KeyCall extends WholeBody implements Write {
     exchange.write(body.slice());
     this.#rest = new LargeListing(exchange, listing, {
       listings: v2.listings,
-      chores,
+      taskQueue,
       isAllowed,
       ended: () => this.#ended(200),
     });

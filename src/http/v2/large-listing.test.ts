@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, text } from '../../base/bytes.js';
-import { Chores } from '../../base/task-queue.js';
+import { TaskQueue } from '../../base/task-queue.js';
 import { FewMembers } from '../../server/fixtures/few-members.js';
 import { FewServers } from '../../server/fixtures/few-servers.js';
 import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
@@ -15,14 +15,14 @@ const count = 5000;
 test('a write does not wait for a listing, and is not in it', () => {
   const few = new FewMembers(1, { servesV2: true });
   const member = few.untilLed();
-  const chores = new Chores();
-  const serve = serveV2(member, chores);
+  const taskQueue = new TaskQueue();
+  const serve = serveV2(member, taskQueue);
   const order: string[] = [];
   const send = (name: string, method: string, target: string) =>
     askV2(serve, method, `/keys${target}`, { answered: () => order.push(name) });
   const turn = () => {
     few.turn();
-    chores.run(few.nowMs);
+    taskQueue.run(few.nowMs);
   };
   for (let i = 0; i < count; i++) send('fill', 'PUT', `/d${i % 7}/${i}?value=1`);
   few.until(() => order.length === count, 'all keys');
@@ -51,13 +51,13 @@ test('a write does not wait for a listing, and is not in it', () => {
 
 test('a few large values are listed in slices, too', () => {
   const few = new FewMembers(1, { servesV2: true });
-  const chores = new Chores();
-  const serve = serveV2(few.untilLed(), chores);
+  const taskQueue = new TaskQueue();
+  const serve = serveV2(few.untilLed(), taskQueue);
   const writes = Array.from({ length: 10 }, (_, i) => askV2(serve, 'PUT', `/keys/d/${i}?value=${'<'.repeat(100_000)}`));
   few.until(() => writes.every(({ status }) => status === 201), 'all keys');
   const listing = askV2(serve, 'GET', '/keys/d');
   let turns = 0;
-  for (; chores.busy; turns++) chores.run(few.nowMs);
+  for (; taskQueue.busy; turns++) taskQueue.run(few.nowMs);
   ok(turns >= writes.length, `${turns} turns`);
   equal(JSON.parse(listing.body).node.nodes.length, writes.length);
 });
@@ -102,57 +102,57 @@ class SlowClient extends Exchange {
 function slowlyListed() {
   const few = new FewMembers(1, { servesV2: true });
   const member = few.untilLed();
-  const chores = new Chores();
-  const serve = serveV2(member, chores);
+  const taskQueue = new TaskQueue();
+  const serve = serveV2(member, taskQueue);
   const send = (method: string, target: string) => {
     const answer = askV2(serve, method, `/keys${target}`);
     few.until(() => answer.status !== 0, 'the answer');
   };
   for (let i = 0; i < 3; i++) send('PUT', `/d/${i}?value=${String(i).repeat(300_000)}`);
-  return { client: new SlowClient(serve, '/v2/keys/d'), chores, send, listings: member.parts.v2.listings };
+  return { client: new SlowClient(serve, '/v2/keys/d'), taskQueue, send, listings: member.parts.v2.listings };
 }
 
 test('a client that does not read gets one piece, and later the rest as it was', () => {
-  const { client, chores, send, listings } = slowlyListed();
-  for (let second = 0; second < 10; second++) chores.run(1000 * second);
+  const { client, taskQueue, send, listings } = slowlyListed();
+  for (let second = 0; second < 10; second++) taskQueue.run(1000 * second);
   equal(client.pieces.length, 1);
   ok(concatBytes(client.pieces).length < 200_000);
   send('PUT', '/d/1?value=new');
   send('DELETE', '/d?recursive=true');
   while (!client.ended) {
     client.read();
-    chores.run(10_000);
+    taskQueue.run(10_000);
   }
   const { nodes } = JSON.parse(text(concatBytes(client.pieces))).node;
   ok(['0', '1', '2'].every((digit, at) => nodes[at].value === digit.repeat(300_000)));
   equal(listings.keptBytes, 0);
-  ok(!chores.busy);
+  ok(!taskQueue.busy);
 });
 
 test('a client that has stopped reading is cut off when much is kept, and one that has left is forgotten', () => {
   for (const hasLeft of [false, true]) {
-    const { client, chores, send, listings } = slowlyListed();
+    const { client, taskQueue, send, listings } = slowlyListed();
     send('PUT', '/d/2?value=new');
     client.ended = hasLeft;
     listings.keptBytes += keptBytesHigh;
-    chores.run(0);
+    taskQueue.run(0);
     equal(client.isCutOff, false);
-    chores.run(1000);
+    taskQueue.run(1000);
     equal(client.isCutOff, !hasLeft);
     equal(listings.keptBytes, keptBytesHigh);
-    ok(!chores.busy);
+    ok(!taskQueue.busy);
   }
 });
 
 test('a listing is cut off when its client loses the permission', () => {
   const servers = new FewServers(1, { servesV2: true });
-  const chores = new Chores();
-  const serve = serveV2(servers.untilLed(), chores);
+  const taskQueue = new TaskQueue();
+  const serve = serveV2(servers.untilLed(), taskQueue);
   const written = askV2(serve, 'PUT', `/keys/a?value=${'x'.repeat(300_000)}`);
   servers.until(() => written.status === 201, 'the key');
   const client = new SlowClient(serve, '/v2/keys/a');
   servers.enableAuth();
   client.read();
-  chores.run(0);
+  taskQueue.run(0);
   deepEqual([client.pieces.length, client.isCutOff], [1, true]);
 });

@@ -1,5 +1,5 @@
 /** A listing that takes several turns. It is written piece by piece, as fast as its client reads. */
-import type { Chore, Chores } from '../../base/task-queue.js';
+import type { BackgroundTask, TaskQueue } from '../../base/task-queue.js';
 import type { Listing } from '../../v2/listing.js';
 import { keptBytesHigh, type Listings, type OpenListing } from '../../v2/listings.js';
 import type { Exchange } from '../exchange.js';
@@ -11,14 +11,14 @@ const stalledMs = 1000;
 
 interface LargeListingParts {
   readonly listings: Listings;
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   /** Whether the client still has the permission. */
   isAllowed(): boolean;
   /** Called once, when the response is complete or cut off. */
   ended(): void;
 }
 
-export class LargeListing implements Chore, OpenListing {
+export class LargeListing implements BackgroundTask, OpenListing {
   readonly index: number;
   readonly path: string;
   readonly #exchange: Exchange;
@@ -41,7 +41,7 @@ export class LargeListing implements Chore, OpenListing {
 
   /** The client has read something. */
   wake(): void {
-    if (!this.#hasEnded) this.#parts.chores.wake(this);
+    if (!this.#hasEnded) this.#parts.taskQueue.wake(this);
   }
 
   step(nowMs: number): number {
@@ -74,7 +74,7 @@ export class LargeListing implements Chore, OpenListing {
 
   #end(): void {
     this.#hasEnded = true;
-    this.#parts.chores.remove(this);
+    this.#parts.taskQueue.remove(this);
     this.#parts.listings.close(this);
     this.#parts.ended();
   }

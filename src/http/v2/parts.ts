@@ -1,9 +1,9 @@
 import type { Guard } from '../../auth/guard.js';
 import type { Passwords } from '../../auth/passwords.js';
 import type { Logger } from '../../base/logger.js';
-import type { Chores } from '../../base/task-queue.js';
-import type { MembershipBook } from '../../cluster/store.js';
-import type { LeaseBook } from '../../lease/store.js';
+import type { TaskQueue } from '../../base/task-queue.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import type { LeaseStore } from '../../lease/store.js';
 import type { Reconfiguration } from '../../member/background/reconfiguration.js';
 import type { Replica } from '../../member/replica.js';
 import type { V2Store } from '../../v2/store.js';
@@ -14,12 +14,12 @@ export interface V2Parts {
   readonly member: Replica;
   readonly v2: V2Store;
   readonly guard: Guard;
-  readonly members: MembershipBook;
-  readonly leases: LeaseBook;
+  readonly members: MembershipStore;
+  readonly leases: LeaseStore;
   readonly changes: Reconfiguration;
   readonly log: Logger;
   /** Runs large listings in slices. */
-  readonly chores: Chores;
+  readonly taskQueue: TaskQueue;
   readonly passwords: Passwords;
   readonly requests: KeyRequests;
   /** `--client-cert-auth` */

@@ -6,13 +6,13 @@ import { keysEndpoint } from './keys.js';
 import { machinesEndpoint, membersEndpoint } from './members.js';
 import type { V2Parts } from './parts.js';
 import { type StatsParts, statsRoutes } from './stats.js';
-import { UserBook } from './user-store.js';
+import { UserStore } from './user-store.js';
 import { Writes } from './writes.js';
 
 export function v2Routes(parts: V2Parts & StatsParts): Routes {
   const writes = new Writes(parts);
-  const book = new UserBook(parts, writes);
-  const access = new Access({ ...parts, book });
+  const store = new UserStore(parts, writes);
+  const access = new Access({ ...parts, store });
   const keys = keysEndpoint(parts, writes, access);
   const members = membersEndpoint(parts, access);
   return new Map([
@@ -20,7 +20,7 @@ export function v2Routes(parts: V2Parts & StatsParts): Routes {
     ['/v2/keys/', keys],
     ['/v2/members', members],
     ['/v2/members/', members],
-    ...authRoutes(parts, book, access),
+    ...authRoutes(parts, store, access),
     ['/v2/machines', machinesEndpoint(parts, access)],
     ...bodilessRoutes(statsRoutes(parts)),
   ]);

@@ -17,7 +17,7 @@ const rolesPath = `${privateRoot}/roles`;
 
 type Done = (answer: Answer) => void;
 
-export class UserBook {
+export class UserStore {
   readonly #parts: V2Parts;
   readonly #writes: Writes;
 

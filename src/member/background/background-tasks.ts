@@ -1,15 +1,15 @@
 /**
- * The background duties of a member. Each member publishes itself and raises its own alarms. The leader also sets the
+ * The background tasks of a member. Each member publishes itself and raises its own alarms. The leader also sets the
  * cluster's version, revokes expired leases and compacts history. All of this goes through raft, like a client's
  * requests.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
-import type { AlarmBook } from '../../apply/alarm-store.js';
+import type { AlarmStore } from '../../apply/alarm-store.js';
 import { type RequestField, requestField } from '../../apply/request-field.js';
 import { printBytes } from '../../base/go-text.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,
@@ -25,48 +25,48 @@ import type { Replica, ReplicaListener } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
 import type { World } from '../world.js';
 import { ClusterVersionMonitor } from './cluster-version.js';
-import { DiskDuty } from './disk-task.js';
+import { DiskTask } from './disk-task.js';
 import { ElectionAdvance } from './election-advance.js';
 import type { LeaderTransfer } from './leader-transfer.js';
-import type { LeaseDuties } from './lease-tasks.js';
+import type { LeaseTasks } from './lease-tasks.js';
 import { LostLeader } from './lost-leader.js';
 import { type Ended, proposeOwn } from './own-requests.js';
 import { Publication } from './publication.js';
 import type { Reconfiguration } from './reconfiguration.js';
 import { RemovedAlarms } from './removed-alarms.js';
-import type { V2Duties } from './v2-tasks.js';
+import type { V2Tasks } from './v2-tasks.js';
 
-export interface DutyParts {
+export interface BackgroundTaskParts {
   readonly member: Replica;
   readonly world: World;
   readonly log: Logger;
   readonly store: Store;
   readonly restoring: Restoring;
   readonly deadlines: Deadlines;
-  readonly leases: LeaseDuties;
-  readonly alarms: AlarmBook;
-  readonly members: MembershipBook;
+  readonly leases: LeaseTasks;
+  readonly alarms: AlarmStore;
+  readonly members: MembershipStore;
   readonly reconfiguration: Reconfiguration;
   readonly transfer: LeaderTransfer;
   readonly departure: Departure;
-  readonly v2: V2Duties;
+  readonly v2: V2Tasks;
   readonly autoCompactor: AutoCompactor | undefined;
 }
 
-export class Duties implements ReplicaListener {
+export class BackgroundTasks implements ReplicaListener {
   readonly #options: MemberOptions;
-  readonly #parts: DutyParts;
+  readonly #parts: BackgroundTaskParts;
   readonly #compactor: AutoCompactor | undefined;
   readonly publication: Publication;
   readonly #versions: ClusterVersionMonitor;
   readonly #advance: ElectionAdvance;
   readonly #lostLeader: LostLeader;
   readonly #removedAlarms: RemovedAlarms;
-  readonly #disk: DiskDuty | undefined;
+  readonly #disk: DiskTask | undefined;
   #alarmAsked = false;
   leaderChanges = 0;
 
-  constructor(options: MemberOptions, parts: DutyParts) {
+  constructor(options: MemberOptions, parts: BackgroundTaskParts) {
     this.#options = options;
     this.#parts = parts;
     this.#compactor = parts.autoCompactor;
@@ -77,7 +77,7 @@ export class Duties implements ReplicaListener {
     this.#lostLeader = new LostLeader(options, { ...parts, peers: parts.world.peers });
     this.#removedAlarms = new RemovedAlarms(parts);
     const { space } = parts.world.values;
-    this.#disk = space && new DiskDuty(space, { ...parts, raiseAlarm: () => this.outOfSpace() });
+    this.#disk = space && new DiskTask(space, { ...parts, raiseAlarm: () => this.outOfSpace() });
   }
 
   leaderChanged(leader: MemberId, isLeader: boolean): void {

@@ -4,7 +4,7 @@
  */
 
 import { idToHex } from '../../base/ids.js';
-import type { Chore } from '../../base/task-queue.js';
+import type { BackgroundTask } from '../../base/task-queue.js';
 import type { Assembled } from '../assembly.js';
 import type { CorruptionChecker } from './corruption.js';
 
@@ -15,7 +15,7 @@ export interface TimedCheck {
   check(done: () => void): void;
 }
 
-export class CorruptionTimer implements Chore {
+export class CorruptionTimer implements BackgroundTask {
   readonly #timed: TimedCheck;
   #dueMs = -1;
   #running = false;
@@ -44,10 +44,13 @@ export class CorruptionTimer implements Chore {
 }
 
 /** The regular checks that are enabled in this member's options. */
-export function corruptionTimers({ options, member, log }: Assembled, checker: CorruptionChecker): readonly Chore[] {
+export function corruptionTimers(
+  { options, member, log }: Assembled,
+  checker: CorruptionChecker,
+): readonly BackgroundTask[] {
   const { corruptCheckMs, compactHashCheckMs } = options;
   const isLeader = () => member.isLeader;
-  const timers: Chore[] = [];
+  const timers: BackgroundTask[] = [];
   if (corruptCheckMs > 0) {
     const interval = `${corruptCheckMs / 1000}s`;
     log.info('enabled corruption checking', { 'local-member-id': idToHex(member.memberId), interval });

@@ -3,7 +3,7 @@
  * request, because a follower gets its writes from the leader. It also gives up leadership while it cannot write.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
-import type { AlarmBook } from '../../apply/alarm-store.js';
+import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
@@ -16,23 +16,23 @@ import { proposeOwn } from './own-requests.js';
 
 const handOverEveryMs = 10_000;
 
-export interface DiskDutyParts {
+export interface DiskTaskParts {
   readonly member: Pick<MemberFront, 'memberId' | 'isLeader' | 'propose'>;
-  readonly alarms: Pick<AlarmBook, 'list'>;
+  readonly alarms: Pick<AlarmStore, 'list'>;
   readonly transfer: Pick<LeaderTransfer, 'beforeStop'>;
   readonly store: { readonly counters: { readonly puts: number } };
   raiseAlarm(): void;
 }
 
-export class DiskDuty {
+export class DiskTask {
   readonly #space: DiskSpace;
-  readonly #parts: DiskDutyParts;
+  readonly #parts: DiskTaskParts;
   /** The number of puts when the alarm was last seen during this shortage. */
   #putsAtAlarm: number | undefined;
   #isProposing = false;
   #handOverAtMs = 0;
 
-  constructor(space: DiskSpace, parts: DiskDutyParts) {
+  constructor(space: DiskSpace, parts: DiskTaskParts) {
     this.#space = space;
     this.#parts = parts;
   }

@@ -4,7 +4,7 @@
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import {
   compareVersions,
   decideClusterVersion,
@@ -22,7 +22,7 @@ import { askVersions, type VersionParts } from './server-versions.js';
 
 export class Downgrades {
   readonly #front: MemberFront;
-  readonly #members: MembershipBook;
+  readonly #members: MembershipStore;
   readonly #parts: VersionParts;
 
   constructor(parts: VersionParts) {

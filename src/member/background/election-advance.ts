@@ -7,7 +7,7 @@
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberOptions } from '../options.js';
 import type { Peers } from '../peers.js';
 import type { Replica } from '../replica.js';
@@ -17,7 +17,7 @@ const waitMs = 5000;
 
 export interface ElectionAdvanceParts {
   readonly member: Pick<Replica, 'memberId' | 'leader' | 'advance'>;
-  readonly members: Pick<MembershipBook, 'list'>;
+  readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs'>;
   readonly log: Logger;
 }

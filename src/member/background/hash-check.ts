@@ -13,7 +13,7 @@
  * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
-import type { AlarmBook } from '../../apply/alarm-store.js';
+import type { AlarmStore } from '../../apply/alarm-store.js';
 import { noBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
@@ -26,7 +26,7 @@ import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { Store } from '../../mvcc/store.js';
 import { type MemberFront, requestField } from '../front.js';
 import { compareHash, type HashRound, type HashRoundParts } from './hash-round.js';
-import { type HashVerdict, judgeHashes } from './hash-verdict.js';
+import { compareHashes, type HashVerdict } from './hash-verdict.js';
 import { proposeOwn } from './own-requests.js';
 
 /** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */
@@ -57,7 +57,7 @@ export interface HashCheckParts extends HashRoundParts {
     readonly index: { readonly liveKeys: number };
     readonly counters: { hashMismatches: number; lastHashMatchSeconds: number };
   };
-  readonly alarms: Pick<AlarmBook, 'list'>;
+  readonly alarms: Pick<AlarmStore, 'list'>;
   readonly restoring: { readonly active: boolean };
   readonly log: Logger;
   readonly repair: {
@@ -155,7 +155,7 @@ export class HashCheck {
     this.#comparedCompaction = own.revision;
     if (own.ofNothing === true) return this.#rest();
     compareHash(this.#parts, own, own.revision, ({ hashes }) => {
-      const verdict = judgeHashes(hashes);
+      const verdict = compareHashes(hashes);
       if (suspicionOf(verdict) !== '') this.#isFullWanted = true;
       else if (verdict.kind === 'majority') this.#matched();
       this.#rest();
@@ -185,7 +185,7 @@ export class HashCheck {
   }
 
   #compared(round: HashRound, situation: string): void {
-    const verdict = judgeHashes(round.hashes);
+    const verdict = compareHashes(round.hashes);
     this.#lag = round.wasEarly && verdict.kind === 'unknown' ? 8 * this.#lag + 1 : 0;
     if (verdict.kind === 'unknown') return;
     const suspicion = suspicionOf(verdict);

@@ -6,7 +6,7 @@
  */
 import { type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { MemberFront } from '../front.js';
 import type { Peers } from '../peers.js';
@@ -19,7 +19,7 @@ const askTimeoutMs = 5 * 60_000;
 
 export interface HashRoundParts {
   readonly member: Pick<MemberFront, 'memberId' | 'clusterId' | 'leader' | 'revision' | 'readIndex'>;
-  readonly members: Pick<MembershipBook, 'list'>;
+  readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'ask' | 'activeSinceMs'>;
   readonly hashing: KvHashing;
 }

@@ -17,7 +17,7 @@ export type HashVerdict =
   | { readonly kind: 'unknown' };
 
 /** `members` are all members of the cluster. */
-export function judgeHashes(members: readonly MemberHash[]): HashVerdict {
+export function compareHashes(members: readonly MemberHash[]): HashVerdict {
   const votes = members.filter(({ isLearner }) => !isLearner).map(({ hash }) => hash);
   const hashes = new Set(votes.filter((hash) => hash !== undefined));
   const majority = [...hashes].find((hash) => 2 * votes.filter((vote) => vote === hash).length > votes.length);

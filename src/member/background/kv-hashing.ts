@@ -1,7 +1,7 @@
 /**
  * Hashes this member's store in slices: for `HashKV` requests of clients, for other members, and for its own checks.
  */
-import type { Chore, Chores } from '../../base/task-queue.js';
+import type { BackgroundTask, TaskQueue } from '../../base/task-queue.js';
 import { HashKvJob } from '../../mvcc/hash-job.js';
 import type { Store } from '../../mvcc/store.js';
 
@@ -28,7 +28,7 @@ export interface KvHashing {
   hashKv(revision: number, done: (answer: HashKvAnswer) => void): void;
 }
 
-export function kvHashing(store: Store, chores: Chores, nowMs: () => number): KvHashing {
+export function kvHashing(store: Store, taskQueue: TaskQueue, nowMs: () => number): KvHashing {
   const seconds = store.counters.hashRevSeconds;
   return {
     hashKv(revision, done) {
@@ -37,12 +37,12 @@ export function kvHashing(store: Store, chores: Chores, nowMs: () => number): Kv
         seconds.observe((nowMs() - beganMs) / 1000);
         done(answer);
       };
-      chores.wake(new HashKv(store, revision, timed));
+      taskQueue.wake(new HashKv(store, revision, timed));
     },
   };
 }
 
-class HashKv implements Chore {
+class HashKv implements BackgroundTask {
   #job: HashKvJob;
   #begun = false;
 

@@ -7,9 +7,9 @@ import { FewMembers, type TestMember } from '../../server/fixtures/few-members.j
 
 const id = (n: number) => BigInt(n) as MemberId;
 
-function move({ parts, replica }: TestMember, to: number, patienceMs = 3000, gone = false) {
+function move({ parts, replica }: TestMember, to: number, timeoutMs = 3000, gone = false) {
   const told: string[] = [];
-  parts.transfer.move(id(to), replica.nowMs() + patienceMs, {
+  parts.transfer.move(id(to), replica.nowMs() + timeoutMs, {
     gone: () => gone,
     moved: () => told.push('moved'),
     failed: (error) => told.push(error),

@@ -5,7 +5,7 @@
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { Peers } from '../peers.js';
 import type { Replica } from '../replica.js';
@@ -28,7 +28,7 @@ interface Transfer {
 
 export interface TransferParts {
   readonly member: Replica;
-  readonly members: MembershipBook;
+  readonly members: MembershipStore;
   readonly peers: Peers;
   readonly log: Logger;
 }

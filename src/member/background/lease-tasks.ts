@@ -15,25 +15,25 @@ import { LeaseCheckpointRequestSchema, LeaseRevokeRequestSchema } from '../../ge
 import { Checkpointer, type LeaseCheckpoint } from '../../lease/checkpointer.js';
 import type { Deadlines } from '../../lease/deadlines.js';
 import { Expiry } from '../../lease/expiry.js';
-import type { LeaseBook } from '../../lease/store.js';
+import type { LeaseStore } from '../../lease/store.js';
 import { errors } from '../../wire/errors.js';
 import type { ProposalWaiter, ReadWaiter } from '../front.js';
 import type { Replica } from '../replica.js';
 import { Leadership, type LeadershipTimes } from './leadership.js';
 
-export interface LeaseDutyParts {
+export interface LeaseTaskParts {
   readonly guard: Guard;
   readonly member: Replica;
   readonly log: Logger;
-  readonly leases: LeaseBook;
+  readonly leases: LeaseStore;
   readonly deadlines: Deadlines;
   readonly times: LeadershipTimes;
   /** Interval at which the remaining time of a lease is recorded; 0 for never. */
   readonly checkpointMs: number;
 }
 
-export class LeaseDuties {
-  readonly #parts: LeaseDutyParts;
+export class LeaseTasks {
+  readonly #parts: LeaseTaskParts;
   readonly leadership: Leadership;
   readonly expiry: Expiry;
   readonly #checkpointer: Checkpointer | undefined;
@@ -47,14 +47,14 @@ export class LeaseDuties {
   /** Number of expired leases revoked by this member since the start. */
   expired = 0;
 
-  constructor(parts: LeaseDutyParts) {
+  constructor(parts: LeaseTaskParts) {
     this.#parts = parts;
-    const { member, leases: book, deadlines, times, checkpointMs: intervalMs } = parts;
+    const { member, leases: store, deadlines, times, checkpointMs: intervalMs } = parts;
     this.leadership = new Leadership(member, times);
     this.expiry = new Expiry(deadlines, { revoke: (id) => this.#revoke(id) });
     if (intervalMs === 0) return;
     const propose = (checkpoints: readonly LeaseCheckpoint[]) => this.#checkpoint(checkpoints);
-    this.#checkpointer = new Checkpointer({ book, deadlines, intervalMs, propose });
+    this.#checkpointer = new Checkpointer({ store, deadlines, intervalMs, propose });
   }
 
   /** Whether the remaining time of leases is recorded. A renewal must then clear the record. */

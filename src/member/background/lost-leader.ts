@@ -14,7 +14,7 @@
  * begins with a pre-vote, which every member refuses that still hears from the leader.
  */
 import { type MemberId, noMember } from '../../base/ids.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberOptions } from '../options.js';
 import type { Peers } from '../peers.js';
 import type { Replica } from '../replica.js';
@@ -24,7 +24,7 @@ const rankTicks = 2;
 
 export interface LostLeaderParts {
   readonly member: Pick<Replica, 'memberId' | 'leader' | 'isLeader' | 'silentTicks' | 'campaign'>;
-  readonly members: Pick<MembershipBook, 'list'>;
+  readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs'>;
 }
 

@@ -2,7 +2,7 @@
 import { text } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import { decodeHashKvResponse, encodeHashKvRequest, type PeerHash } from '../../wire/messages/hash-kv-json.js';
 import type { PeerAnswer, Peers } from '../peers.js';
 
@@ -28,7 +28,7 @@ export type PeerHashAnswer = {
 export interface PeerHashParts {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
-  readonly members: Pick<MembershipBook, 'list'>;
+  readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'ask'>;
   readonly log: Logger;
   readonly requestTimeoutMs: number;

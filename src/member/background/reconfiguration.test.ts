@@ -77,7 +77,7 @@ test('a cluster of two grows only when both have been connected for a while', ()
   deepEqual(few.member(1).peerChanges.slice(-1), ['add 3']);
 });
 
-test('the client is told why the book refuses a change, and nothing else happens', () => {
+test('the client is told why the store refuses a change, and nothing else happens', () => {
   const few = new FewMembers(3);
   ledBy(few, 1);
   connect(few);

@@ -1,6 +1,6 @@
 /**
  * Membership changes that clients request. Each is first checked, because the cluster must survive it, and then goes
- * through raft. The book checks it again when it is applied, because other changes may have come first.
+ * through raft. The store checks it again when it is applied, because other changes may have come first.
  *
  * Only the leader knows how much of the log a learner has. So the leader decides on promotions, and other members ask
  * it over its peer port. But the leader knows a user only by a token, which a user with a certificate lacks. Then the
@@ -16,7 +16,7 @@ import type { Logger } from '../../base/logger.js';
 import { memberIdOf } from '../../cluster/ids.js';
 import { type Member as ClusterMember, encodeContext, membersOfJson } from '../../cluster/member.js';
 import { quorumOf, readyToAddVoter, readyToPromote, readyToRemoveVoter } from '../../cluster/readiness.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import { membershipTexts } from '../../cluster/texts.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
@@ -43,7 +43,7 @@ export interface ReconfigurationParts {
   readonly member: Replica;
   readonly world: World;
   readonly log: Logger;
-  readonly members: MembershipBook;
+  readonly members: MembershipStore;
   readonly counters: ServerCounters;
 }
 

@@ -7,11 +7,11 @@
  * it does no harm, because a removed id never returns.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
-import type { AlarmBook } from '../../apply/alarm-store.js';
+import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { Alarm } from '../../apply/outcome.js';
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,
@@ -22,8 +22,8 @@ import { proposeOwn } from './own-requests.js';
 
 export interface RemovedAlarmsParts {
   readonly member: Pick<MemberFront, 'memberId' | 'propose'>;
-  readonly alarms: Pick<AlarmBook, 'list'>;
-  readonly members: Pick<MembershipBook, 'isRemoved'>;
+  readonly alarms: Pick<AlarmStore, 'list'>;
+  readonly members: Pick<MembershipStore, 'isRemoved'>;
   readonly log: Logger;
 }
 

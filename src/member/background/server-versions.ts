@@ -4,7 +4,7 @@ import { idToHex } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
 import { getRequest, type PeerAnswer } from '../peers.js';
 import type { Replica } from '../replica.js';
@@ -14,7 +14,7 @@ export interface VersionParts {
   readonly member: Replica;
   readonly world: World;
   readonly log: Logger;
-  readonly members: MembershipBook;
+  readonly members: MembershipStore;
 }
 
 /** The version that each server reports; undefined if it did not answer. */

@@ -7,7 +7,7 @@ import { text, utf8 } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion, minClusterVersion } from '../../base/version.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import { shortVersion } from '../../cluster/version.js';
 import { buckets, storageVersionKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
@@ -16,12 +16,12 @@ import type { MemberOptions } from '../options.js';
 export class StorageVersion {
   readonly #own: MemberOptions;
   readonly #values: ValueStore;
-  readonly #members: MembershipBook;
+  readonly #members: MembershipStore;
   readonly #log: Logger;
 
   constructor(
     own: MemberOptions,
-    parts: { readonly values: ValueStore; readonly members: MembershipBook; readonly log: Logger },
+    parts: { readonly values: ValueStore; readonly members: MembershipStore; readonly log: Logger },
   ) {
     this.#own = own;
     this.#values = parts.values;

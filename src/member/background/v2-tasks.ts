@@ -9,9 +9,9 @@ import type { Guard } from '../../auth/guard.js';
 import type { Bytes } from '../../base/bytes.js';
 import { type LeaseId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { type LeaseBook, ttlSecondsMax } from '../../lease/store.js';
+import { type LeaseStore, ttlSecondsMax } from '../../lease/store.js';
 import { keeperLease, storeLease, withoutStore } from '../../v2/keeping.js';
 import type { V2Store } from '../../v2/store.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
@@ -21,24 +21,24 @@ import type { World } from '../world.js';
 
 const expireEveryMs = 500;
 
-export interface V2DutyParts {
+export interface V2TaskParts {
   readonly guard: Guard;
   readonly member: Replica;
   readonly world: Pick<World, 'wallMs'>;
   readonly log: Logger;
-  readonly leases: LeaseBook;
-  readonly members: MembershipBook;
+  readonly leases: LeaseStore;
+  readonly members: MembershipStore;
   readonly v2: V2Store;
 }
 
-export class V2Duties {
-  readonly #parts: V2DutyParts;
+export class V2Tasks {
+  readonly #parts: V2TaskParts;
   /** `--enable-v2`. */
   readonly #serves: boolean;
   #asking = false;
   #expireAtMs = 0;
 
-  constructor(parts: V2DutyParts, serves: boolean) {
+  constructor(parts: V2TaskParts, serves: boolean) {
     this.#parts = parts;
     this.#serves = serves;
   }

@@ -8,7 +8,7 @@
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { Member } from '../../cluster/member.js';
-import type { MembershipBook } from '../../cluster/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
 import { newMessage } from '../../raft/message.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../options.js';
@@ -35,7 +35,7 @@ export interface RepairParts {
   readonly world: Pick<World, 'send' | 'peers'>;
   readonly log: Logger;
   readonly member: Replica;
-  readonly members: MembershipBook;
+  readonly members: MembershipStore;
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
   readonly snapshotSends: SnapshotSends;
@@ -134,7 +134,7 @@ export class Repair {
     else if (member.silentTicks <= 1 && ++this.#missingTicks >= this.#electionTicks) this.#leaderIsAhead(directory);
   }
 
-  /** While the member catches up, its book may be that of long ago. */
+  /** While the member catches up, its store may be that of long ago. */
   #recordMembers(directory: RepairDirectory): void {
     const { member, members, restoring } = this.#parts;
     const list = members.list();

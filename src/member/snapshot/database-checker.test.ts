@@ -5,11 +5,11 @@ import { noBytes, uint64Bytes, utf8 } from '../../base/bytes.js';
 import type { LeaseId } from '../../base/ids.js';
 import { encodeLease, leaseKey } from '../../lease/record.js';
 import { encodeRevision } from '../../mvcc/revision-bytes.js';
-import { DatabaseJudge } from './database-checker.js';
+import { DatabaseChecker } from './database-checker.js';
 
 /** The fault that is found in a database with this content, received with the snapshot at index 100. */
-function faultOf(give: (judge: DatabaseJudge) => void): string {
-  const judge = new DatabaseJudge(100);
+function faultOf(give: (judge: DatabaseChecker) => void): string {
+  const judge = new DatabaseChecker(100);
   give(judge);
   return judge.fault ?? 'none';
 }

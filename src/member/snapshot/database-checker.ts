@@ -5,7 +5,7 @@
  */
 import { decodeAlarm } from '../../apply/alarm-store.js';
 import { type Bytes, equalBytes, text } from '../../base/bytes.js';
-import { MembershipBook } from '../../cluster/store.js';
+import { MembershipStore } from '../../cluster/store.js';
 import { decodeLease } from '../../lease/record.js';
 import {
   appliedKey,
@@ -22,12 +22,12 @@ import { decodeConfState } from '../conf-state-record.js';
 import { confStateFault } from '../trusted-members.js';
 import type { DatabaseSink } from './database-import.js';
 
-export class DatabaseJudge implements DatabaseSink {
+export class DatabaseChecker implements DatabaseSink {
   /** The first fault that was found. */
   fault: string | undefined;
   readonly #index: number;
   readonly #kv = new KeyValue();
-  readonly #members = new MembershipBook(0);
+  readonly #members = new MembershipStore(0);
   #confState: ConfState | undefined;
 
   /** `index` is the index of the snapshot that the database belongs to. */
@@ -50,7 +50,7 @@ export class DatabaseJudge implements DatabaseSink {
   }
 
   setRecord(bucket: string, key: Bytes, value: Bytes): void {
-    if (bucket === buckets.meta && equalBytes(key, appliedKey)) this.#judgePosition(value);
+    if (bucket === buckets.meta && equalBytes(key, appliedKey)) this.#checkPosition(value);
     try {
       this.#read(bucket, key, value);
     } catch (cause) {
@@ -58,7 +58,7 @@ export class DatabaseJudge implements DatabaseSink {
     }
   }
 
-  #judgePosition(value: Bytes): void {
+  #checkPosition(value: Bytes): void {
     const applied = value.length === 8 ? new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0) : -1n;
     if (applied < 0n || applied > BigInt(this.#index)) {
       this.fault ??= `its applied index is ${applied}, and that of its snapshot ${this.#index}`;

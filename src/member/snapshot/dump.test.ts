@@ -2,7 +2,7 @@
 // generated. A store that imports it has the same contents.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { AuthBook } from '../../auth/store.js';
+import { AuthStore } from '../../auth/store.js';
 import { type Bytes, concatBytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { LeaseId, MemberId } from '../../base/ids.js';
@@ -132,13 +132,13 @@ test('a database with invalid revisions is rejected', () => {
 test('users and roles whose names are too long for bbolt survive a dump and an import', () => {
   const tokens = { revoke() {}, revokeAll() {} };
   const values = new MemoryValues();
-  const book = new AuthBook(values, tokens);
+  const store = new AuthStore(values, tokens);
   const long = 'n'.repeat(keyBytesMax);
   const names = ['a', long.slice(1), long, `${long}a`, `${long}b`, 'é'.repeat(500_000), 'z'];
   for (const name of names) {
-    book.addRole(name);
-    book.addUser(name, utf8('hash'));
-    book.grantRole(name, name);
+    store.addRole(name);
+    store.addUser(name, utf8('hash'));
+    store.grantRole(name, name);
   }
   const dump = beginDump(values, { index: 1, term: 1, confState, revision: 1 });
   while (!dump.plan(1000));
@@ -150,7 +150,7 @@ test('users and roles whose names are too long for bbolt survive a dump and an i
   const taking = new DatabaseImport(file, imported);
   while (!taking.step(1 << 20));
 
-  const restored = new AuthBook(imported, tokens);
+  const restored = new AuthStore(imported, tokens);
   for (const name of names) {
     equal(restored.user(name)?.roles[0] === name, true, `the user of ${name.length} characters has its role`);
     equal(restored.deleteUser(name), undefined);

@@ -1,19 +1,19 @@
 /**
  * Replaces this member's state with a snapshot that the leader sent, and rebuilds everything that is kept in memory.
  *
- *     begin -> committer at rest -> World.restore -> store loaded, slice by slice -> books, position, watchers, peers -> `installed`
+ *     begin -> committer at rest -> World.restore -> store loaded, slice by slice -> stores, position, watchers, peers -> `installed`
  *
  * Until the end, nothing may use the store: no entry is applied, no read is answered and no other work runs in slices.
  * Components with such work are notified as followers. Afterwards, the member is in the same state as if it had applied
  * every entry up to the snapshot's index.
  */
-import type { AlarmBook } from '../../apply/alarm-store.js';
-import type { AuthBook } from '../../auth/store.js';
+import type { AlarmStore } from '../../apply/alarm-store.js';
+import type { AuthStore } from '../../auth/store.js';
 import { check } from '../../base/check.js';
 import type { ServerCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipBook } from '../../cluster/store.js';
-import type { LeaseBook } from '../../lease/store.js';
+import type { MembershipStore } from '../../cluster/store.js';
+import type { LeaseStore } from '../../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { KeyIndex } from '../../mvcc/key-index.js';
 import { StoreLoader } from '../../mvcc/loader.js';
@@ -44,10 +44,10 @@ export interface RestoringParts {
   readonly applier: Applier;
   readonly store: Store;
   readonly newIndex: () => KeyIndex;
-  readonly leases: LeaseBook;
-  readonly alarms: AlarmBook;
-  readonly auth: AuthBook;
-  readonly members: MembershipBook;
+  readonly leases: LeaseStore;
+  readonly alarms: AlarmStore;
+  readonly auth: AuthStore;
+  readonly members: MembershipStore;
   readonly hub: WatchHub;
   readonly v2: V2Store;
   /** Loads up to `max` more records of the v2 store. Returns true when all are loaded. */

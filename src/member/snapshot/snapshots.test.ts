@@ -151,7 +151,7 @@ test('a member crashes before each disk operation of a restoring, once more soon
       away.crashAtOperation = -1;
       few.settle();
       ok(puts.every(([told]) => told === 'put' || told === 'noSpace'));
-      deepEqual(stateOf(away), stateOf(leader), `deed ${at}`);
+      deepEqual(stateOf(away), stateOf(leader), `action ${at}`);
       const read = away.read('k3');
       few.until(() => read.length > 0, 'a read');
       deepEqual(read, ['3']);
@@ -196,7 +196,7 @@ test('a member publishes itself again at once if its first announcement was part
   few.until(() => joined.replica.applied > 0, 'the snapshot');
   equal(name(joined), 'm4');
   const beganMs = few.nowMs;
-  few.until(() => joined.parts.duties.publication.done, 'a member that serves');
+  few.until(() => joined.parts.background.publication.done, 'a member that serves');
   ok(few.nowMs - beganMs < 200, `it served after ${few.nowMs - beganMs} ms`);
 });
 

@@ -198,10 +198,10 @@ class World {
       expected.map((change) => `${change.main} ${change.tombstone}`),
     );
     const wantsPrev = (asked.variant & variantBit.prevKv) !== 0;
-    for (const [i, event] of events.entries()) this.judgeEvent(event, expected[i]?.key ?? noBytes, wantsPrev);
+    for (const [i, event] of events.entries()) this.checkEvent(event, expected[i]?.key ?? noBytes, wantsPrev);
   }
 
-  judgeEvent(event: Sent, key: Bytes, wantsPrev: boolean): void {
+  checkEvent(event: Sent, key: Bytes, wantsPrev: boolean): void {
     const kv = new KeyValue();
     kv.decode(event.kv, 0, event.kv.length);
     ok(equalBytes(kv.key, key));

@@ -24,7 +24,7 @@ import type { ChangeListener, History } from '../changes.js';
 import type { EventBatch } from './event-batch.js';
 import { Gathering } from './gathering.js';
 import { Ranges } from './ranges.js';
-import { type Audience, Stretch, type StretchLimits } from './stretch.js';
+import { Stretch, type StretchLimits, type Subscribers } from './stretch.js';
 import { type Spot, variantBit, Watcher, type WatcherList, type WatchSink, WatchStream } from './watcher.js';
 
 /** Limits for the work of one call. */
@@ -307,7 +307,7 @@ export class WatchHub implements ChangeListener {
     return this.isBehind;
   }
 
-  #audience(): Audience {
+  #audience(): Subscribers {
     const { bytesMax, sentBytesMax } = this.#limits;
     return {
       // Each watcher of the round may be sent all events that are read.

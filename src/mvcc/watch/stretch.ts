@@ -22,7 +22,7 @@ export interface StretchLimits {
 }
 
 /** What the watchers of a slice need. */
-export interface Audience {
+export interface Subscribers {
   /** No more revisions are added after this many bytes of events. */
   readonly eventBytesMax: number;
   readonly wantsPrevKvs: boolean;
@@ -44,7 +44,7 @@ export class Stretch {
   readonly #history: History;
   readonly #ranges: Ranges;
   readonly #limits: StretchLimits;
-  #audience: Audience = { eventBytesMax: 0, wantsPrevKvs: false };
+  #audience: Subscribers = { eventBytesMax: 0, wantsPrevKvs: false };
   /** The last revision that was read. */
   #main = 0;
   #revisions = 0;
@@ -68,7 +68,7 @@ export class Stretch {
   }
 
   /** Collects events for one slice. */
-  step(audience: Audience): void {
+  step(audience: Subscribers): void {
     this.#audience = audience;
     this.#values = this.#bytes = 0;
     const [main, sub, end] = [this.cursor, this.#sub, this.#history.revision + 1];

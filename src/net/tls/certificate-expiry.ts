@@ -4,7 +4,7 @@ import { silentLogger } from '../../base/logger.js';
 import { FileBacked } from '../file-backed.js';
 import { HttpRoute } from '../http-route.js';
 import { peerPlace } from '../peers/peer-url.js';
-import { readAuthorities, readKeyPair } from './certificate-files.js';
+import { readCas, readKeyPair } from './certificate-files.js';
 import { SecureDialing } from './secure-dialing.js';
 import type { TlsSettings } from './tls-settings.js';
 import { type Certificate, parseCertificate } from './x509/parse.js';
@@ -28,7 +28,7 @@ export function followExpiry({ cert, key, ca }: Pick<TlsSettings, 'cert' | 'key'
     const chain = readPem(Buffer.from(pem)).blocks.map(({ bytes }) => parseCertificate(bytes));
     return {
       cert: chain.length === 0 ? undefined : Math.min(...chain.map(expiresAt)),
-      ca: bundle && authorityExpiry(readAuthorities(named(bundle)), chain),
+      ca: bundle && caExpiry(readCas(named(bundle)), chain),
     };
   };
   // Whoever makes connections with these files logs what is wrong with them.
@@ -41,7 +41,7 @@ const expiresAt = ({ notAfterMs }: Certificate): number => notAfterMs / 1000;
  * A bundle may keep authorities that are no longer used, or already have the next one. So those count that have signed our
  * own chain. If none has, it is not known which are used, and the last to expire counts.
  */
-function authorityExpiry(authorities: readonly Certificate[], chain: readonly Certificate[]): number {
+function caExpiry(authorities: readonly Certificate[], chain: readonly Certificate[]): number {
   const issuers = authorities.filter(({ subject, key }) =>
     chain.some(({ issuer, signature }) => issuer.id === subject.id && key.signatureFault(signature) === undefined),
   );

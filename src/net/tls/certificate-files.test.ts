@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { selfSigned } from './certificate.js';
-import { commonNameIn, readAuthorities, readKeyPair } from './certificate-files.js';
-import { systemAuthorities } from './system-cas.js';
+import { commonNameIn, readCas, readKeyPair } from './certificate-files.js';
+import { systemCas } from './system-cas.js';
 import { parseCertificate } from './x509/parse.js';
 import { readPem, writePem } from './x509/pem.js';
 
@@ -17,8 +17,7 @@ const leaf = authority.issue({ commonName: 'leaf', ...validity });
 const chain = leaf.cert + authority.cert;
 const file = (content: string | Uint8Array) => ({ name: 'my.pem', content: Buffer.from(content) });
 const pair = (cert: string | Uint8Array, key: string | Uint8Array) => readKeyPair(file(cert), file(key));
-const namesIn = (content: string | Uint8Array) =>
-  readAuthorities(file(content)).map(({ subject }) => subject.commonName);
+const namesIn = (content: string | Uint8Array) => readCas(file(content)).map(({ subject }) => subject.commonName);
 const derOf = (pem: string) => readPem(Buffer.from(pem)).blocks[0]?.bytes ?? Buffer.of();
 
 const savedAs: Readonly<Record<string, (pem: string) => string | Uint8Array>> = {
@@ -101,7 +100,7 @@ test("the system's authorities come from its file and from SSL_CERT_DIR, and dam
   process.env.SSL_CERT_DIR = dir;
   writeFileSync(join(dir, 'both.pem'), chain);
   const damaged = writePem({ label: 'CERTIFICATE', bytes: Buffer.of(1) });
-  const found = systemAuthorities(Buffer.from(damaged + authority.cert));
+  const found = systemCas(Buffer.from(damaged + authority.cert));
   deepEqual(
     found.map(({ subject }) => subject.commonName),
     ['authority', 'leaf'],

@@ -73,7 +73,7 @@ function readPrivateKey({ name, content }: NamedFile): KeyObject {
 export const encryptedKeyText = 'is encrypted with a passphrase; decrypt it with "openssl pkey -in FILE -out NEW_FILE"';
 
 /** Throws unless the file holds certificates and nothing else, so that half of a file never counts as all of it. */
-export function readAuthorities(file: NamedFile): readonly Certificate[] {
+export function readCas(file: NamedFile): readonly Certificate[] {
   const { blocks, isWhole } = readPem(file.content);
   if (blocks.length === 0 || !isWhole || !blocks.every(({ label }) => label.endsWith('CERTIFICATE')))
     throw new Error(

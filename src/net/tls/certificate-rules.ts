@@ -33,7 +33,7 @@ export interface CertificateRules {
 const refusal = (error: string, alert: Alert = 'badCertificate'): Refusal => ({ ok: false, error, alert });
 const alerts = { unknownAuthority: 'unknownAuthority', expired: 'expiredCertificate', invalid: undefined } as const;
 
-export function judgeChain(chain: Chain, { trusted, host, isAllowed, revocations }: CertificateRules): Verdict {
+export function checkChain(chain: Chain, { trusted, host, isAllowed, revocations }: CertificateRules): Verdict {
   const owner = host === undefined ? 'client' : 'server';
   let certificates: readonly Certificate[];
   try {

@@ -11,7 +11,7 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { FileBacked } from '../file-backed.js';
 import { factsOf, identify } from '../socket-facts.js';
 import { originFault } from './certificate-hosts.js';
-import { allowanceOf, type CertificateRules, judgeChain, Revocations, type Verdict } from './certificate-rules.js';
+import { allowanceOf, type CertificateRules, checkChain, Revocations, type Verdict } from './certificate-rules.js';
 import { presentedChains } from './presented-chain.js';
 import { followedContext, type TlsContext } from './secure-context.js';
 import { forgetSecret, noteSecret, sendAlert, socketBeneath } from './tls-alert.js';
@@ -147,7 +147,7 @@ export class Handshakes {
 
   #judge(socket: TLSSocket): Verdict {
     const rules = { trusted: this.#context.value.trusted, isAllowed: this.#isAllowed, revocations: this.#revocations };
-    const verdict = presentedChains.judged(socket, (chain) => judgeChain(chain, rules));
+    const verdict = presentedChains.judged(socket, (chain) => checkChain(chain, rules));
     if (!verdict.ok) sendAlert(socket, 'server', verdict.alert);
     forgetSecret(socket);
     return verdict;

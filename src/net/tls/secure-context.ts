@@ -2,9 +2,9 @@
 import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { FileBacked, type FileOrContent, pathOf } from '../file-backed.js';
-import { readAuthorities, readKeyPair } from './certificate-files.js';
+import { readCas, readKeyPair } from './certificate-files.js';
 import { openSslCiphers } from './cipher-suites.js';
-import { systemAuthorities, systemBundle } from './system-cas.js';
+import { systemBundle, systemCas } from './system-cas.js';
 import { contextErrorText } from './tls-errors.js';
 import type { TlsSettings } from './tls-settings.js';
 import type { Certificate } from './x509/parse.js';
@@ -52,7 +52,7 @@ export function followedContext(
     [cert, key, usesSystem ? systemBundle() : ca],
     ([certificate, privateKey, bundle]) => {
       const own = certificate && privateKey && readKeyPair(named(cert, certificate), named(key, privateKey));
-      const authorities = usesSystem ? systemAuthorities(bundle) : bundle ? readAuthorities(named(ca, bundle)) : [];
+      const authorities = usesSystem ? systemCas(bundle) : bundle ? readCas(named(ca, bundle)) : [];
       try {
         const secureContext = createSecureContext({
           ...own,

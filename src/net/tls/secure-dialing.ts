@@ -6,7 +6,7 @@ import { isIP } from 'node:net';
 import type { DetailedPeerCertificate } from 'node:tls';
 import type { Logger } from '../../base/logger.js';
 import type { FileBacked } from '../file-backed.js';
-import { allowanceOf, type CertificateRules, judgeChain } from './certificate-rules.js';
+import { allowanceOf, type CertificateRules, checkChain } from './certificate-rules.js';
 import { linkedChain, presentedChains } from './presented-chain.js';
 import { followedContext, type TlsContext } from './secure-context.js';
 import type { SecureOptions } from './secure-socket.js';
@@ -52,11 +52,11 @@ export class SecureDialing {
     const rules = { trusted, host, isAllowed: this.#isAllowed };
     return {
       ...options,
-      judge: (socket) => presentedChains.judged(socket, (chain) => judgeChain(chain, rules)),
+      judge: (socket) => presentedChains.judged(socket, (chain) => checkChain(chain, rules)),
       // Node's own functions ignore `judge`. With them, a certificate must pass OpenSSL's rules and then ours.
       rejectUnauthorized: true,
       checkServerIdentity: (_, leaf) => {
-        const verdict = judgeChain(linkedChain(leaf as DetailedPeerCertificate), rules);
+        const verdict = checkChain(linkedChain(leaf as DetailedPeerCertificate), rules);
         return verdict.ok ? undefined : new Error(verdict.error);
       },
     };

@@ -25,7 +25,7 @@ export function systemBundle(): string | undefined {
  * Returns the certificates in `bundle`, the content of that file, and in the system's folders. As in Go, what cannot be
  * read is skipped. If the system has no file and no folder is named, Node's own list applies.
  */
-export function systemAuthorities(bundle: Uint8Array | undefined): readonly Certificate[] {
+export function systemCas(bundle: Uint8Array | undefined): readonly Certificate[] {
   const named = process.env.SSL_CERT_DIR;
   const paths = (named ? named.split(delimiter) : folders).flatMap(pathsIn);
   const files = [...(bundle === undefined ? (named ? [] : ofNode()) : [bundle]), ...paths.flatMap(contentOf)];

@@ -42,7 +42,7 @@ const whoAmI: Method = {
   message: (call) => call.reply(utf8(facts('call', call.peer, call.commonName))),
 };
 /** Long enough for any machine: it only ends a test that is stuck. */
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 /** Answers with as many copies of the first byte as the request has bytes. */
 const repeat: Method = {
   kind: 'unary',
@@ -133,7 +133,7 @@ test('answers arrive unchanged, although all connections share the memory that t
   const sizes = [1, 3_000, 70_000, 300_000];
   const calls = Array.from({ length: 400 }, async (_, i) => {
     const request = new Uint8Array(sizes[i % sizes.length] ?? 0).fill(i & 0xff);
-    const answer = await clients[i % clients.length]?.call('/test/Repeat', request, patienceMs);
+    const answer = await clients[i % clients.length]?.call('/test/Repeat', request, timeoutMs);
     ok(answer !== undefined && equalBytes(answer, request), `answer ${i}`);
   });
   await Promise.all(calls);
@@ -194,9 +194,9 @@ test('a verified certificate names its client, and clients without one are rejec
 });
 
 test('stalled handshakes delay no other client, and time out', async () => {
-  const [patient, hasty] = [listenerWith(), listenerWith({ handshakeTimeoutMs: 30 })];
-  const [url, other] = [await open(patient, 'https', ofServer), await open(hasty, 'https', ofServer)];
-  for (const listener of [patient, hasty]) listener.serve(serving());
+  const [longTimeouts, hasty] = [listenerWith(), listenerWith({ handshakeTimeoutMs: 30 })];
+  const [url, other] = [await open(longTimeouts, 'https', ofServer), await open(hasty, 'https', ofServer)];
+  for (const listener of [longTimeouts, hasty]) listener.serve(serving());
   const [silent, slow] = [await dial(url), await dial(url)];
   slow.write(Uint8Array.of(0x16, 3, 1));
   equal(await call(url, trusting), 'call 127.0.0.1:port nobody');

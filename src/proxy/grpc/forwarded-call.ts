@@ -21,7 +21,7 @@ import type { Mapping } from './mapping.js';
 /** Responses live until their status arrives, which is usually at once. */
 const received = new Slab();
 /** A call that keeps failing is not repeated any more after this time. */
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 export interface Route {
   readonly kind: Method['kind'];
@@ -145,7 +145,7 @@ export class ForwardedCall extends RequestCall {
 
   #refused(call: ClientCall, code: GrpcCode, text: string): void {
     const error = this.errorOf(code, text);
-    const hasTime = this.dispatcher.nowMs() - this.#beganMs < patienceMs;
+    const hasTime = this.dispatcher.nowMs() - this.#beganMs < timeoutMs;
     if (this.#isAnswered || !hasTime) return this.fail(error);
     this.dispatcher.failed(
       this,

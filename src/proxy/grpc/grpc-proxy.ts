@@ -34,7 +34,7 @@ import { proxyFamilies } from './metrics.js';
 import { pageRoutes } from './pages.js';
 import { Registration, type RegistrationOptions } from './registration.js';
 import { type ProxyServices, proxyServices, type ServiceOptions } from './services.js';
-import type { WatchFigures } from './watch/watch-method.js';
+import type { WatchStats } from './watch/watch-method.js';
 
 export interface GrpcProxyOptions extends ServiceOptions {
   /** For the metrics of members, which are read over HTTP. */
@@ -118,7 +118,7 @@ export class GrpcProxy {
   }
 
   /** How many watches there are, and how many of them the cluster sees. */
-  get watches(): WatchFigures {
+  get watches(): WatchStats {
     return this.#services.watch.figures();
   }
 

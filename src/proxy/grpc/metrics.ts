@@ -2,9 +2,9 @@
 import { areaFamilies, type Rows } from '../../http/metrics/metric-rows.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
 import type { RangeCache } from './cache/range-cache.js';
-import type { WatchFigures } from './watch/watch-method.js';
+import type { WatchStats } from './watch/watch-method.js';
 
-const watchRows: Rows<WatchFigures> = [
+const watchRows: Rows<WatchStats> = [
   [
     'etcd_grpc_proxy_watchers_coalescing_total',
     'gauge',
@@ -23,7 +23,7 @@ const cacheRows: Rows<RangeCache> = [
   ['etcd_grpc_proxy_cache_misses_total', 'gauge', 'misses', 'Total number of cache misses'],
 ];
 
-export const proxyFamilies = (watches: WatchFigures, cache: RangeCache): readonly Family[] => [
+export const proxyFamilies = (watches: WatchStats, cache: RangeCache): readonly Family[] => [
   ...areaFamilies(watches, watchRows),
   ...areaFamilies(cache, cacheRows),
 ];

@@ -19,8 +19,8 @@ import { checkAddOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
 import type { Item } from './item.js';
-import { Lookout } from './lookout.js';
-import { fitting, priorityMax, priorityMin, Shelves } from './shelves.js';
+import { fitting, priorityMax, priorityMin, QueueLayout } from './layout.js';
+import { QueueMonitor } from './monitor.js';
 import { Start, type StartCondition } from './start.js';
 import { Worker, type Workplace } from './worker.js';
 
@@ -46,9 +46,9 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   readonly #codec: Codec<Written, Read>;
 
   constructor(keys: Namespace, name: string, codec: Codec<Written, Read>, { startsWhen }: QueueOptions) {
-    const shelves = new Shelves(keys, name);
-    const lookout = new Lookout(keys, shelves);
-    this.#place = { keys, name, codec, shelves, lookout, start: new Start(keys, name, shelves, startsWhen) };
+    const layout = new QueueLayout(keys, name);
+    const monitor = new QueueMonitor(keys, layout);
+    this.#place = { keys, name, codec, layout, monitor, start: new Start(keys, name, layout, startsWhen) };
     this.#codec = codec;
   }
 
@@ -66,7 +66,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     if (typeof values === 'string') throw new TypeError('addAll takes a list of items, not a string: use add for one');
     const { priority = 0, delayMs } = options;
     const signal = signalOf(options);
-    const { keys, name, shelves } = this.#place;
+    const { keys, name, layout } = this.#place;
     if (!Number.isInteger(priority) || priority < priorityMin || priority > priorityMax)
       throw new RangeError(
         `queue '${name}': the priority must be a whole number from ${priorityMin} to ${priorityMax}, not ${priority}`,
@@ -78,8 +78,8 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
       // Whatever was added before has made an earlier revision, so the order needs no clock and no counter.
       const { revision } = await retry(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
       const count = fitting(rest);
-      const items = rest.slice(0, count).map((value, i) => [shelves.itemAt(priority, revision, i), value] as const);
-      await shelves.add(new Map(items), dueMs, signal);
+      const items = rest.slice(0, count).map((value, i) => [layout.itemAt(priority, revision, i), value] as const);
+      await layout.add(new Map(items), dueMs, signal);
       return count;
     };
     for (let added = 0; added < all.length; ) {
@@ -167,7 +167,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
 
   /** Returns the number of items that nobody works on, without those that are delayed. */
   size(options: CallOptions = {}): Promise<number> {
-    return this.#explained(this.#place.lookout.size(options));
+    return this.#explained(this.#place.monitor.size(options));
   }
 
   #explained<Result>(call: Promise<Result>): Promise<Result> {

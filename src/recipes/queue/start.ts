@@ -1,6 +1,6 @@
 /** Queues that hold their items back until something has happened. */
 import { type Namespace, retry } from '../../client/index.js';
-import type { Shelves } from './shelves.js';
+import type { QueueLayout } from './layout.js';
 
 /** @deprecated Use `'manual'`. */
 type Deprecated = 'told';
@@ -15,15 +15,15 @@ export type StartCondition = 'manual' | { readonly size: number } | { readonly i
 export class Start {
   readonly #keys: Namespace;
   readonly #key: string;
-  readonly #shelves: Shelves;
+  readonly #layout: QueueLayout;
   readonly #condition: StartCondition | undefined;
 
-  constructor(keys: Namespace, name: string, shelves: Shelves, condition: StartCondition | undefined) {
+  constructor(keys: Namespace, name: string, layout: QueueLayout, condition: StartCondition | undefined) {
     if (condition !== undefined && !isCondition(condition))
       throw new TypeError(`startsWhen must be 'manual', { size } or { item }, not ${JSON.stringify(condition)}`);
     this.#keys = keys;
     this.#key = `${name}/started`;
-    this.#shelves = shelves;
+    this.#layout = layout;
     this.#condition = condition;
   }
 
@@ -47,11 +47,11 @@ export class Start {
     const size = typeof condition === 'object' && 'size' in condition ? condition.size : Number.POSITIVE_INFINITY;
     const last = typeof condition === 'object' && 'item' in condition ? condition.item : undefined;
     let found = 0;
-    for await (const step of this.#keys.follow({ from: this.#shelves.ready(), to: `${this.#key}~` }, { signal })) {
+    for await (const step of this.#keys.follow({ from: this.#layout.ready(), to: `${this.#key}~` }, { signal })) {
       if (step.type === 'reset') found = 0;
       if (step.type !== 'put') continue;
       if (step.key === this.#key) return false;
-      if (this.#shelves.isOwn(step.key) && (++found >= size || step.pair.text() === last)) return true;
+      if (this.#layout.isOwn(step.key) && (++found >= size || step.pair.text() === last)) return true;
     }
     return false;
   }

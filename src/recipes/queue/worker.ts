@@ -13,8 +13,8 @@ import {
 } from '../../client/index.js';
 import { childOf } from '../names.js';
 import { Item, type Taken } from './item.js';
-import type { Lookout, Window } from './lookout.js';
-import type { Shelves } from './shelves.js';
+import type { QueueLayout } from './layout.js';
+import type { QueueMonitor, Window } from './monitor.js';
 import { Shift } from './shift.js';
 import type { Start } from './start.js';
 
@@ -23,8 +23,8 @@ export interface Workplace<Value> {
   readonly codec: Codec<never, Value>;
   readonly keys: Namespace;
   readonly name: string;
-  readonly shelves: Shelves;
-  readonly lookout: Lookout;
+  readonly layout: QueueLayout;
+  readonly monitor: QueueMonitor;
   readonly start: Start;
 }
 
@@ -82,7 +82,7 @@ export class Worker<Value> {
 
   /** Of all workers without work, only the first in a line watches the queue. */
   async #waitInLine(signal: AbortSignal): Promise<Item<Value>> {
-    const { keys, name, lookout, start } = this.#place;
+    const { keys, name, monitor, start } = this.#place;
     const { lease } = this.#shift;
     const idle = `${name}/idle`;
     const line = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
@@ -93,7 +93,7 @@ export class Worker<Value> {
       for (;;) {
         const found = await this.#takeFirst(signal);
         if (found instanceof Item) return found;
-        await lookout.untilNews(found, signal);
+        await monitor.untilNews(found, signal);
       }
     } finally {
       turn.leave().catch(() => {});
@@ -113,36 +113,36 @@ export class Worker<Value> {
   /** Looks only where the next items were. Resolves to undefined if that is not enough. */
   async #lookAhead(signal: AbortSignal) {
     if (this.#window === undefined || performance.now() > this.#lookMs) return undefined;
-    const ahead = await this.#place.lookout.lookAhead(this.#window, this.#choice, signal);
+    const ahead = await this.#place.monitor.lookAhead(this.#window, this.#choice, signal);
     if (ahead.ready.length > 0) return ahead;
     this.#window = undefined;
     return undefined;
   }
 
   async #lookAround(signal: AbortSignal) {
-    const { shelves, lookout } = this.#place;
+    const { layout, monitor } = this.#place;
     for (;;) {
       const beganMs = performance.now();
       const end = this.#window?.to;
-      const look = await lookout.lookAround(this.#choice, Date.now(), signal, end);
+      const look = await monitor.lookAround(this.#choice, Date.now(), signal, end);
       const tookMs = performance.now() - beganMs;
       this.#lookMs = beganMs + Math.max(overlookedMs, tookMs / lookingShare);
       this.#window = look.window;
-      if (look.mayHaveOrphans && (await shelves.moveOrphans(signal))) continue;
-      if (look.due.length > 0) await shelves.moveDue(look.due, signal);
+      if (look.mayHaveOrphans && (await layout.moveOrphans(signal))) continue;
+      if (look.due.length > 0) await layout.moveDue(look.due, signal);
       else if (look.ready.length > 0 || end === undefined) return look;
     }
   }
 
   async #take(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
-    const { shelves } = this.#place;
+    const { layout } = this.#place;
     const shift = this.#shift;
     // The lease may live long, so an item that nobody wants any more is given back.
-    const giveBack = (unwanted: Taken | undefined) => unwanted && shelves.settle(unwanted, {});
-    const taken = await abortable(shelves.take(pair, shift.lease), signal, giveBack);
+    const giveBack = (unwanted: Taken | undefined) => unwanted && layout.settle(unwanted, {});
+    const taken = await abortable(layout.take(pair, shift.lease), signal, giveBack);
     this.#choice = taken === undefined ? Math.min(this.#choice * 2, choiceMax) : Math.max(this.#choice - 1, 1);
     if (taken === undefined) return undefined;
     const leave = shift.join();
-    return new Item(taken, this.#place, (ending) => shelves.settle(taken, ending).finally(leave));
+    return new Item(taken, this.#place, (ending) => layout.settle(taken, ending).finally(leave));
   }
 }

@@ -48,7 +48,7 @@ function crashDuringCompactions(stage: Stage, check: (revision: number) => void)
     stage.answered();
     const { disk } = leader.world;
     disk.crashAtCall = disk.calls + call;
-    const { revision } = stage.judge;
+    const { revision } = stage.checker;
     client.kv.compact(revision, true);
     stage.run(1500);
     if (leader.up) leader.powerFails('drop');
@@ -96,7 +96,7 @@ export const compactions: readonly EtcdIssue[] = [
       for (let i = 0; i < 3; i++) client.put('k');
       client.delete('k');
       stage.answered();
-      const deleted = stage.judge.revision;
+      const deleted = stage.checker.revision;
       client.put('k');
       stage.answered();
       client.kv.compact(deleted, true);
@@ -113,7 +113,7 @@ export const compactions: readonly EtcdIssue[] = [
     play(stage) {
       const client = stage.clientOf(stage.leader);
       crashDuringCompactions(stage, () => {
-        client.watch(Math.max(1, stage.judge.model.store.compacted));
+        client.watch(Math.max(1, stage.checker.model.store.compacted));
         stage.settle();
       });
     },
@@ -147,7 +147,7 @@ export const compactions: readonly EtcdIssue[] = [
     play(stage) {
       const client = stage.clientOf(stage.follower);
       stage.write(stage.leader, 20);
-      client.kv.compact(stage.judge.revision, true);
+      client.kv.compact(stage.checker.revision, true);
       stage.answered();
       const [key, value] = [utf8('k'), utf8('v')];
       for (const revision of [10n, 0n, 1000n]) {

@@ -1,5 +1,5 @@
 /** etcd issues in which a crash left the data in a state that no sequence of requests can produce. */
-import { Chores } from '../../base/task-queue.js';
+import { TaskQueue } from '../../base/task-queue.js';
 import { storeMaintenance } from '../../rpc/store-maintenance.js';
 import type { SimHost } from '../host.js';
 import type { EtcdIssue } from '../scenario.js';
@@ -9,7 +9,7 @@ import type { EtcdIssue } from '../scenario.js';
  */
 export function defragment(host: SimHost, done: () => void = () => {}): void {
   const rewrite = (ended: (failed: undefined) => void) => host.values.commit(() => ended(undefined));
-  storeMaintenance(host.assembled, new Chores(), rewrite).defragment(done);
+  storeMaintenance(host.assembled, new TaskQueue(), rewrite).defragment(done);
 }
 
 export const crashes: readonly EtcdIssue[] = [
@@ -57,7 +57,10 @@ export const crashes: readonly EtcdIssue[] = [
         const { follower } = stage;
         const host = stage.hostOf(follower);
         stage.write(stage.leader, 5);
-        stage.until(() => host.assembled.member.applied === stage.judge.lastIndex, 'the follower to apply all entries');
+        stage.until(
+          () => host.assembled.member.applied === stage.checker.lastIndex,
+          'the follower to apply all entries',
+        );
         let done = false;
         stage.reach(host, () =>
           defragment(host, () => {

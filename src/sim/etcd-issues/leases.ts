@@ -9,8 +9,8 @@ export const leases: readonly EtcdIssue[] = [
   {
     issue: 15247,
     holds: 'a leader that was deposed while it hung revokes no lease',
-    fault({ assembled: { member, leaseDuties } }) {
-      Object.defineProperty(leaseDuties.leadership, 'isSure', { get: () => true });
+    fault({ assembled: { member, leaseTasks } }) {
+      Object.defineProperty(leaseTasks.leadership, 'isSure', { get: () => true });
       member.proposeAsLeader = (field, bytes, waiter) => member.propose(field, bytes, 0, bytes.length, waiter);
     },
     seen: /lease \d+ ends at/,
@@ -37,12 +37,12 @@ export const leases: readonly EtcdIssue[] = [
     holds: 'a renewal does not succeed when the lease is revoked meanwhile',
     stage: { size: 1, member: { leaseCheckpointMs: 500, leaseCheckpointPersist: true } },
     /** Looks up the lease only once, before the renewal waits for the log. */
-    fault({ assembled: { leases: book }, server }) {
+    fault({ assembled: { leases: store }, server }) {
       const { lessor } = server.services;
       const { renew } = lessor;
       lessor.renew = (id, waiter) => {
-        const slot = book.slotOf(id);
-        const seconds = slot < 0 ? 0 : book.ttlSecondsOf(slot);
+        const slot = store.slotOf(id);
+        const seconds = slot < 0 ? 0 : store.ttlSecondsOf(slot);
         renew.call(lessor, id, { renewed: () => waiter.renewed(seconds), failed: (error) => waiter.failed(error) });
       };
     },

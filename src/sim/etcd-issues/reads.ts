@@ -13,7 +13,7 @@ export const reads: readonly EtcdIssue[] = [
     seen: /revision \d+ is from before \d+/,
     play(stage) {
       const { follower: next, network } = stage;
-      const known = stage.judge.lastIndex;
+      const known = stage.checker.lastIndex;
       // The next leader has every entry, but does not learn that they are committed.
       network.tampering.arrives = (message) => [
         message.to === next.id ? { ...message, commit: Math.min(message.commit, known) } : message,

@@ -80,7 +80,7 @@ export const snapshots: readonly EtcdIssue[] = [
       const host = stage.hostOf(follower);
       stage.write(stage.leader, 100);
       stage.settle();
-      stage.clientOf(stage.leader).kv.compact(stage.judge.revision - 1, false);
+      stage.clientOf(stage.leader).kv.compact(stage.checker.revision - 1, false);
       stage.until(() => !host.assembled.store.compactor.idle, 'a compaction');
       // The defragmentation waits for the compaction, which the snapshot interrupts.
       let done = false;

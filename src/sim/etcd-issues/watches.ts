@@ -13,7 +13,7 @@ const watchPath = '/etcdserverpb.Watch/Watch';
 
 /** Opens a watch on a call that the script controls, so that it can inspect the responses and stop reading them. */
 function watchByHand(stage: Stage, host: SimHost, next: number) {
-  const watch = new WatchClient(stage.judge, everyKey, next);
+  const watch = new WatchClient(stage.checker, everyKey, next);
   const call = host.call(watchPath);
   stage.reach(host, () => watch.open(host, call));
   return { watch, call };
@@ -39,10 +39,10 @@ function watchAcrossSnapshot(stage: Stage): void {
   stage.write(stage.leader, 5);
   stage.settle();
   stage.fallBehind(follower);
-  const { received } = stage.judge;
+  const { received } = stage.checker;
   stage.network.openAll();
   stage.settle();
-  rule(stage.judge.received > received, () => 'no snapshot was needed');
+  rule(stage.checker.received > received, () => 'no snapshot was needed');
   rule(watch.events === 85, () => `${watch.events} events of 85`);
 }
 
@@ -51,7 +51,7 @@ function watchAhead(stage: Stage): void {
   const { follower } = stage;
   const host = stage.hostOf(follower);
   stage.fallBehind(follower);
-  const next = stage.judge.revision + 10;
+  const next = stage.checker.revision + 10;
   const { watch, call } = watchByHand(stage, host, next);
   // Long enough for idle watches to receive progress notifications.
   stage.run(12_000);
@@ -132,7 +132,7 @@ export const watches: readonly EtcdIssue[] = [
         const put = (key: string) => op('requestPut', { key: utf8(key), value: utf8(`${round}`) });
         client.kv.txn({ success: [put('a'), put('b'), put('c')] });
         // Some watches receive the transaction as it happens, others read it from the store.
-        client.watch(round % 2 === 0 ? 0 : 1 + stage.random.below(stage.judge.revision));
+        client.watch(round % 2 === 0 ? 0 : 1 + stage.random.below(stage.checker.revision));
         stage.run(stage.random.below(5));
       }
       stage.settle();
@@ -163,7 +163,7 @@ export const watches: readonly EtcdIssue[] = [
       watch.listen();
       call.writable = false;
       stage.write(leader, 20);
-      stage.clientOf(leader).kv.compact(stage.judge.revision - 2, true);
+      stage.clientOf(leader).kv.compact(stage.checker.revision - 2, true);
       stage.answered();
       stage.reach(host, () => call.drain());
       stage.write(leader, 1);

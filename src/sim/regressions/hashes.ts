@@ -24,7 +24,7 @@ export const hashes: readonly Scenario[] = [
       stage.settle();
       // The follower begins its compaction later than the others.
       follower.sleep();
-      client.kv.compact(stage.judge.revision, false);
+      client.kv.compact(stage.checker.revision, false);
       stage.run(500);
       follower.wake();
       stage.settle();

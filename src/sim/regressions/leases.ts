@@ -9,8 +9,8 @@ export const leases: readonly Scenario[] = [
   {
     holds: 'a leader that stops refuses a waiting renewal, and does not forward it to itself',
     /** The lessor takes a stop for a lost leadership, and so forwards the renewal to the leader that it knows. */
-    fault({ assembled: { leaseDuties } }) {
-      const { leadership } = leaseDuties;
+    fault({ assembled: { leaseTasks } }) {
+      const { leadership } = leaseTasks;
       const { whenSure } = leadership;
       leadership.whenSure = (waiter) =>
         whenSure.call(leadership, {
@@ -26,7 +26,7 @@ export const leases: readonly Scenario[] = [
       stage.settle();
       // Without a quorum the leader cannot confirm that it still leads, so the renewal has to wait.
       stage.cutOff(leader);
-      stage.until(() => !host.assembled.leaseDuties.leadership.isSure, 'the last confirmation to expire');
+      stage.until(() => !host.assembled.leaseTasks.leadership.isSure, 'the last confirmation to expire');
       const { lessor } = host.server.services;
       const results: string[] = [];
       stage.reach(host, () =>
@@ -45,24 +45,27 @@ export const leases: readonly Scenario[] = [
     holds: 'a renewal clears a checkpoint that is proposed but not yet applied',
     stage: { member: { leaseCheckpointMs: 5000 } },
     /** A renewal looks only at the checkpoints that have been applied. */
-    fault({ assembled: { leaseDuties } }) {
-      Object.defineProperty(leaseDuties, 'hasPendingCheckpoint', { get: () => false });
+    fault({ assembled: { leaseTasks } }) {
+      Object.defineProperty(leaseTasks, 'hasPendingCheckpoint', { get: () => false });
     },
     seen: /lease 7 ends at/,
     play(stage) {
       const { leader, follower: next } = stage;
-      const { member, leases: book } = stage.hostOf(leader).assembled;
+      const { member, leases: store } = stage.hostOf(leader).assembled;
       const client = stage.clientOf(leader);
       client.leases.grant(lease, 12);
       stage.settle();
       stage.until(() => member.pendingProposals > 0, 'the proposal of a checkpoint');
-      rule(book.checkpointedSecondsOf(book.slotOf(lease)) === 0, () => 'the checkpoint was applied before the renewal');
+      rule(
+        store.checkpointedSecondsOf(store.slotOf(lease)) === 0,
+        () => 'the checkpoint was applied before the renewal',
+      );
       client.leases.keepAlive(lease);
       stage.until(() => !client.waiting && member.pendingProposals === 0, 'the renewal and the checkpoint');
       // The next leader starts from the checkpoint, if there is one. The judge knows what the renewal promised.
       leader.enter(() => member.transferLeader(next.id));
       stage.until(() => stage.hostOf(next).assembled.member.isLeader, 'a new leader');
-      stage.until(() => !stage.judge.model.leases.has(lease), 'the end of the lease');
+      stage.until(() => !stage.checker.model.leases.has(lease), 'the end of the lease');
     },
   },
 ];

@@ -9,7 +9,7 @@ import { fromBinary, isFieldSet } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { requestField } from '../../apply/request-field.js';
 import type { MemberId } from '../../base/ids.js';
-import { MembershipBook } from '../../cluster/store.js';
+import { MembershipStore } from '../../cluster/store.js';
 import { type Request, RequestSchema } from '../../gen/etcdserverpb/etcdserver_pb.js';
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import { memberDefaults } from '../../member/options.js';
@@ -24,7 +24,7 @@ const nsPerMs = 1_000_000n;
 type Leases = ReadonlyMap<bigint, number>;
 
 export class V2Model {
-  readonly #members = new MembershipBook(memberDefaults.learnersMax);
+  readonly #members = new MembershipStore(memberDefaults.learnersMax);
   readonly #states: PlainNodes[] = [];
   readonly #events: PlainEvent[] = [];
   /** The time up to which nodes have been ended. */

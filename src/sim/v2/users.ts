@@ -49,7 +49,7 @@ export class V2Users {
   readonly #waiters: readonly Waiter[];
   readonly #open = new Map<SimHost, number>();
   /** Responses of a turn. They are judged when the judge has seen what the process did in that turn. */
-  #heard: { readonly host: SimHost; readonly judge: () => void }[] = [];
+  #heard: { readonly host: SimHost; readonly checker: () => void }[] = [];
   readonly #acknowledged = new Set<number>();
   #values = 0;
   #clocksAreRight = true;
@@ -69,7 +69,7 @@ export class V2Users {
   }
 
   get #model(): V2Model {
-    return this.#cluster.judge.model.v2;
+    return this.#cluster.checker.model.v2;
   }
 
   /** Whether all requests have been answered, and all users who wait know of all events. */
@@ -83,8 +83,8 @@ export class V2Users {
     if (host.assembled.member.isApplying) return;
     const heard = this.#heard.filter((each) => each.host === host);
     this.#heard = this.#heard.filter((each) => each.host !== host);
-    for (const { judge } of heard) judge();
-    this.#judgeClock();
+    for (const { checker } of heard) checker();
+    this.#checkClock();
     this.#wait();
   }
 
@@ -97,13 +97,13 @@ export class V2Users {
 
   /** Checks that the member has the newest state. `until` lets time pass. */
   inspect(host: SimHost, until: (holds: () => boolean, what: string) => void): void {
-    let isJudged = false;
+    let isChecked = false;
     this.#ask(host, 'GET', '/', listing, (response) => {
-      isJudged = true;
+      isChecked = true;
       same('v2 index at rest', String(indexOf(response)), String(this.#model.index));
-      this.#judgeListing(response, this.#model.index);
+      this.#checkListing(response, this.#model.index);
     });
-    until(() => isJudged, 'a listing of the v2 store');
+    until(() => isChecked, 'a listing of the v2 store');
   }
 
   /** Sets the clocks to a time at which every node has expired, and waits until they all have ended. */
@@ -167,7 +167,7 @@ export class V2Users {
     const after = this.#model.index;
     const write = { ...plainWrite, path, ...meant };
     this.#ask(host, method, path, query, (response) => {
-      if (response.status >= 300) return this.#judgeRefusal(response, write, after);
+      if (response.status >= 300) return this.#checkRefusal(response, write, after);
       const { index, text: found } = eventOf(textOf(response));
       rule(index > after, () => `a v2 write got index ${index}, and ${after} was there before it was made`);
       rule(!this.#acknowledged.has(index), () => `two v2 writes got index ${index}`);
@@ -176,7 +176,7 @@ export class V2Users {
     });
   }
 
-  #judgeRefusal(response: HttpResponse, write: PlainWrite, after: number): void {
+  #checkRefusal(response: HttpResponse, write: PlainWrite, after: number): void {
     const { code, index } = errorOf(textOf(response));
     if (code === unknownOutcome) return;
     rule(index >= after, () => `a v2 write was refused at index ${index}, and ${after} was there before it was made`);
@@ -189,11 +189,11 @@ export class V2Users {
     const isQuorum = this.#random.oneIn(2);
     const after = isQuorum ? this.#model.index : 0;
     this.#ask(host, 'GET', '/', `${listing}${isQuorum ? '&quorum=true' : ''}`, (response) =>
-      this.#judgeListing(response, after),
+      this.#checkListing(response, after),
     );
   }
 
-  #judgeListing(response: HttpResponse, after: number): void {
+  #checkListing(response: HttpResponse, after: number): void {
     if (response.status >= 300) return same('error of a v2 listing', String(errorOf(textOf(response)).code), '300');
     const index = indexOf(response);
     rule(index >= after, () => `a v2 listing is from index ${index}, and ${after} was known before`);
@@ -235,27 +235,27 @@ export class V2Users {
   }
 
   /** Sends a request that must be answered soon. */
-  #ask(host: SimHost, method: string, path: string, query: string, judge: Judged): void {
+  #ask(host: SimHost, method: string, path: string, query: string, checker: Judged): void {
     this.#open.set(host, (this.#open.get(host) ?? 0) + 1);
     this.#send(host, method, path, query, (response) => {
       const left = (this.#open.get(host) ?? 0) - 1;
       if (left > 0) this.#open.set(host, left);
       else this.#open.delete(host);
-      judge(response);
+      checker(response);
     });
   }
 
-  #send(host: SimHost, method: string, path: string, query: string, judge: Judged): void {
+  #send(host: SimHost, method: string, path: string, query: string, checker: Judged): void {
     const head = { method, path: `/v2/keys${path}`, query, host: '', headers: {}, secure: false };
     this.#cluster.reach(host, () =>
       ask(host.server.http.client, { ...head, body: utf8('') }, (response) =>
-        this.#heard.push({ host, judge: () => judge(response) }),
+        this.#heard.push({ host, checker: () => checker(response) }),
       ),
     );
   }
 
   /** Until the first clock jumps, no leader may be ahead of time. */
-  #judgeClock(): void {
+  #checkClock(): void {
     const { machines, nowMs } = this.#cluster;
     this.#clocksAreRight &&= machines.every(({ world }) => world.wallOffsetMs === 0);
     if (!this.#clocksAreRight) return;

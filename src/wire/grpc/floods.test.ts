@@ -149,18 +149,18 @@ test('pings are limited as in grpc-go', () => {
   );
   endsCalmly(idle, 'too_many_pings');
 
-  const patient = rawClient();
-  patient.send(patient.openCall(1, path));
+  const longTimeouts = rawClient();
+  longTimeouts.send(longTimeouts.openCall(1, path));
   for (let i = 0; i < 20; i++) {
-    patient.send(ping);
-    patient.pass(5_000);
+    longTimeouts.send(ping);
+    longTimeouts.pass(5_000);
   }
-  equal(patient.goAway(), undefined);
+  equal(longTimeouts.goAway(), undefined);
   equal(
-    flood(patient, () => ping),
+    flood(longTimeouts, () => ping),
     3,
   );
-  endsCalmly(patient, 'too_many_pings');
+  endsCalmly(longTimeouts, 'too_many_pings');
 });
 
 /** A request with this many additional fields. Each takes 34 bytes in the header list and five on the wire. */

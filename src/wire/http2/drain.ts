@@ -14,7 +14,7 @@ import { errorCode, streamIdMax } from './protocol.js';
 
 /** The same bytes as in grpc-go. */
 const drainPing = Uint8Array.of(1, 6, 1, 8, 0, 3, 3, 9);
-const patienceMs = 500;
+const timeoutMs = 500;
 
 /** The part of `Sender` that this uses. */
 export interface DrainFrames {
@@ -46,7 +46,7 @@ export class Drain {
   }
 
   isOverdue(nowMs: number): boolean {
-    return nowMs - this.#askedMs >= patienceMs;
+    return nowMs - this.#askedMs >= timeoutMs;
   }
 
   /** Sends the second GOAWAY. `lastId` is the last stream that will be served. */

@@ -14,7 +14,7 @@ function plain(text) {
   if (typeof text !== 'string') return text;
   // The log has a line for each call that failed, and the programs are right to log different things.
   const lines = withPlainSpaces(text.replaceAll('quoratectl', 'etcdctl')).split('\n');
-  const masked = lines.filter((line) => !isLog.test(line) && !isOwn.test(line)).map(withoutFigures);
+  const masked = lines.filter((line) => !isLog.test(line) && !isOwn.test(line)).map(withoutMetrics);
   return masked.join('\n');
 }
 
@@ -22,7 +22,7 @@ const isLog = /^\{"level":/;
 /** Help texts also list what only quoratectl has. */
 const isOwn = /^ *(--tree|backup|--decode|--show-secrets|diff|doctor|export|history|import|migrate|reconcile|top)[ \t]/;
 
-const withoutFigures = (line) =>
+const withoutMetrics = (line) =>
   line
     .replace(/\b\d+(\.\d+)?(ns|\xc2\xb5s|ms|s)\b/g, 'TIME')
     .replace(/"(dbSize|dbSizeInUse|raftIndex|raftAppliedIndex)":\d+/g, '"$1":N')

@@ -28,7 +28,7 @@ type Data =
   | { readonly state: 'compacted' }
   | { readonly state: 'unknown'; readonly fault: string };
 
-const patienceMsMin = 5_000;
+const timeoutMsMin = 5_000;
 const pauseMs = 50;
 /** A compaction reaches all members soon, so a few attempts are enough to find them equal. */
 const attempts = 5;
@@ -37,9 +37,9 @@ export async function compareData(session: Session, members: readonly MemberFact
   const [own = []] = clustersOf(members);
   const up = own.filter(({ status }) => status !== undefined);
   if (up.length < 2) return { groups: [up], unknown: [] };
-  const patienceMs = Math.max(patienceMsMin, session.durationMs('command-timeout'));
+  const timeoutMs = Math.max(timeoutMsMin, session.durationMs('command-timeout'));
   let seen: readonly Data[] = [];
-  for (let i = 0; i < attempts && !isComparable(seen); i++) seen = await lookAtAll(session, up, patienceMs);
+  for (let i = 0; i < attempts && !isComparable(seen); i++) seen = await lookAtAll(session, up, timeoutMs);
   const compacted = Math.max(...compactionsOf(seen));
   const groups = groupedBy(up, (_, i) => dataName(seen[i] as Data, compacted));
   const unknown = seen.flatMap((data, i) =>
@@ -79,9 +79,9 @@ const compactionsOf = (seen: readonly Data[]): readonly number[] =>
 const isComparable = (seen: readonly Data[]): boolean =>
   new Set(compactionsOf(seen)).size === 1 && seen.every(({ state }) => state !== 'compacted');
 
-async function lookAtAll(session: Session, up: readonly MemberFacts[], patienceMs: number): Promise<readonly Data[]> {
+async function lookAtAll(session: Session, up: readonly MemberFacts[], timeoutMs: number): Promise<readonly Data[]> {
   const calls = await session.memberCalls();
-  const options = up.map(({ endpoint }) => ({ endpoint, timeoutMs: patienceMs }));
+  const options = up.map(({ endpoint }) => ({ endpoint, timeoutMs }));
   const seen = await Promise.allSettled(options.map((each) => calls.call(maintenanceService.status, {}, each)));
   let sought = { revision: 0, committed: 0 };
   for (const each of seen) {

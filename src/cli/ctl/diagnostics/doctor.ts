@@ -14,7 +14,7 @@ import { Measuring } from './measuring.js';
 import { factsOf, findMembers } from './member-facts.js';
 import { backupLine } from './wording.js';
 
-const patienceMsMin = 2_000;
+const timeoutMsMin = 2_000;
 const betweenLooksMs = 1_000;
 
 export const doctorCommand: Command = {
@@ -44,9 +44,9 @@ It exits with 1 if something does not work.`,
 
 async function examine(session: Session): Promise<Examined> {
   session.configure();
-  const patienceMs = Math.max(patienceMsMin, session.durationMs('dial-timeout'));
-  const measuring = new Measuring(session, patienceMs);
-  const facts = await factsOf(session, await findMembers(session, patienceMs), patienceMs);
+  const timeoutMs = Math.max(timeoutMsMin, session.durationMs('dial-timeout'));
+  const measuring = new Measuring(session, timeoutMs);
+  const facts = await factsOf(session, await findMembers(session, timeoutMs), timeoutMs);
   const first = { members: await measuring.all(facts), atMs: performance.now() };
   // It takes two looks to tell how a disk is now. They are worth the time only if it may be slow.
   const isInDoubt = first.members.some(({ readings }) => (readings?.slowSyncs ?? 0) + (readings?.waiting ?? 0) > 0);

@@ -74,29 +74,29 @@ async function listAt(
   method: Method<MemberListRequest, MemberListResponse> = clusterService.memberList,
 ): Promise<readonly Member[]> {
   const request = { linearizable: false };
-  const patient = { ...options, loginMs: loginMsOf(session) };
+  const longTimeouts = { ...options, loginMs: loginMsOf(session) };
   const calls = await (method === clusterService.memberList ? session.memberCalls() : session.channel());
-  const { members } = await calls.call(method, request, patient);
+  const { members } = await calls.call(method, request, longTimeouts);
   return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** For the first question. Without an answer, the other members are not known. */
-export async function findMembers(session: Session, patienceMs: number): Promise<readonly Member[]> {
+export async function findMembers(session: Session, timeoutMs: number): Promise<readonly Member[]> {
   session.configure();
   const first = await listAt(session, { timeoutMs: session.durationMs('command-timeout') }).catch(
     async (cause: unknown) => {
       requireUser(cause);
-      throw isUnanswered(cause) ? new Failure(await whyUnanswered(session, patienceMs), exitCode.error) : cause;
+      throw isUnanswered(cause) ? new Failure(await whyUnanswered(session, timeoutMs), exitCode.error) : cause;
     },
   );
   const endpoints = await endpointsOf(session);
-  return longestList(session, endpoints.length === 1 ? [] : endpoints, patienceMs, first);
+  return longestList(session, endpoints.length === 1 ? [] : endpoints, timeoutMs, first);
 }
 
 /** Asks again whom the members know that were found before. */
-export async function followMembers(session: Session, known: readonly Member[], patienceMs: number) {
+export async function followMembers(session: Session, known: readonly Member[], timeoutMs: number) {
   const endpoints = known.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
-  return longestList(session, endpoints, patienceMs, await listAt(session, { timeoutMs: patienceMs }));
+  return longestList(session, endpoints, timeoutMs, await listAt(session, { timeoutMs }));
 }
 
 /** Asks at all endpoints, because a member that was restored on its own knows only itself. The longest list counts. */
@@ -132,9 +132,9 @@ const isOfProxy = (members: readonly Member[]): boolean => members.every(({ ID }
 export function factsOf(
   session: Session,
   members: readonly Member[],
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<readonly MemberFacts[]> {
-  return Promise.all(members.map(async (member) => withCluster(session, await askMember(session, member, patienceMs))));
+  return Promise.all(members.map(async (member) => withCluster(session, await askMember(session, member, timeoutMs))));
 }
 
 async function askMember(session: Session, member: Member, timeoutMs: number): Promise<MemberFacts> {
@@ -183,11 +183,11 @@ async function withCluster(session: Session, facts: MemberFacts): Promise<Member
   const [url] = facts.peerUrls;
   if (facts.status !== undefined || url === undefined) return facts;
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
-  const asked = await clusterAt(url, { timeoutMs: peerPatienceMs, dialing }).catch(() => undefined);
+  const asked = await clusterAt(url, { timeoutMs: peerTimeoutMs, dialing }).catch(() => undefined);
   return { ...facts, clusterId: asked?.ok ? asked.value.id : undefined };
 }
 
-const peerPatienceMs = 1_000;
+const peerTimeoutMs = 1_000;
 
 /** The alarms that are raised, as the members repeat them with their state. So they are known without a leader too. */
 export function alarmsIn(members: readonly MemberFacts[]): readonly AlarmMember[] {

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { faultText } from '../../../base/fault.js';
-import { DatabaseJudge } from '../../../member/snapshot/database-checker.js';
+import { DatabaseChecker } from '../../../member/snapshot/database-checker.js';
 import { DatabaseImport } from '../../../member/snapshot/database-import.js';
 import { BoltFile } from '../../../wire/bolt/bolt-file.js';
 import type { Snapshot } from '../../../wire/raftpb/types.js';
@@ -60,7 +60,7 @@ export function verifyDatabase(path: string, index: number, part: Part, findings
   if (!existsSync(path)) return findings.damage(part, path, 'the file is missing');
   const source = new DatabaseFile(path);
   try {
-    const judge = new DatabaseJudge(index);
+    const judge = new DatabaseChecker(index);
     const reading = new DatabaseImport(new BoltFile(source), judge);
     while (!reading.step(sliceBytes) && judge.fault === undefined) findings.read(0);
     if (judge.fault !== undefined) findings.damage(part, path, judge.fault);

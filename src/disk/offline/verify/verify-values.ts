@@ -3,7 +3,7 @@ import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from '
 import { join } from 'node:path';
 import { type Bytes, equalBytes, uint64Of } from '../../../base/bytes.js';
 import { faultText } from '../../../base/fault.js';
-import { DatabaseJudge } from '../../../member/snapshot/database-checker.js';
+import { DatabaseChecker } from '../../../member/snapshot/database-checker.js';
 import { appliedKey, buckets, savedIndexKey } from '../../../mvcc/buckets.js';
 import { checksum } from '../../checksum.js';
 import { DamagedFile } from '../../damage.js';
@@ -47,7 +47,7 @@ export function verifyValues(folder: string, findings: Findings): ValuesFacts | 
 
 function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings): ValuesFacts {
   const path = catalogIn(folder);
-  const judge = new DatabaseJudge(anyIndex);
+  const judge = new DatabaseChecker(anyIndex);
   let applied = 0;
   let savedSum: Bytes | undefined;
   const files = catalog.prove((bucket, key, value) => {
@@ -74,7 +74,7 @@ class ValueFileCheck {
   readonly #file: ListedFile;
   readonly #path: string;
   readonly #findings: Findings;
-  readonly #judge = new DatabaseJudge(anyIndex);
+  readonly #judge = new DatabaseChecker(anyIndex);
   rows = 0;
   lastMain = 0;
   #lastSub = -1;

@@ -84,7 +84,7 @@ class ReplacingHost implements Host {
   async #whenReady(): Promise<void> {
     const { rejoins, folders, log, start } = this.#parts;
     await this.#host.ready;
-    if (!rejoins || this.server.assembled.duties.publication.done) return;
+    if (!rejoins || this.server.assembled.background.publication.done) return;
     await this.#host.left;
     if (this.#stopping.signal.aborted) return;
     const path = setMemberAside(folders);

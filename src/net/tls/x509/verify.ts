@@ -95,7 +95,7 @@ class PathSearch {
         if (this.fault.error === unknownAuthority) this.fault = unknownBecause(unsigned, issuer);
         continue;
       }
-      const fault = ownFault(issuer, nowMs) ?? authorityFault(issuer, path.length - 1, isTrusted);
+      const fault = ownFault(issuer, nowMs) ?? caFault(issuer, path.length - 1, isTrusted);
       if (fault !== undefined) this.fault = fault;
       else if (isTrusted) this.paths.push([...path, issuer]);
       else this.extend(issuer, [...path, issuer]);
@@ -135,7 +135,7 @@ function ownFault(certificate: Certificate, nowMs: number): ChainFault | undefin
   return { kind: 'expired', error };
 }
 
-function authorityFault(issuer: Certificate, intermediatesBelow: number, isTrusted: boolean): ChainFault | undefined {
+function caFault(issuer: Certificate, intermediatesBelow: number, isTrusted: boolean): ChainFault | undefined {
   const { isAuthority = false, intermediatesMax = intermediatesBelow } = issuer.basicConstraints ?? {};
   if (!isTrusted && !isAuthority) return invalid('certificate is not authorized to sign other certificates');
   if (intermediatesBelow > intermediatesMax) return invalid('too many intermediates for path length constraint');

@@ -15,8 +15,8 @@ import { wantsLogin } from '../identity.js';
  * Leases live for two seconds at least, and their clients renew them after a third of that. The patience grows while nobody
  * answers, because all members may be slow.
  */
-const patienceMsMin = 500;
-const patienceMsMax = 5_000;
+const timeoutMsMin = 500;
+const timeoutMsMax = 5_000;
 
 /** Wants to know the outcome of one renewal. */
 export interface Renewer {
@@ -40,7 +40,7 @@ export class Renewals {
   #stream: Stream<LeaseKeepAliveRequest> | undefined;
   #retry: NodeJS.Timeout | undefined;
   readonly #backoff = new Backoff();
-  #patienceMs = patienceMsMin;
+  #timeoutMs = timeoutMsMin;
   /** Since when requests wait while nothing is answered. Undefined if none do, or if something was answered since `tick`. */
   #quietSinceMs: number | undefined;
 
@@ -98,7 +98,7 @@ export class Renewals {
 
   #answered(response: LeaseKeepAliveResponse): void {
     this.#backoff.succeeded();
-    this.#patienceMs = patienceMsMin;
+    this.#timeoutMs = timeoutMsMin;
     this.#quietSinceMs = undefined;
     for (const renewal of this.#sent) {
       if (renewal.id !== response.ID) continue;
@@ -124,9 +124,9 @@ export class Renewals {
   tick(nowMs: number): void {
     if (this.#stream === undefined || this.#sent.size === 0) this.#quietSinceMs = undefined;
     else this.#quietSinceMs ??= nowMs;
-    if (this.#quietSinceMs === undefined || nowMs - this.#quietSinceMs < this.#patienceMs) return;
+    if (this.#quietSinceMs === undefined || nowMs - this.#quietSinceMs < this.#timeoutMs) return;
     this.#quietSinceMs = undefined;
-    this.#patienceMs = Math.min(2 * this.#patienceMs, patienceMsMax);
+    this.#timeoutMs = Math.min(2 * this.#timeoutMs, timeoutMsMax);
     const stream = this.#stream;
     this.#stream = undefined;
     stream?.cancel('unanswered');

@@ -54,7 +54,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
       bytesMax: fragment ? fragmentBytes : Number.POSITIVE_INFINITY,
       ...{ noPut, noDelete, prevKv, progressNotify },
     };
-    this.#joined.entrance.ask(question.span, startRevision === 0).then(
+    this.#joined.admission.ask(question.span, startRevision === 0).then(
       (header) => this.#ready(step, () => this.#begin(question, header)),
       (cause: unknown) => this.#ready(step, () => this.#refused(cause)),
     );

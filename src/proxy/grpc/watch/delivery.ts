@@ -5,9 +5,10 @@
  * News that arrive meanwhile are given to those who are still to come together with the old ones. The others get them in
  * another round.
  */
-import type { Group } from './audience.js';
+
 import type { ClientWatcher } from './client-watcher.js';
 import type { EventBatch } from './event-batch.js';
+import type { Group } from './subscribers.js';
 
 /** As many buffers as connections keep to use again. */
 const watchersEachTurn = 64;

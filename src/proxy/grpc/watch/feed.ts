@@ -3,10 +3,10 @@ import type { Init } from '../../../base/message-table.js';
 import type { Served } from '../../../client/watch/stream.js';
 import type { WatchCreateRequest, WatchResponse } from '../../../gen/api.js';
 import type { Span } from '../span.js';
-import { Audience } from './audience.js';
 import type { ClientWatcher } from './client-watcher.js';
 import { Delivery } from './delivery.js';
 import { EventBatch } from './event-batch.js';
+import { Subscribers } from './subscribers.js';
 import { Window, type Windows } from './window.js';
 
 export interface FeedEvents {
@@ -26,7 +26,7 @@ export class Feed implements Served {
   readonly number = feeds++;
   readonly span: Span;
   readonly prevKv: boolean;
-  readonly watchers: Audience;
+  readonly watchers: Subscribers;
   readonly window: Window;
   readonly #events: FeedEvents;
   readonly #windows: Windows;
@@ -46,7 +46,7 @@ export class Feed implements Served {
     this.#events = events;
     this.span = span;
     this.prevKv = prevKv;
-    this.watchers = new Audience(span);
+    this.watchers = new Subscribers(span);
     this.#windows = windows;
     this.window = new Window(windows, next);
     this.#next = next;

@@ -23,8 +23,8 @@ import { statusText } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
 import type { Shared } from '../by-token.js';
 import { wantsLogin } from '../identity.js';
+import { WatchAdmission } from './admission.js';
 import type { ClientWatcher } from './client-watcher.js';
-import { Entrance } from './entrance.js';
 import { Feed, type FeedEvents } from './feed.js';
 import type { Windows } from './window.js';
 
@@ -42,7 +42,7 @@ const idleFeedsMax = 1_000;
 const leaderlessMax = 3;
 
 export class JoinedWatches implements FeedEvents, Shared {
-  readonly entrance: Entrance;
+  readonly admission: WatchAdmission;
   readonly #caller: Caller;
   readonly #windows: Windows;
   readonly #changed: (key: Bytes) => void;
@@ -64,7 +64,7 @@ export class JoinedWatches implements FeedEvents, Shared {
 
   constructor(caller: Caller, windows: Windows, changed: (key: Bytes) => void) {
     this.#caller = caller;
-    this.entrance = new Entrance(caller);
+    this.admission = new WatchAdmission(caller);
     this.#windows = windows;
     this.#changed = changed;
   }

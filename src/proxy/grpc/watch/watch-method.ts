@@ -13,7 +13,7 @@ import { Windows } from './window.js';
 /** Memory for events that clients may still need. */
 const windowBytesMax = 64 << 20;
 
-export interface WatchFigures {
+export interface WatchStats {
   /** Watches of clients. */
   readonly watchers: number;
   /** Watches that the cluster sees. */
@@ -77,7 +77,7 @@ export class JoiningWatchMethod implements Method {
     this.#windows.tick();
   }
 
-  figures(): WatchFigures {
+  figures(): WatchStats {
     const feeds = [...this.#joined.all()].flatMap((joined) => joined.feeds);
     const sizes = feeds.map((feed) => feed.watchers.size);
     return {

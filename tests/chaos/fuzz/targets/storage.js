@@ -19,7 +19,7 @@ import { Slab } from '../../../../dist/base/slab.js';
 import { encodeMember } from '../../../../dist/cluster/member.js';
 import { readOldStore } from '../../../../dist/cluster/old-store.js';
 import { snapshotImage } from '../../../../dist/cluster/snapshot-image.js';
-import { MembershipBook } from '../../../../dist/cluster/store.js';
+import { MembershipStore } from '../../../../dist/cluster/store.js';
 import { checksum } from '../../../../dist/disk/checksum.js';
 import { DamagedFile } from '../../../../dist/disk/damage.js';
 import { Block, BlockWriter } from '../../../../dist/disk/values/block.js';
@@ -28,7 +28,7 @@ import { addSum, checkedValue, withRoom } from '../../../../dist/disk/values/cat
 import { readRecord, recordBytes } from '../../../../dist/disk/values/named-record.js';
 import { encodeLease, leaseKey } from '../../../../dist/lease/record.js';
 import { encodeConfState } from '../../../../dist/member/conf-state-record.js';
-import { DatabaseJudge } from '../../../../dist/member/snapshot/database-checker.js';
+import { DatabaseChecker } from '../../../../dist/member/snapshot/database-checker.js';
 import { DatabaseImport } from '../../../../dist/member/snapshot/database-import.js';
 import { appliedKey, confStateKey, finishedCompactionKey } from '../../../../dist/mvcc/buckets.js';
 import { PagedKeyIndex } from '../../../../dist/mvcc/index/paged-key-index.js';
@@ -116,7 +116,7 @@ const oldStore = {
   words: jsonTokens,
   corpusSize: 1,
   valid() {
-    const book = new MembershipBook(1);
+    const book = new MembershipStore(1);
     book.load('members', 'a1', member);
     book.load('members_removed', 'b2', utf8(''));
     const { Root } = JSON.parse(text(snapshotImage(book)));
@@ -213,7 +213,7 @@ const bolt = {
   repair: repairBolt,
   refusal: (error) => error instanceof BoltFault,
   parse(input) {
-    const judge = new DatabaseJudge(9);
+    const judge = new DatabaseChecker(9);
     let last = [-1, 0];
     const reading = new DatabaseImport(new BoltFile(sourceOf(input)), {
       append(main, sub, tombstone, value) {

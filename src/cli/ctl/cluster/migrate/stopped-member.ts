@@ -1,7 +1,7 @@
 /** Reads the files of a stopped etcd as a first start would, but writes nothing and takes no lock. */
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { AlarmBook } from '../../../../apply/alarm-store.js';
+import { AlarmStore } from '../../../../apply/alarm-store.js';
 import { quotaBytesOf } from '../../../../apply/quota.js';
 import { text } from '../../../../base/bytes.js';
 import { printBytes } from '../../../../base/go-text.js';
@@ -9,7 +9,7 @@ import { idToHex } from '../../../../base/ids.js';
 import { shellWord } from '../../../../base/shell-word.js';
 import { Unservable } from '../../../../base/unservable.js';
 import { apiVersion, minClusterVersion } from '../../../../base/version.js';
-import { MembershipBook } from '../../../../cluster/store.js';
+import { MembershipStore } from '../../../../cluster/store.js';
 import { shortVersion } from '../../../../cluster/version.js';
 import { DatabaseFile } from '../../../../disk/database-file.js';
 import { databaseIn, isGoDataDir } from '../../../../disk/go-data-dir.js';
@@ -78,23 +78,23 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal): Exa
   const { snapshot, entries, hardState } = log;
   const image = snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data;
   const committed: History = { image, entries: entries.filter(({ index }) => index <= hardState.commit) };
-  const book = membersOf(records, committed);
+  const store = membersOf(records, committed);
   const { memberId } = identityOf(log);
-  const name = book.member(memberId)?.name || idToHex(memberId);
+  const name = store.member(memberId)?.name || idToHex(memberId);
   const cluster: Cluster = {
-    members: book.list().map(({ id, name, isLearner }) => ({
+    members: store.list().map(({ id, name, isLearner }) => ({
       id,
       name: name || idToHex(id),
       isLearner,
       isLeader: false,
       isMoved: false,
     })),
-    version: book.version === minClusterVersion ? undefined : book.version,
+    version: store.version === minClusterVersion ? undefined : store.version,
     hasV2Data: hasOldClientData({ image, entries }),
-    downgradeTo: book.downgrade.enabled ? book.downgrade.targetVersion : undefined,
+    downgradeTo: store.downgrade.enabled ? store.downgrade.targetVersion : undefined,
     stopped: { name, dataDir },
   };
-  if (book.isRemoved(memberId))
+  if (store.isRemoved(memberId))
     return only(obstacle(`${dataDir} belongs to member ${name}, which was removed from its cluster.`));
   if (isOlder(apiVersion, cluster.version ?? ''))
     return only(
@@ -103,7 +103,7 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal): Exa
   const overQuota = quotaFindings(name, contentBytes, quotaBytesOf(quotaBytes ?? 0));
   const findings = [
     ...roomFindings(dataDir, contentBytes + copiedBytesOf(dataDir, log) + spareBytes),
-    ...alarmFindings(records, book),
+    ...alarmFindings(records, store),
     ...(quotaBytes === undefined ? overQuota.map(({ text }) => note(text, unknownQuota)) : overQuota),
     ...accountsFindings(records),
     ...(cluster.hasV2Data ? v2StoreFindings(committed) : []),
@@ -134,13 +134,13 @@ function readDatabase(path: string) {
   }
 }
 
-/** The database may lag behind the log. A change that it already has is refused by the book, and has no effect. */
-function membersOf(records: MemoryValues, history: History): MembershipBook {
-  const book = new MembershipBook(Number.POSITIVE_INFINITY);
+/** The database may lag behind the log. A change that it already has is refused by the store, and has no effect. */
+function membersOf(records: MemoryValues, history: History): MembershipStore {
+  const store = new MembershipStore(Number.POSITIVE_INFINITY);
   trustMembers(records, history);
-  loadMembers(records, book);
-  replayMembers(book, history.entries);
-  return book;
+  loadMembers(records, store);
+  replayMembers(store, history.entries);
+  return store;
 }
 
 /** The original files are kept as links, apart from the segment that still grows, and a log on another disk. */
@@ -159,9 +159,9 @@ function roomFindings(dataDir: string, neededBytes: number): Finding[] {
   ];
 }
 
-function alarmFindings(records: MemoryValues, book: MembershipBook): Finding[] {
-  return new AlarmBook(records).list(AlarmType.NONE).map(({ memberId, alarm }) => {
-    const name = book.list().find(({ id }) => id === memberId)?.name || idToHex(memberId);
+function alarmFindings(records: MemoryValues, store: MembershipStore): Finding[] {
+  return new AlarmStore(records).list(AlarmType.NONE).map(({ memberId, alarm }) => {
+    const name = store.list().find(({ id }) => id === memberId)?.name || idToHex(memberId);
     const text = `${name} has raised the alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'}: the cluster refuses writes.`;
     return obstacle(text, 'Start etcd again, and do what this says: quoratectl doctor');
   });

@@ -11,7 +11,7 @@ import {
   WatchCompactedError,
 } from '../../client/index.js';
 import { firstOwn, numbered, type Range } from '../names.js';
-import { type Shelves, togetherMax } from './shelves.js';
+import { type QueueLayout, togetherMax } from './layout.js';
 
 /** The keys of the next items. */
 export type Window = Range;
@@ -39,25 +39,25 @@ const windowItems = 1_000;
 /** A count is trusted if so many of the counted keys are all the queue's own. */
 const sampleKeys = 32;
 
-export class Lookout {
+export class QueueMonitor {
   readonly #keys: Namespace;
-  readonly #shelves: Shelves;
+  readonly #layout: QueueLayout;
 
-  constructor(keys: Namespace, shelves: Shelves) {
+  constructor(keys: Namespace, layout: QueueLayout) {
     this.#keys = keys;
-    this.#shelves = shelves;
+    this.#layout = layout;
   }
 
   async lookAhead(window: Window, limit: number, signal: AbortSignal): Promise<Look> {
-    const { pairs, revision } = await firstOwn(this.#keys, window, { isOwn: this.#shelves.isOwn, limit, signal });
+    const { pairs, revision } = await firstOwn(this.#keys, window, { isOwn: this.#layout.isOwn, limit, signal });
     return { ready: pairs, revision };
   }
 
   /** Looks at everything that can come before `end`. Without it, looks at the whole queue, and finds a new window. */
   async lookAround(limit: number, nowMs: number, signal: AbortSignal, end?: string): Promise<WholeLook> {
-    const [keys, shelves] = [this.#keys, this.#shelves];
-    const ready = { ...numbered(shelves.ready()), ...(end !== undefined && { to: end }) };
-    const due = { ...numbered(shelves.later()), to: shelves.later(nowMs + 1) };
+    const [keys, layout] = [this.#keys, this.#layout];
+    const ready = { ...numbered(layout.ready()), ...(end !== undefined && { to: end }) };
+    const due = { ...numbered(layout.later()), to: layout.later(nowMs + 1) };
     const sample = (shelf: string) => keys.at(numbered(shelf)).list({ limit: sampleKeys, keysOnly: true });
     const txn = keys
       .txn()
@@ -65,13 +65,13 @@ export class Lookout {
         keys.at(ready).list({ limit }),
         keys.at(ready).list({ limit: windowItems, keysOnly: true }),
         keys.at(due).list({ limit: togetherMax }),
-        sample(shelves.taken()),
-        sample(shelves.worker()),
+        sample(layout.taken()),
+        sample(layout.worker()),
       );
     const done = await retry(() => txn.commit({ signal }), signal);
     check(done.succeeded, 'a transaction without conditions succeeds');
     const [first, next, soon, taken, workers] = done.results;
-    const pairs = next.pairs.filter(({ key }) => shelves.isOwn(key));
+    const pairs = next.pairs.filter(({ key }) => layout.isOwn(key));
     const [from, to] = [pairs[0]?.key, end ?? pairs.at(-1)?.key];
     return {
       ready: await this.#own(first, ready, signal),
@@ -84,24 +84,24 @@ export class Lookout {
 
   /** The number of items that are ready. */
   async size(options: CallOptions): Promise<number> {
-    const ready = numbered(this.#shelves.ready());
+    const ready = numbered(this.#layout.ready());
     const signal = signalOf(options);
     const sample = await this.#keys.list(ready, { ...options, limit: sampleKeys, keysOnly: true });
     if (this.#areOwn(sample)) return sample.count;
     let size = 0;
     for await (const { key } of this.#keys.range(ready, { ...options, signal, keysOnly: true }))
-      if (this.#shelves.isOwn(key)) size++;
+      if (this.#layout.isOwn(key)) size++;
     return size;
   }
 
   #areOwn({ pairs }: Listing<Uint8Array>): boolean {
-    return pairs.every(({ key }) => this.#shelves.isOwn(key));
+    return pairs.every(({ key }) => this.#layout.isOwn(key));
   }
 
   /** The pairs of a listing. If it has keys of a longer name, these may hide ours, so the range is read again. */
   async #own(listing: Listing<Uint8Array>, range: Range, signal: AbortSignal): Promise<readonly Pair[]> {
     if (this.#areOwn(listing)) return listing.pairs;
-    const options = { isOwn: this.#shelves.isOwn, limit: listing.pairs.length, signal };
+    const options = { isOwn: this.#layout.isOwn, limit: listing.pairs.length, signal };
     return (await firstOwn(this.#keys, range, options)).pairs;
   }
 
@@ -110,7 +110,7 @@ export class Lookout {
     const dueMs = await this.#nextDue(signal);
     // The shelves stand in this order. What comes before them, such as the line of workers, is no news.
     const watch = this.#keys.watch(
-      { from: this.#shelves.later(), to: this.#shelves.worker('~') },
+      { from: this.#layout.later(), to: this.#layout.worker('~') },
       { revision: revision + 1, signal },
     );
     const waitMs = Math.min(Math.max(dueMs - Date.now(), 0), timerMsMax);
@@ -118,13 +118,13 @@ export class Lookout {
     try {
       let moved = '';
       for await (const { type, key } of watch) {
-        if (!this.#shelves.isOwn(key)) continue;
-        const item = this.#shelves.itemOf(key);
-        const isAdded = type === 'put' && (key === this.#shelves.ready(item) || key.startsWith(this.#shelves.later()));
+        if (!this.#layout.isOwn(key)) continue;
+        const item = this.#layout.itemOf(key);
+        const isAdded = type === 'put' && (key === this.#layout.ready(item) || key.startsWith(this.#layout.later()));
         // An item that leaves together with its worker is done, or on its way to another shelf.
-        const isOrphaned = type === 'delete' && key === this.#shelves.worker(item) && item !== moved;
+        const isOrphaned = type === 'delete' && key === this.#layout.worker(item) && item !== moved;
         if (isAdded || isOrphaned) return;
-        if (type === 'delete' && key === this.#shelves.taken(item)) moved = item;
+        if (type === 'delete' && key === this.#layout.taken(item)) moved = item;
       }
     } catch (cause) {
       if (!(cause instanceof WatchCompactedError)) throw cause;
@@ -135,9 +135,9 @@ export class Lookout {
 
   /** When the next item is due. */
   async #nextDue(signal: AbortSignal): Promise<number> {
-    const options = { isOwn: this.#shelves.isOwn, limit: 1, keysOnly: true, signal };
-    const { pairs } = await firstOwn(this.#keys, numbered(this.#shelves.later()), options);
-    const [dueMs] = pairs[0]?.key.slice(this.#shelves.later().length).split('/') ?? [];
+    const options = { isOwn: this.#layout.isOwn, limit: 1, keysOnly: true, signal };
+    const { pairs } = await firstOwn(this.#keys, numbered(this.#layout.later()), options);
+    const [dueMs] = pairs[0]?.key.slice(this.#layout.later().length).split('/') ?? [];
     return dueMs === undefined ? Number.POSITIVE_INFINITY : Number(dueMs);
   }
 }

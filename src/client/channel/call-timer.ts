@@ -12,7 +12,7 @@ const slowMs = 500;
 /** After this many fast beats without a call, it slows down or stops. Calls that follow each other keep it going. */
 const calmBeatsMax = 40;
 
-export interface PulseEvents {
+export interface CallTimerEvents {
   beat(): void;
   /** The timer beats fast again, after it was slow or had stopped. Meanwhile, clocks have fallen behind. */
   quickened(hadStopped: boolean): void;
@@ -20,8 +20,8 @@ export interface PulseEvents {
   rested?(): void;
 }
 
-export class Pulse {
-  readonly #events: PulseEvents;
+export class CallTimer {
+  readonly #events: CallTimerEvents;
   #timer: NodeJS.Timeout | undefined;
   /** 0 while the timer is stopped. */
   #everyMs = 0;
@@ -29,7 +29,7 @@ export class Pulse {
   #streams = 0;
   #calmBeats = 0;
 
-  constructor(events: PulseEvents) {
+  constructor(events: CallTimerEvents) {
     this.#events = events;
   }
 

@@ -8,7 +8,7 @@ import type { Caller } from '../../../client/caller.js';
 import { kvService, type ResponseHeader } from '../../../gen/api.js';
 import type { Span } from '../span.js';
 
-export class Entrance {
+export class WatchAdmission {
   readonly #caller: Caller;
   /** Questions on their way, and those that will follow them, by what they ask. */
   readonly #asked = new Map<string, Promise<unknown>>();

@@ -16,7 +16,7 @@ const silentMs = 2_000;
 /** After a pause of this process, answers may have arrived that it has not read yet. Otherwise, checks are more frequent. */
 const pauseMs = 1_000;
 
-export class Silence {
+export class StallDetector {
   readonly #links: Links;
   #checkedMs = 0;
 

@@ -17,7 +17,7 @@ export interface Group {
   dueAgainSince: number | undefined;
 }
 
-export class Audience implements Iterable<ClientWatcher> {
+export class Subscribers implements Iterable<ClientWatcher> {
   readonly #span: Span;
   /** By the name of their range. */
   readonly #groups = new Map<string, Group>();

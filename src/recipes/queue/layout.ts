@@ -57,7 +57,7 @@ class ItemEntry extends WaitQueueEntry {
   }
 }
 
-export class Shelves {
+export class QueueLayout {
   readonly #keys: Namespace;
   readonly #name: string;
 

@@ -9,7 +9,7 @@ import type { Caller } from '../caller.js';
 import { retry } from '../retry.js';
 import type { Watcher } from './watcher.js';
 
-export interface BeginningsEvents {
+export interface StartRevisionEvents {
   /** `revision` is the current one of the cluster. */
   found(watcher: Watcher, revision: number): void;
   failed(watcher: Watcher, cause: unknown): void;
@@ -20,14 +20,14 @@ interface Batch {
   readonly abandoned: AbortController;
 }
 
-export class Beginnings {
+export class StartRevisions {
   readonly #caller: Caller;
-  readonly #events: BeginningsEvents;
+  readonly #events: StartRevisionEvents;
   readonly #batches = new Set<Batch>();
   /** The batch of this turn. */
   #next: Batch | undefined;
 
-  constructor(caller: Caller, events: BeginningsEvents) {
+  constructor(caller: Caller, events: StartRevisionEvents) {
     this.#caller = caller;
     this.#events = events;
   }

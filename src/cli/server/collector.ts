@@ -8,18 +8,20 @@
 import { availableParallelism } from 'node:os';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
+import { collectBufferGarbage } from './buffer-garbage.js';
 
 /** With fewer cores, waiting for the helper threads costs a collection more time than they save. */
 const coresForHelpers = 4;
 /** Both halves of the young generation. */
 const youngBytesMax = 8 << 20;
 
-export function tuneCollector(cores = availableParallelism()): void {
+export function tuneCollector(limitBytes: number, cores = availableParallelism()): void {
   // Start marking when the heap has doubled.
   setFlagsFromString('--heap-growing-percent=100');
   if (cores < coresForHelpers) setFlagsFromString('--no-parallel-scavenge');
   if (!process.execArgv.concat(process.env.NODE_OPTIONS ?? []).some((flag) => /semi.space/.test(flag)))
     limitYoungGeneration();
+  collectBufferGarbage(limitBytes);
 }
 
 /**

@@ -36,8 +36,8 @@ import { tracingOf } from './tracing.js';
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
   const faults = startFaults(config);
   if (faults.length > 0) throw new Error(faults.join('\n'));
-  tuneCollector();
   const limitBytes = memoryLimitBytes();
+  tuneCollector(limitBytes);
   const sizes = memorySizes(limitBytes, config.maxRequestBytes);
   logMemorySizes(limitBytes, sizes, log);
   const counters = new Counters();

@@ -22,6 +22,8 @@ export { freePort };
  * @property {string} [program] `quorate` (the default), `etcd`, `etcd-3.6`, `etcd-3.5` or `etcd-3.4`.
  * @property {string} [name]
  * @property {string} [dir] Holds the data directory and the log file. By default, a temporary one.
+ * @property {string} [dataDir] By default, `NAME.etcd` in `dir`.
+ * @property {NodeJS.ProcessEnv} [env] Further variables. `NODE_OPTIONS` passes flags to Node.
  * @property {readonly string[]} [flags] They come last, so they override the harness's own.
  * @property {Certificates} [certificates] Clients and peers then use mutual TLS.
  * @property {number} [advertisedPeerPort] The member's id is derived from it. By default, the port it listens on.
@@ -50,7 +52,7 @@ export class Member {
   /** True from `start` until `stop`, even if the process has ended by itself. */
   shouldRun = false;
   /** @type {NodeJS.ProcessEnv} Further variables for the next start. */
-  env = {};
+  env;
   #scope;
   #certificates;
 
@@ -81,7 +83,8 @@ export class Member {
     this.program = program;
     this.flags = flags;
     this.name = name;
-    this.dataDir = join(dir, `${name}.etcd`);
+    this.env = { ...options.env };
+    this.dataDir = options.dataDir ?? join(dir, `${name}.etcd`);
     this.logFile = join(dir, `${name}.log`);
     this.port = ports.port;
     this.peerPort = ports.peerPort;
@@ -90,6 +93,7 @@ export class Member {
     this.endpoint = `127.0.0.1:${this.port}`;
     this.url = this.#urlOf(this.port);
     this.peerUrl = this.#urlOf(options.advertisedPeerPort ?? this.peerPort);
+    /** An empty text leaves the flag out, as discovery requires. */
     this.initialCluster = `${name}=${this.peerUrl}`;
   }
 
@@ -118,6 +122,16 @@ export class Member {
   async stop(signal) {
     this.shouldRun = false;
     return this.process?.stop(signal);
+  }
+
+  /**
+   * Stops the member if it runs, starts it on its data, and waits until it serves.
+   *
+   * @param {NodeJS.Signals} [signal]
+   */
+  async restart(signal) {
+    await this.stop(signal);
+    await this.start().ready();
   }
 
   pause() {
@@ -167,7 +181,7 @@ export class Member {
       `--advertise-client-urls=${this.url}`,
       `--listen-peer-urls=${this.#urlOf(this.peerPort)}`,
       `--initial-advertise-peer-urls=${this.peerUrl}`,
-      `--initial-cluster=${this.initialCluster}`,
+      ...(this.initialCluster === '' ? [] : [`--initial-cluster=${this.initialCluster}`]),
       `--listen-metrics-urls=http://127.0.0.1:${this.metricsPort}`,
       ...this.#tlsFlags('--'),
       ...this.#tlsFlags('--peer-'),

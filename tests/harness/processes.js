@@ -2,8 +2,11 @@
 /** Child processes of tests. None outlives the test's process, and a failure shows what the child printed. */
 import { spawn } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
+import { defer } from './scope.js';
+import { waitFor } from './wait.js';
 
 /** @import { Command } from './programs.js' */
+/** @import { Scope } from './scope.js' */
 
 /**
  * @typedef {object} ProcessOptions
@@ -12,6 +15,7 @@ import { appendFileSync } from 'node:fs';
  * @property {string} [input] The standard input. By default it is empty.
  * @property {string} [logFile] All output is appended to this file.
  * @property {boolean} [echo] All output is also printed.
+ * @property {(child: TestProcess) => void} [onOutput] Called whenever `stdout` or `stderr` has grown.
  * @property {boolean} [group] Signals also reach the process's descendants, such as the program behind `npm start`.
  */
 
@@ -42,7 +46,7 @@ export class TestProcess {
    * @param {Command} command
    * @param {ProcessOptions} [options]
    */
-  constructor([program, ...args], { cwd, env, input = '', logFile, echo, group = false } = {}) {
+  constructor([program, ...args], { cwd, env, input = '', logFile, echo, onOutput, group = false } = {}) {
     // Windows has no process groups.
     this.#group = group && process.platform !== 'win32';
     this.#child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: this.#group });
@@ -53,6 +57,7 @@ export class TestProcess {
         if (this[name].length > 2 * keptChars) this[name] = this[name].slice(-keptChars);
         if (logFile !== undefined) appendFileSync(logFile, text);
         if (echo) process.stdout.write(text);
+        onOutput?.(this);
       });
     }
     // A program may exit without reading its input.
@@ -81,6 +86,42 @@ export class TestProcess {
     return this.stdout.slice(-shownChars) + this.stderr.slice(-shownChars);
   }
 
+  /**
+   * Returns the complete JSON lines of the standard error, or only those with the message `msg`.
+   *
+   * @param {string} [msg]
+   * @returns {Record<string, unknown>[]}
+   */
+  logLines(msg) {
+    const wanted = msg === undefined ? '' : `"msg":${JSON.stringify(msg)}`;
+    const lines = this.stderr.split('\n').slice(0, -1);
+    return lines.filter((line) => line.startsWith('{') && line.includes(wanted)).map((line) => JSON.parse(line));
+  }
+
+  /**
+   * Waits for a log line with the message `msg` that `fits`, and returns it. Throws at once if the process ends.
+   *
+   * @param {string} msg
+   * @param {(line: Record<string, unknown>) => boolean} [fits]
+   */
+  logged(msg, fits = () => true) {
+    const what = () => `"${msg}" in this log:\n${this.tail}`;
+    return waitFor(what, () => {
+      const line = this.logLines(msg).find(fits);
+      if (line === undefined && !this.isRunning) throw new Error(`the process ended without ${what()}`);
+      return line;
+    });
+  }
+
+  /** Resolves like `exited`, but throws if the process does not end by itself. */
+  async ended() {
+    await waitFor(
+      () => `the end of this process:\n${this.tail}`,
+      () => !this.isRunning,
+    );
+    return this.exited;
+  }
+
   /** @param {NodeJS.Signals} signal */
   signal(signal) {
     if (!this.isRunning || this.pid === undefined) return;
@@ -105,6 +146,19 @@ export class TestProcess {
     const timer = setTimeout(() => this.signal('SIGKILL'), stopTimeoutMs);
     return this.exited.finally(() => clearTimeout(timer));
   }
+}
+
+/**
+ * Starts a program that is killed when the scope ends, such as a proxy.
+ *
+ * @param {Scope} scope
+ * @param {Command} command
+ * @param {ProcessOptions} [options]
+ */
+export function startProcess(scope, command, options) {
+  const child = new TestProcess(command, options);
+  defer(scope, () => child.stop('SIGKILL'));
+  return child;
 }
 
 /**

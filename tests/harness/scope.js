@@ -10,6 +10,14 @@ import { join } from 'node:path';
  * @typedef {{ after(release: () => unknown): void }} Scope
  */
 
+/**
+ * The scope of a script that does not use `node:test`. When the process exits, members are killed and directories
+ * deleted, but no other release runs. A running member keeps the process alive, so stop it or call `process.exit`.
+ *
+ * @type {Scope}
+ */
+export const processScope = { after() {} };
+
 /** @type {WeakMap<Scope, (() => unknown)[]>} */
 const pending = new WeakMap();
 

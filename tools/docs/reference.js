@@ -5,30 +5,30 @@ import { errors } from '../../dist/wire/errors.js';
 import { root } from '../run.js';
 import { exportsOf, find } from './declarations.js';
 
-const madeFromComments = 'It is made from the comments in the code, which your editor shows too.';
+const madeFromComments = 'It is generated from the doc comments in the source.';
 
 /** `chapters` has titles for the folders that the names are declared in. */
 const client = {
   entry: 'client/index.d.ts',
   head: [
-    '# Reference of the client',
-    `All that \`quorate/client\` exports. ${madeFromComments} [The client](../how-to/client.md) is the better place to begin.`,
+    '# Client reference',
+    `This page lists every export of \`quorate/client\`. ${madeFromComments} For an introduction, see the [client guide](../how-to/client.md).`,
   ],
   chapters: {
-    client: 'The client',
+    client: 'Connections and errors',
     'client/kv': 'Keys and transactions',
     'client/watch': 'Watches',
     'client/lease': 'Leases',
     'client/lock': 'Locks and elections',
-    'client/admin': 'The cluster',
+    'client/admin': 'Cluster administration',
   },
 };
 
 const recipes = {
   entry: 'recipes/index.d.ts',
   head: [
-    '# Reference of the recipes',
-    `All that \`quorate/recipes\` exports. ${madeFromComments} [Recipes](../how-to/recipes.md) and [services](../how-to/services.md) are the better places to begin. What belongs to the client is in [its own reference](client-reference.md).`,
+    '# Recipes reference',
+    `This page lists every export of \`quorate/recipes\`. ${madeFromComments} For an introduction, see the guides to [recipes](../how-to/recipes.md) and [services](../how-to/services.md). The client has [its own reference](client-reference.md).`,
   ],
   chapters: {
     'recipes/queue': 'Queues',
@@ -37,8 +37,8 @@ const recipes = {
     'recipes/services': 'Services',
     'recipes/schedules': 'Schedules',
     'recipes/fleet': 'Fleets',
-    'recipes/presence': 'Leaders and presence',
-    recipes: 'Locks, barriers and the queues of Go',
+    'recipes/presence': 'Leadership and presence',
+    recipes: 'Locks, barriers and Go-compatible queues',
   },
 };
 
@@ -64,7 +64,7 @@ function pageOf({ entry, head, chapters }, tail = []) {
   return `${[...page, ...tail].join('\n\n')}\n`;
 }
 
-/** What one meets first comes first: these, then other classes, then types. */
+/** The entry points come first, then other classes, then types. */
 const first = ['connect', 'Etcd', 'Namespace', 'Collection'];
 const kinds = ['class', 'function', 'const', 'interface', 'type'];
 const byImportance = (a, b) => rankOf(a) - rankOf(b) || a.name.localeCompare(b.name);
@@ -82,7 +82,7 @@ function sectionOf(declaration, placeOf) {
   const { members, inherited } = allMembers(declaration, placeOf);
   if (inherited.length > 0)
     section.push(
-      `It also has all that ${inherited.map((parent) => linkTo(parent, placeOf(parent))).join(' and ')} has.`,
+      `Inherits the members of ${inherited.map((parent) => linkTo(parent, placeOf(parent))).join(' and ')}.`,
     );
   if (members.length > 0) section.push(members.map(item).join('\n'));
   return section;
@@ -131,9 +131,9 @@ function markdown(comment) {
 function errorTable() {
   const rows = Object.entries(errors).map(([name, { text }]) => `| \`${name}\` | ${text.replaceAll('|', '\\|')} |`);
   return [
-    '## Errors by name',
-    '`cause.is(name)` asks for one of these.',
-    ['| name | what etcd says |', '| --- | --- |', ...rows].join('\n'),
+    '## Error names',
+    '`EtcdError.is(name)` accepts these names of server errors.',
+    ['| name | message |', '| --- | --- |', ...rows].join('\n'),
   ];
 }
 

@@ -1,5 +1,5 @@
-// Proves: files, functions and npm scripts that the documentation names exist, and every dependency has a documented
-// reason.
+// Proves: files, headings, functions and npm scripts that the documentation names exist, and every dependency has a
+// documented reason. The tests in `tools/docs` check its code blocks.
 import { deepEqual } from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -8,14 +8,39 @@ import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const read = (path: string) => readFileSync(join(root, path), 'utf8');
+
+function filesIn(folder: string, kind: RegExp): string[] {
+  const names = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' });
+  return names.filter((name) => kind.test(name)).map((name) => join(folder, name));
+}
+
 const pages = [
-  'README.md',
-  'CHANGELOG.md',
-  'CONTRIBUTING.md',
-  ...readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => join('docs', name)),
+  ...readdirSync(root).filter((name) => name.endsWith('.md')),
+  ...['docs', 'examples', 'deploy'].flatMap((folder) => filesIn(folder, /\.md$/)),
 ];
+
+const withoutCodeBlocks = (text: string) => text.replace(/^ *```.*?^ *```$/gms, '');
+
+/** The anchors that GitHub gives to the headings of a page. A repeated heading gets a number. */
+function anchorsIn(text: string): Set<string> {
+  const anchors = new Set<string>();
+  for (const [, heading = ''] of withoutCodeBlocks(text).matchAll(/^#+ (.*)$/gm)) {
+    const shown = heading.replace(/\]\([^)]*\)/g, '').toLowerCase();
+    const slug = shown.replace(/[^\p{L}\p{N} _-]/gu, '').replaceAll(' ', '-');
+    let anchor = slug;
+    for (let repeats = 1; anchors.has(anchor); repeats++) anchor = `${slug}-${repeats}`;
+    anchors.add(anchor);
+  }
+  return anchors;
+}
+
+const anchors = new Map(pages.map((page) => [join(root, page), anchorsIn(read(page))]));
+
+/** Only anchors in pages are checked: one in a source file is a line number. */
+function exists(path: string, anchor: string | undefined): boolean {
+  if (anchor === undefined || !path.endsWith('.md')) return existsSync(path);
+  return anchors.get(path)?.has(decodeURIComponent(anchor)) === true;
+}
 
 /**
  * The identifiers in a link's text. For `WalWriter.append`, the linked file must contain both. File names and plain
@@ -26,13 +51,19 @@ function namesIn(text: string): string[] {
   return code === undefined || /\.(ts|js|md|json)$/.test(code) ? [] : code.split('.');
 }
 
-test('linked files exist and contain the names in the link text', () => {
+test('anchors are derived from headings as on GitHub', () => {
+  const page = '# The `v2` API\n```sh\n# a comment\n```\n## 3.4 to [3.6](a.md)\n## 快速开始\n## The v2 API\n';
+  deepEqual([...anchorsIn(page)], ['the-v2-api', '34-to-36', '快速开始', 'the-v2-api-1']);
+});
+
+test('linked files and headings exist, and files contain the names in the link text', () => {
   const broken: string[] = [];
   for (const page of pages) {
-    for (const [, text = '', target = ''] of read(page).matchAll(/\[([^\]]+)\]\(([^)\s]+)\)/g)) {
-      if (/^(https?:|#)/.test(target)) continue;
-      const path = join(dirname(join(root, page)), target.replace(/#.*$/, ''));
-      if (!existsSync(path)) broken.push(`${page}: no ${target}`);
+    for (const [, text = '', target = ''] of withoutCodeBlocks(read(page)).matchAll(/\[([^\]]*)\]\(([^)\s]+)\)/g)) {
+      if (/^(https?|mailto):/.test(target)) continue;
+      const [file = '', anchor] = target.split('#');
+      const path = file === '' ? join(root, page) : join(root, dirname(page), file);
+      if (!exists(path, anchor)) broken.push(`${page}: no ${target}`);
       else if (statSync(path).isFile()) {
         const content = readFileSync(path, 'utf8');
         for (const name of namesIn(text)) {
@@ -42,6 +73,19 @@ test('linked files exist and contain the names in the link text', () => {
       }
     }
   }
+  deepEqual(broken, []);
+});
+
+test('pages and headings that messages, comments, alerts and deployment files refer to exist', () => {
+  const sources = ['src', 'ui', 'bin', 'deploy', 'examples'].flatMap((folder) =>
+    filesIn(folder, /(?<!\.test)\.(tsx?|js|ya?ml|json|txt|tpl|service|default)$|Dockerfile$/),
+  );
+  const broken = [...sources, ...pages].flatMap((source) =>
+    // After a slash, it is a part of a URL or of a relative link.
+    [...read(source).matchAll(/(?<![\w/])(docs\/[\w/.-]+\.md)(?:#([\w-]+))?/g)]
+      .filter(([, page = '', anchor]) => !exists(join(root, page), anchor))
+      .map(([reference]) => `${source}: no ${reference}`),
+  );
   deepEqual(broken, []);
 });
 

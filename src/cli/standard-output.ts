@@ -1,6 +1,6 @@
 /** Where programs print. A reader that has seen enough, such as `head`, ends them without a complaint. */
 
-import { withoutCredentials } from '../base/open-arguments.js';
+import { withoutCredentials } from '../base/redact.js';
 import { visibleLines } from '../base/visible-text.js';
 import type { Output } from './command-tree.js';
 

@@ -3,7 +3,7 @@ import type { BackupOptions } from '../backup/options.js';
 import { quote } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { type MemberOptions, memberDefaults } from '../member/options.js';
-import { isSecure } from '../net/listen-place.js';
+import { isSecure } from '../net/address.js';
 import type { TlsSettings } from '../net/tls/tls-settings.js';
 import type { SrvDiscovery } from './bootstrap/discovery/by-srv.js';
 import type { TokenDiscovery } from './bootstrap/discovery/by-token.js';

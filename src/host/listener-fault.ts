@@ -6,7 +6,7 @@
  */
 import { isBug } from '../base/check.js';
 import { faultText } from '../base/fault.js';
-import { ListenError } from '../net/listen-place.js';
+import { ListenError } from '../net/address.js';
 
 export class ListenerFault extends Error {
   override readonly name = 'ListenerFault';

@@ -6,9 +6,9 @@
  */
 import type { Logger } from '../base/logger.js';
 import type { Serve } from '../http/exchange.js';
+import { isSecure, type ListenPlace } from '../net/address.js';
 import type { Connections } from '../net/connections.js';
 import { type Http1Limits, type Http1Serve, Http1Server } from '../net/http1/server.js';
-import { isSecure, type ListenPlace } from '../net/listen-place.js';
 import { Listener } from '../net/listener.js';
 import { checkHttp2Ciphers } from '../net/tls/cipher-suites.js';
 import { hasCertificate, type TlsSettings } from '../net/tls/tls-settings.js';
@@ -16,7 +16,7 @@ import { tlsWarnings } from '../net/tls/tls-warnings.js';
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
 import { openToClients } from './listener-fault.js';
-import type { MemberUrls } from './logging/milestones.js';
+import type { MemberUrls } from './logging/lifecycle-log.js';
 
 /** How long connections from peers may be silent. There is no limit for a whole request, as snapshots may take long. */
 const peerSilenceMs = 60_000;

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import { isWildcard } from '../base/ip.js';
-import { ListenError, type ListenPlace, removeStaleSocket } from './listen-place.js';
+import { ListenError, type ListenPlace, removeStaleSocket } from './address.js';
 
 /** Go's listeners also probe idle connections every 15 seconds. */
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;

@@ -6,8 +6,8 @@
 import { Agent, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
 import type { OnReadOpts, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import type { ListenPlace } from './address.js';
 import { dial } from './dial.js';
-import type { ListenPlace } from './listen-place.js';
 import { loginHeader, type ProxyServer, proxyFor } from './proxy-rules.js';
 import type { SecureDialing } from './tls/secure-dialing.js';
 

@@ -6,7 +6,7 @@ import { parseJson } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
 import type { RunningCluster } from '../cluster/joining.js';
 import { membersOfJson } from '../cluster/member.js';
-import { type Answer, type AskOptions, get } from './ask.js';
+import { type Answer, type AskOptions, get } from './http-client.js';
 
 /** etcd's timeout for a request for the list of members. */
 export const membersTimeoutMs = 10_000;

@@ -2,7 +2,7 @@
  * Single HTTP requests to any URL, possibly through an HTTP proxy, as members need them to reach a discovery service on
  * the internet. `ask.ts` and `peers/` are for members, whose URLs have no path.
  */
-import { type Answer, answerTo } from './ask.js';
+import { type Answer, answerTo } from './http-client.js';
 import { HttpRoute } from './http-route.js';
 import { peerPlace } from './peers/peer-url.js';
 import { parseProxy } from './proxy-rules.js';

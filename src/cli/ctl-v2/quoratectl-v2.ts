@@ -6,6 +6,8 @@ import { apiVersion } from '../../base/version.js';
 import type { Output } from '../command-tree.js';
 import { closeInput } from '../ctl/stdin.js';
 import { standardOutput } from '../standard-output.js';
+import type { Program } from './command-line/command.js';
+import { runLine } from './command-line/run-line.js';
 import { authCommands } from './commands/auth.js';
 import { backupCommand } from './commands/backup.js';
 import { clusterHealthCommand } from './commands/cluster-health.js';
@@ -18,8 +20,6 @@ import { userCommands } from './commands/user.js';
 import { execWatchCommand, watchCommand } from './commands/watch.js';
 import { mkCommand, setCommand, updateCommand } from './commands/write.js';
 import { globalFlags } from './global-flags.js';
-import type { Program } from './line/command.js';
-import { runLine } from './line/run-line.js';
 
 export const program: Program = {
   name: 'quoratectl',

@@ -3,8 +3,8 @@ import { parseBoolean, parseDurationMs, parseInteger } from '../../base/go-text.
 import type { CommandFlag, Output } from '../command-tree.js';
 import type { Asking, Cluster } from './client/cluster.js';
 import type { Asked, Reply } from './client/exchange.js';
+import type { GivenFlags } from './command-line/read-flags.js';
 import { openCluster } from './connect.js';
-import type { GivenFlags } from './line/read-flags.js';
 
 const int64 = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
 

@@ -1,6 +1,6 @@
 /** The log of `quoratectl`. */
 
-import { withoutCredentials } from '../../base/open-arguments.js';
+import { withoutCredentials } from '../../base/redact.js';
 import { visibleJson } from '../../base/visible-text.js';
 
 /** A line of the program's log, in the format of the server's. Scripts that read errors skip such lines. */

@@ -15,7 +15,7 @@ export const endpointUrl = (session: Session, endpoint: string): string =>
 
 /** Rejects if the member does not tell. */
 export async function pageAt(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
-  const { get } = await import('../../net/ask.js');
+  const { get } = await import('../../net/http-client.js');
   const { SecureDialing } = await import('../../net/tls/secure-dialing.js');
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
   return (await get(endpointUrl(session, endpoint), path, { timeoutMs, dialing })).body;

@@ -18,7 +18,7 @@ import { badArguments, badFeature, errorText, exitCode, Failure, isExpected, isU
 import { logLine } from './log-line.js';
 import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
-import { type Shown, textOf } from './shown.js';
+import { type Shown, textOf } from './printable.js';
 import { closeInput } from './stdin.js';
 
 /** The limit of etcd's clients. Servers accept 1.5 MiB, if they are not told otherwise. */

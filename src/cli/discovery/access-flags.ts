@@ -2,8 +2,8 @@
 import { shellWord } from '../../base/shell-word.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { type AccessOptions, accessOptions, withPassword } from '../server/discovery.js';
-import { duration } from '../server/kinds.js';
 import { anyOption, type OptionName } from '../server/options.js';
+import { duration } from '../server/value-types.js';
 
 const defaultEndpoint = '127.0.0.1:2379';
 const flagOf = (name: OptionName): string => anyOption(name).flag.replace(/^discovery-/, '');

@@ -7,7 +7,7 @@
  */
 
 import { type Parsed, parseBoolean, parsed, quote, refused } from '../../base/go-text.js';
-import { openArguments, openValue } from '../../base/open-arguments.js';
+import { openArguments, openValue } from '../../base/redact.js';
 import { GivenOptions } from './given-options.js';
 import { flagMeantBy } from './hints.js';
 import { oldFlags } from './old-options.js';

@@ -8,11 +8,11 @@ import { type Parsed, parsed, refused } from '../../base/go-text.js';
 import { nearest } from '../../base/nearest.js';
 import { folded, goFieldKeys, inAnyCase, unsupportedFields } from './config-keys.js';
 import { GivenOptions } from './given-options.js';
-import { jsonKind } from './kinds.js';
 import type { Note } from './note.js';
 import { type OldOption, oldOptions } from './old-options.js';
 import type { Option } from './option.js';
 import { anyOption, type OptionName, optionNames } from './options.js';
+import { jsonKind } from './value-types.js';
 import { readYamlTable, unmarshal } from './yaml-table.js';
 import { isTable, type Table } from './yaml-values.js';
 

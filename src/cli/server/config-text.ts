@@ -2,7 +2,7 @@
  * What `--check-config` prints: the configuration in force as a configuration file, with a comment on each line that
  * tells where the value comes from.
  */
-import { isSecretName, withoutCredentials } from '../../base/open-arguments.js';
+import { isSecretName, withoutCredentials } from '../../base/redact.js';
 import type { Setting } from '../../http/ui-api/views.js';
 import type { Option } from './option.js';
 import { anyOption, type Config, defaultConfig, type OptionName, optionNames } from './options.js';

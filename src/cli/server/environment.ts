@@ -6,7 +6,7 @@
  */
 
 import { quote } from '../../base/go-text.js';
-import { hidden, openValue } from '../../base/open-arguments.js';
+import { hidden, openValue } from '../../base/redact.js';
 import type { GivenOptions } from './given-options.js';
 import { variableMeantBy } from './hints.js';
 import type { Note } from './note.js';

@@ -3,8 +3,8 @@
  * the table, and `tests/differential/old-options.test.js` checks it against those versions.
  */
 import type { FeatureName } from './feature-gates.js';
-import { boolean, type Kind, text } from './kinds.js';
 import { anyOption, type Config, type OptionName } from './options.js';
+import { boolean, type Kind, text } from './value-types.js';
 
 export type Meaning =
   /** `convert` returns the option's value, or undefined if the old value stood for "not set". */

@@ -1,5 +1,5 @@
 /** One entry of the table of options. */
-import type { Kind } from './kinds.js';
+import type { Kind } from './value-types.js';
 
 export interface Option<T> {
   readonly flag: string;

@@ -1,7 +1,7 @@
 /** The options of continuous backups. See docs/how-to/backups.md. etcd has none of them. */
 import { addressingStyles, defaultSchedule } from '../../backup/options.js';
-import { ownDuration, text, wordOf } from './kinds.js';
 import { option } from './option.js';
+import { ownDuration, text, wordOf } from './value-types.js';
 
 export const backup = {
   backupTo: option('backup-to', '', text, 'Back up the cluster continuously to this folder or to s3://BUCKET/PREFIX.'),

@@ -1,6 +1,7 @@
 /** Clustering options: members, discovery, and automatic compaction. */
-import { boolean, duration, int, oneOf, someOf, text, uniqueTexts, urls } from './kinds.js';
+
 import { inFlagsOnly, none, option } from './option.js';
+import { boolean, duration, int, oneOf, someOf, text, uniqueTexts, urls } from './value-types.js';
 
 const discovery = (key: string) => `discovery-config.client.${key}`;
 

@@ -1,8 +1,8 @@
 /** Options of a single member: files, limits and sockets. */
 import { requestDefaults } from '../../member/options.js';
 import type { FeatureGates } from './feature-gates.js';
-import { boolean, duration, features, int, int64, text, uint, uint32, uint64, urls, wordOf } from './kinds.js';
 import { none, option } from './option.js';
+import { boolean, duration, features, int, int64, text, uint, uint32, uint64, urls, wordOf } from './value-types.js';
 
 export const member = {
   name: option('name', 'default', text, 'Human-readable name of this member.'),

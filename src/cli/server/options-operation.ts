@@ -1,7 +1,7 @@
 /** Operational options: metrics, logs, traces, background tasks, and unsafe flags. */
 import { requestDefaults } from '../../member/options.js';
-import { boolean, duration, entryMarks, int, ownDuration, text, uint, uniqueTexts, urls } from './kinds.js';
 import { none, option } from './option.js';
+import { boolean, duration, entryMarks, int, ownDuration, text, uint, uniqueTexts, urls } from './value-types.js';
 
 export const monitoring = {
   enablePprof: option(

@@ -1,6 +1,7 @@
 /** Options for a member that replaces itself after it has lost its data. */
-import { boolean, text } from './kinds.js';
+
 import { option } from './option.js';
+import { boolean, text } from './value-types.js';
 
 type Chosen = { readonly [Name in keyof typeof replacement]: (typeof replacement)[Name]['fallback'] };
 

@@ -1,5 +1,5 @@
 /** All problems and warnings of a configuration, as lines for a person. */
-import { withoutCredentials } from '../../base/open-arguments.js';
+import { withoutCredentials } from '../../base/redact.js';
 import type { Findings, Problem } from './examine.js';
 import { noteText } from './note.js';
 import type { Config } from './options.js';

@@ -1,6 +1,7 @@
 /** Options for TLS, for allowed origins and hosts, and for authentication. */
-import { boolean, hostNames, origins, text, texts, uint } from './kinds.js';
+
 import { none, option } from './option.js';
+import { boolean, hostNames, origins, text, texts, uint } from './value-types.js';
 
 const client = (key: string) => `client-transport-security.${key}`;
 const peer = (key: string) => `peer-transport-security.${key}`;

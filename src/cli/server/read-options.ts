@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
-import { withoutCredentials } from '../../base/open-arguments.js';
+import { withoutCredentials } from '../../base/redact.js';
 import { savedText } from '../../base/saved-text.js';
 import { defaultHost } from '../../net/default-host.js';
 import type { ImageDefaults } from './image-defaults.js';

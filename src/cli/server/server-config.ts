@@ -5,7 +5,7 @@
  * This module is pure: the caller passes in everything it reads, and gets back what to print or log.
  */
 
-import { openArguments } from '../../base/open-arguments.js';
+import { openArguments } from '../../base/redact.js';
 import type { LogSettings } from '../../host/logging/open-logger.js';
 import { parseCommandLine } from './command-line.js';
 import { configText } from './config-text.js';

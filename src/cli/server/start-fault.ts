@@ -3,7 +3,7 @@
  * found without touching the machine, so `--check-config` reports them too.
  */
 
-import { listenPlace, placeText } from '../../net/listen-place.js';
+import { listenPlace, placeText } from '../../net/address.js';
 import { cipherFault } from '../../net/tls/cipher-suites.js';
 import { autoCompactionOf } from './auto-compaction.js';
 import type { Config } from './options.js';

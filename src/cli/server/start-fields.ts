@@ -9,8 +9,8 @@ import { logFolderOf } from '../../disk/member-folders.js';
 import { logExists } from '../../disk/wal.js';
 import { autoCompactionOf } from './auto-compaction.js';
 import { featureEnabled, printFeatureGates } from './feature-gates.js';
-import { duration } from './kinds.js';
 import type { Config } from './options.js';
+import { duration } from './value-types.js';
 
 export function startFields(config: Config, localAddress: string | undefined): Fields {
   const memberDir = join(config.dataDir, 'member');

@@ -1,8 +1,8 @@
 /** Turns the security options into the TLS settings of a member. */
 import type { Logger } from '../../base/logger.js';
 import { ownCertificate } from '../../host/credentials/own-certificate.js';
+import { listenPlace } from '../../net/address.js';
 import { type FileOrContent, pathOf } from '../../net/file-backed.js';
-import { listenPlace } from '../../net/listen-place.js';
 import { hasCertificate, requiresCertificates, type TlsSettings, type TlsVersion } from '../../net/tls/tls-settings.js';
 import type { Config } from './options.js';
 

@@ -1,5 +1,5 @@
 /** Turns the options of older versions of etcd into today's. `old-options.ts` has the table. */
-import { openValue } from '../../base/open-arguments.js';
+import { openValue } from '../../base/redact.js';
 import { type FeatureName, featureEnabled, namedGates } from './feature-gates.js';
 import type { GivenOptions, OldSetting } from './given-options.js';
 import type { Note } from './note.js';

@@ -8,8 +8,8 @@ import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
 import { type Parsed, parsed, refused } from '../../base/go-text.js';
 import { lineAt } from '../../base/saved-text.js';
-import { jsonKind } from './kinds.js';
 import type { Note } from './note.js';
+import { jsonKind } from './value-types.js';
 import { isTable, type Table, YamlValues } from './yaml-values.js';
 
 export const unmarshal = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';

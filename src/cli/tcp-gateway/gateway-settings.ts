@@ -1,7 +1,7 @@
 /** Reads the flags of `quorate gateway start`. The error texts are etcd's. */
 import { type Parsed, parseDurationMs, parsed, quote, refused } from '../../base/go-text.js';
 import { splitHostPort } from '../../base/urls.js';
-import type { ListenPlace } from '../../net/listen-place.js';
+import type { ListenPlace } from '../../net/address.js';
 import type { Endpoint } from '../../proxy/tcp/remotes.js';
 import type { FlagValues } from '../command-tree.js';
 

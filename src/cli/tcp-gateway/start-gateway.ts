@@ -1,14 +1,14 @@
 /** Starts the gateway, and keeps it running until a signal. */
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
-import { openArguments } from '../../base/open-arguments.js';
+import { openArguments } from '../../base/redact.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { endOnFault } from '../../host/process/crash.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
+import { resolvePlace } from '../../net/address.js';
 import { resolver } from '../../net/dns/resolver.js';
-import { resolvePlace } from '../../net/listen-place.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { loopText } from '../../proxy/tcp/dialer.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';

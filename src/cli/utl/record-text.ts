@@ -8,7 +8,7 @@ import { kindOf } from '../../apply/request-table.js';
 import { entryText } from '../../apply/request-text.js';
 import type { Bytes } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
-import { withoutPassword } from '../../base/open-arguments.js';
+import { withoutPassword } from '../../base/redact.js';
 import { visibleText } from '../../base/visible-text.js';
 import { decodeContext } from '../../cluster/member.js';
 import { entryMark } from '../../member/entry-mark.js';

@@ -17,12 +17,12 @@ import { type Resolve, unresolved } from '../../cluster/same-urls.js';
 import { membershipTexts } from '../../cluster/texts.js';
 import { shortVersion } from '../../cluster/version.js';
 import type { Identity } from '../../disk/storage.js';
-import { type AskOptions, get } from '../../net/ask.js';
+import { type AskOptions, get } from '../../net/http-client.js';
 import { resolverFor } from '../../net/resolve-urls.js';
 import { askForMembers, membersTimeoutMs } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { awaitVerdict } from './await-verdict.js';
 import { type Discovery, discover } from './discovery/discovery.js';
+import { awaitVerdict } from './peer-poll.js';
 import { answerAsEmpty, type EarlyPorts, stateOf } from './peer-states.js';
 import type { Entered, Replacement } from './replacement/replacement.js';
 

@@ -5,7 +5,7 @@
 import { Unservable } from '../../base/unservable.js';
 import type { Storage } from '../../disk/storage.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { clusterSeenBy, neighboursOf } from './neighbours.js';
+import { clusterSeenBy, neighboursOf } from './start-checks.js';
 
 export async function refuseBesideOthers(storage: Storage, dialing: SecureDialing): Promise<void> {
   const others = neighboursOf(storage);

@@ -10,7 +10,7 @@ import type { PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpResponse, notFound, textType } from '../../http/message.js';
-import { type AskOptions, get } from '../../net/ask.js';
+import { type AskOptions, get } from '../../net/http-client.js';
 import { clusterIn } from '../../net/running-cluster.js';
 
 /** Its value is the id of the cluster that the member would found, or `none`. */

@@ -8,7 +8,7 @@ import { Unservable } from '../../base/unservable.js';
 import type { Member } from '../../cluster/member.js';
 import type { Storage } from '../../disk/storage.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { clusterSeenBy, neighboursOf } from './neighbours.js';
+import { clusterSeenBy, neighboursOf } from './start-checks.js';
 
 /** The others may be starting, too. If all were restored, they wait for each other, so this must be short. */
 const waitMs = 3000;

@@ -2,9 +2,9 @@
 import type { Logger } from '../../base/logger.js';
 import { thresholds } from '../../diagnosis/thresholds.js';
 import { type CertificateUse, certificateFlags, type Expirations } from '../../diagnosis/vitals.js';
-import { isSecure } from '../../net/listen-place.js';
+import { isSecure } from '../../net/address.js';
 import { followExpiry } from '../../net/tls/certificate-expiry.js';
-import type { MemberUrls } from '../logging/milestones.js';
+import type { MemberUrls } from '../logging/lifecycle-log.js';
 import type { MemberTls } from '../ports.js';
 
 /** Warns once of those that expire soon. Call it after the ports are bound, which has checked the files. */

@@ -1,7 +1,7 @@
 /** Formats log lines in zap's two encodings. No line shows the password of a URL, or has a control character. */
 
 import type { Fields, FieldValue, Level } from '../../base/logger.js';
-import { withoutCredentials } from '../../base/open-arguments.js';
+import { withoutCredentials } from '../../base/redact.js';
 import { visibleJson, visibleText } from '../../base/visible-text.js';
 
 export type Entry = {

@@ -1,7 +1,7 @@
 /** Users and roles of the v2 API, at `/v2/auth`. */
 import type { Session } from '../session.js';
-import { adminAnswer } from './answers.js';
 import type { Asked, Reply } from './exchange.js';
+import { adminAnswer } from './responses.js';
 import { cleanPath, escapePath } from './url-text.js';
 
 export interface Permissions {

@@ -1,7 +1,7 @@
 /** A single HTTP request to a member. */
 import type { IncomingMessage } from 'node:http';
 import { anyOf } from '../../../base/any-of.js';
-import { responseTo } from '../../../net/ask.js';
+import { responseTo } from '../../../net/http-client.js';
 import { HttpRoute } from '../../../net/http-route.js';
 import { peerPlace } from '../../../net/peers/peer-url.js';
 import type { SecureDialing } from '../../../net/tls/secure-dialing.js';

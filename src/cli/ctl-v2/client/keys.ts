@@ -1,9 +1,9 @@
 /** Keys and directories, at `/v2/keys`. */
 import type { JsonOut } from '../../../base/json.js';
 import type { Session } from '../session.js';
-import { keyAnswer } from './answers.js';
 import type { Asking } from './cluster.js';
 import type { Asked, Reply } from './exchange.js';
+import { keyAnswer } from './responses.js';
 import { cleanPath, encodeParameters, escapePath, type Parameters } from './url-text.js';
 
 export interface KeyNode {

@@ -1,9 +1,9 @@
 /** The members of the cluster, at `/v2/members`. */
 import { parseMemberUrls } from '../../../base/urls.js';
 import { refused } from '../failure.js';
-import { adminAnswer } from './answers.js';
 import type { Cluster } from './cluster.js';
 import type { Asked } from './exchange.js';
+import { adminAnswer } from './responses.js';
 
 export interface Member {
   readonly id: string;

@@ -1,7 +1,7 @@
 /** `auth enable` and `auth disable`. */
 import { manage } from '../client/accounts.js';
+import type { Command, Group } from '../command-line/command.js';
 import { forAdministration } from '../failure.js';
-import type { Command, Group } from '../line/command.js';
 import { noArguments } from './only-arguments.js';
 
 const authSwitch = (name: string, method: 'PUT' | 'DELETE', done: string): Command => ({

@@ -1,8 +1,8 @@
 /** `backup` copies the v2 keys of an etcd up to 3.5 from its data directory into a new one. */
 import { faultText } from '../../../base/fault.js';
 import { on, text } from '../../flags.js';
+import type { Command } from '../command-line/command.js';
 import { badArguments } from '../failure.js';
-import type { Command } from '../line/command.js';
 
 const instead =
   'Without ETCDCTL_API=2, "quoratectl snapshot save FILE" saves all data of a running member. With Quorate, that includes the v2 keys.';

@@ -4,9 +4,9 @@ import { on } from '../../flags.js';
 import { ClientError } from '../client/errors.js';
 import { type Access, exchange } from '../client/exchange.js';
 import { listMembers, type Member } from '../client/members.js';
+import type { Command } from '../command-line/command.js';
 import { accessOf, debugPrinter, openGivenCluster } from '../connect.js';
 import { exitCode, Failure, forKeys } from '../failure.js';
-import type { Command } from '../line/command.js';
 import type { Session } from '../session.js';
 
 const pauseMs = 10_000;

@@ -1,7 +1,7 @@
 /** Commands that make directories, or change how long they live. */
 import { setKey } from '../client/keys.js';
+import type { Command } from '../command-line/command.js';
 import { forKeys } from '../failure.js';
-import type { Command } from '../line/command.js';
 import { printDirectory } from '../printing.js';
 import { keyOf, ttlFlag, ttlOf } from './key-arguments.js';
 

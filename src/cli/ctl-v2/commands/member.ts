@@ -1,8 +1,8 @@
 /** `member`: shows and changes the members of the cluster. */
 import { quote } from '../../../base/go-text.js';
 import { addMember, leaderOf, listMembers, type Member, removeMember, updateMember } from '../client/members.js';
+import type { Command, Group } from '../command-line/command.js';
 import { exitCode, Failure, forAdministration, refused } from '../failure.js';
-import type { Command, Group } from '../line/command.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 

@@ -1,8 +1,8 @@
 /** `get` prints the value of a key, and `ls` the keys in a directory. */
 import { on } from '../../flags.js';
 import { getKey, type KeyNode } from '../client/keys.js';
+import type { Command } from '../command-line/command.js';
 import { exitCode, Failure, forKeys } from '../failure.js';
-import type { Command } from '../line/command.js';
 import { printEvent } from '../printing.js';
 import type { Session } from '../session.js';
 import { keyOf } from './key-arguments.js';

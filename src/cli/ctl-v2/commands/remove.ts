@@ -2,8 +2,8 @@
 import { int, on, text } from '../../flags.js';
 import { deleteKey } from '../client/keys.js';
 import type { Parameters } from '../client/url-text.js';
+import type { Command } from '../command-line/command.js';
 import { forKeys } from '../failure.js';
-import type { Command } from '../line/command.js';
 import { printDirectory, printEvent } from '../printing.js';
 import type { Session } from '../session.js';
 import { indexOf, keyOf } from './key-arguments.js';

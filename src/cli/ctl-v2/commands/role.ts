@@ -2,8 +2,8 @@
 import { on, text } from '../../flags.js';
 import { manage, type Permissions, type Role } from '../client/accounts.js';
 import { cleanPath } from '../client/url-text.js';
+import type { Command, Group } from '../command-line/command.js';
 import { forAdministration, refused } from '../failure.js';
-import type { Command, Group } from '../line/command.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 

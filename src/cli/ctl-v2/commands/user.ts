@@ -2,9 +2,9 @@
 import { askPassword } from '../../ctl/ask-password.js';
 import { texts } from '../../flags.js';
 import { manage, type Role, requestAccount, type UserChange } from '../client/accounts.js';
-import { adminAnswer } from '../client/answers.js';
+import { adminAnswer } from '../client/responses.js';
+import type { Command, Group } from '../command-line/command.js';
 import { forAdministration, refused } from '../failure.js';
-import type { Command, Group } from '../line/command.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 

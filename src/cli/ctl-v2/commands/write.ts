@@ -1,8 +1,8 @@
 /** Commands that write a value: `set`, `mk` only if the key is new, and `update` only if it is not. */
 import { int, on, text } from '../../flags.js';
 import { addInOrder, setKey } from '../client/keys.js';
+import type { Command } from '../command-line/command.js';
 import { forKeys } from '../failure.js';
-import type { Command } from '../line/command.js';
 import { printEvent } from '../printing.js';
 import { indexOf, keyOf, textOrInput, ttlFlag, ttlOf } from './key-arguments.js';
 

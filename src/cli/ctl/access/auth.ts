@@ -4,8 +4,8 @@ import { AuthStatusResponse, authService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
+import { messageFormats } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { messageFormats } from '../shown.js';
 
 const command = (name: string, short: string, act: (session: Session) => Promise<void>): Command => ({
   use: name,

@@ -3,12 +3,12 @@ import { quote } from '../../../base/go-text.js';
 import { type AuthRoleGetResponse, authService, PermissionType } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { on } from '../../flags.js';
-import { perform, shownDone } from '../done.js';
+import { perform, shownDone } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, textField } from '../fields.js';
 import { groups } from '../groups.js';
+import { messageFormats, type Shown } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { messageFormats, type Shown } from '../shown.js';
 import { permissionLines, permissionType, permittedRange, rangeText } from './permission.js';
 
 const rangeFlags = (verb: 'grant' | 'revoke'): readonly CommandFlag[] => [

@@ -2,12 +2,12 @@
 import { authService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on, text } from '../../flags.js';
-import { perform } from '../done.js';
+import { perform } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { askNewPassword } from '../password.js';
+import { messageFormats } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { messageFormats } from '../shown.js';
 import { readLine } from '../stdin.js';
 import { shownRole } from './role.js';
 

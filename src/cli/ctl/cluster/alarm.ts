@@ -10,8 +10,8 @@ import type { Command } from '../../command-tree.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, idField } from '../fields.js';
 import { groups } from '../groups.js';
+import { messageFormats, type Shown } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { messageFormats, type Shown } from '../shown.js';
 
 export function alarmName(alarm: AlarmType): string {
   return Object.entries(AlarmType).find(([, type]) => type === alarm)?.[0] ?? String(alarm);

@@ -3,8 +3,8 @@ import { DowngradeRequestDowngradeAction, DowngradeResponse, maintenanceService 
 import type { Command } from '../../command-tree.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
+import { messageFormats } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { messageFormats } from '../shown.js';
 
 type Name = 'validate' | 'enable' | 'cancel';
 

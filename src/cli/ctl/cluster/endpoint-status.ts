@@ -7,7 +7,7 @@ import { exitCode, Failure } from '../failure.js';
 import { field, headerFields, textField } from '../fields.js';
 import { messageJson } from '../message-json.js';
 import { inSession } from '../session.js';
-import { fromEach } from './from-each.js';
+import { fromEach } from './fan-out.js';
 
 const headings = [
   'endpoint',

@@ -9,7 +9,7 @@ import { inSession } from '../session.js';
 import { healthCommand } from './endpoint-health.js';
 import { statusCommand } from './endpoint-status.js';
 import { clusterFlag } from './endpoints.js';
-import { fromEach } from './from-each.js';
+import { fromEach } from './fan-out.js';
 
 const hashCommand: Command = {
   use: 'hashkv',

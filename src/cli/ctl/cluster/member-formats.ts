@@ -5,7 +5,7 @@ import type { Table } from '../../../base/message-table.js';
 import type { Member, ResponseHeader } from '../../../gen/api.js';
 import { ResponseHeader as headerTable, Member as memberTable } from '../../../gen/api.js';
 import { messageJson } from '../message-json.js';
-import { messageFormats, type Shown } from '../shown.js';
+import { messageFormats, type Shown } from '../printable.js';
 
 interface AboutMembers {
   readonly header?: ResponseHeader | undefined;

@@ -6,8 +6,8 @@ import { endpointsOf } from '../connect.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { transfereeId } from '../ids.js';
+import { messageFormats } from '../printable.js';
 import { inSession } from '../session.js';
-import { messageFormats } from '../shown.js';
 
 export const moveLeaderCommand: Command = {
   use: 'move-leader <transferee-member-id>',

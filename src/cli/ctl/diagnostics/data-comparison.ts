@@ -12,7 +12,7 @@ import { maintenanceService, type StatusResponse } from '../../../gen/api.js';
 import { errorText } from '../failure.js';
 import type { MemberCalls } from '../member-calls.js';
 import type { Session } from '../session.js';
-import type { MemberFacts } from './member-facts.js';
+import type { MemberFacts } from './member-info.js';
 
 export interface Comparison {
   /** Members with the same data are in one group. The largest comes first. */

@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gone, member } from '../fixtures/members.js';
 import { diagnose } from './diagnosis.js';
-import type { MemberFacts } from './member-facts.js';
+import type { MemberFacts } from './member-info.js';
 
 const equalData = (members: readonly MemberFacts[]) => ({ groups: [members], unknown: [] });
 const findingsIn = (...members: MemberFacts[]) => diagnose({ members, data: equalData(members) });

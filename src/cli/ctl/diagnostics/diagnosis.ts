@@ -1,17 +1,17 @@
 /** Applies the rules of `src/diagnosis/` to what `quoratectl` has found out about a cluster. */
 
 import { idToHex } from '../../../base/ids.js';
-import { withoutCredentials } from '../../../base/open-arguments.js';
+import { withoutCredentials } from '../../../base/redact.js';
 import { joinedVersionMin } from '../../../base/version.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { keptVersion } from '../../../cluster/version.js';
 import { diagnose as applyRules } from '../../../diagnosis/diagnose.js';
 import type { ClusterState, MemberState } from '../../../diagnosis/state.js';
 import { AlarmType } from '../../../gen/api.js';
+import { stuckWritesOf, syncMsOf } from './counter-sample.js';
 import type { Comparison } from './data-comparison.js';
-import { alarmsIn, type MemberFacts } from './member-facts.js';
-import { stuckWritesOf, syncMsOf } from './readings.js';
-import { type Finding, worded } from './wording.js';
+import { type Finding, worded } from './finding-text.js';
+import { alarmsIn, type MemberFacts } from './member-info.js';
 
 /** The members at one moment. */
 export interface Look {

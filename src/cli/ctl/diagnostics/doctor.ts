@@ -10,9 +10,9 @@ import { inSession, type Session } from '../session.js';
 import { compareData } from './data-comparison.js';
 import { diagnose, type Examined, stateOf } from './diagnosis.js';
 import { ownCertificatesOf } from './expirations.js';
-import { Measuring } from './measuring.js';
-import { factsOf, findMembers } from './member-facts.js';
-import { backupLine } from './wording.js';
+import { backupLine } from './finding-text.js';
+import { factsOf, findMembers } from './member-info.js';
+import { Measuring } from './metrics-collector.js';
 
 const timeoutMsMin = 2_000;
 const betweenLooksMs = 1_000;

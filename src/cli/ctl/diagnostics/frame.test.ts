@@ -2,9 +2,9 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gone, member } from '../fixtures/members.js';
+import type { Readings as Disk } from './counter-sample.js';
 import { frameOf, type Moment } from './frame.js';
-import type { MemberFacts } from './member-facts.js';
-import type { Readings as Disk } from './readings.js';
+import type { MemberFacts } from './member-info.js';
 
 const moment = (atMs: number, members: readonly MemberFacts[], disks: readonly [bigint, Disk][] = []): Moment => ({
   atMs,

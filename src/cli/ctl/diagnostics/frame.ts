@@ -11,11 +11,11 @@ import { printBytes } from '../../../base/go-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import { type Color, colored } from '../color.js';
+import { syncMsOf } from './counter-sample.js';
 import { compareRevisions } from './data-comparison.js';
 import { behindOf, diagnose, type Look, memberIn, quotaOf, stateOf } from './diagnosis.js';
-import type { MemberFacts } from './member-facts.js';
-import { syncMsOf } from './readings.js';
-import { backupLine, type Finding } from './wording.js';
+import { backupLine, type Finding } from './finding-text.js';
+import type { MemberFacts } from './member-info.js';
 
 export interface Moment extends Look {
   /** When each member that does not answer was last heard. */

@@ -10,8 +10,8 @@ import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
 import { ownCertificatesOf } from './expirations.js';
 import { frameOf, type Moment, painted } from './frame.js';
-import { Measuring } from './measuring.js';
-import { factsOf, findMembers, followMembers } from './member-facts.js';
+import { factsOf, findMembers, followMembers } from './member-info.js';
+import { Measuring } from './metrics-collector.js';
 
 const intervalMs = 1_000;
 const momentsMax = 60;

@@ -31,7 +31,7 @@ interface Probed {
 }
 
 async function probe(session: Session, url: string, timeoutMs: number): Promise<Probed> {
-  const { get } = await import('../../../net/ask.js');
+  const { get } = await import('../../../net/http-client.js');
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
   try {
     const answer = await get(url, '/members', { timeoutMs, dialing });

@@ -8,8 +8,8 @@ import { on } from '../../flags.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
+import { messageFormats, type Shown } from '../printable.js';
 import { inSession } from '../session.js';
-import { messageFormats, type Shown } from '../shown.js';
 import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
 

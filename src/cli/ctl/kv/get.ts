@@ -16,8 +16,8 @@ import { treeText } from '../data/tree.js';
 import { badArguments, badFeature } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
+import { messageFormats, type Shown } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { messageFormats, type Shown } from '../shown.js';
 import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
 

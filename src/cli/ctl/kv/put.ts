@@ -10,8 +10,8 @@ import { badArguments } from '../failure.js';
 import { headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { leaseId } from '../ids.js';
+import { messageFormats, type Shown } from '../printable.js';
 import { inSession } from '../session.js';
-import { messageFormats, type Shown } from '../shown.js';
 import { readInput } from '../stdin.js';
 import { type PairStyle, pairText } from './pair-text.js';
 

@@ -7,8 +7,8 @@ import { on } from '../../flags.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import { field, headerFields, hex16, leaseField } from '../fields.js';
 import { leaseId } from '../ids.js';
+import { messageFormats, type Shown } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { messageFormats, type Shown } from '../shown.js';
 import { headerJson } from './header-json.js';
 
 /** Two renewals may be lost before the lease is. */

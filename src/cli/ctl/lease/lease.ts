@@ -2,14 +2,14 @@
 import { leaseService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
-import { shownDone } from '../done.js';
+import { shownDone } from '../confirmation.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import { field, headerFields, hex16, leaseField, textField } from '../fields.js';
 import { groups } from '../groups.js';
 import { leaseId, ttlOf } from '../ids.js';
 import { base64 } from '../message-json.js';
+import { messageFormats } from '../printable.js';
 import { inSession } from '../session.js';
-import { messageFormats } from '../shown.js';
 import { headerJson } from './header-json.js';
 import { keepAliveCommand } from './keep-alive.js';
 

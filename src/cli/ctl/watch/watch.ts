@@ -16,7 +16,7 @@ import { inSession, type Session } from '../session.js';
 import { readLine } from '../stdin.js';
 import { keysOfEnvironment, type WatchArguments, watchArguments } from './arguments.js';
 import { ResponseWatch } from './response-watch.js';
-import { shownWatch, typeOf } from './shown-watch.js';
+import { shownWatch, typeOf } from './watch-output.js';
 
 const watchFlags: readonly CommandFlag[] = [
   { ...on('interactive', 'Interactive mode'), short: 'i' },

@@ -8,9 +8,9 @@ import { faultText } from '../../../base/fault.js';
 import { type Parsed, parsed, quote, refused } from '../../../base/go-text.js';
 import { parseIp } from '../../../base/ip.js';
 import type { Logger } from '../../../base/logger.js';
+import { listenPlace } from '../../../net/address.js';
 import { LookupError } from '../../../net/dns/queries.js';
 import { resolver } from '../../../net/dns/resolver.js';
-import { listenPlace } from '../../../net/listen-place.js';
 import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../../../net/srv-records.js';
 
 export interface SrvDiscovery {

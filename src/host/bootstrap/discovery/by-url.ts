@@ -1,7 +1,7 @@
 /** Finds the members of a new cluster through a token in a store with the v2 API, as all etcd up to 3.5 can. */
 
 import type { Logger } from '../../../base/logger.js';
-import { withoutPassword } from '../../../base/open-arguments.js';
+import { withoutPassword } from '../../../base/redact.js';
 import { isSound, registrantOf, sizeOf } from '../../../cluster/discovery.js';
 import type { OwnMember } from './by-srv.js';
 import { DiscoveryFailed, Joining, joinedCluster, type Tell, untilAnswered } from './joining.js';

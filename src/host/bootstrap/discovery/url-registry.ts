@@ -7,9 +7,9 @@
 import { quote } from '../../../base/go-text.js';
 import { parseJson } from '../../../base/json.js';
 import type { Logger } from '../../../base/logger.js';
-import { withoutPassword } from '../../../base/open-arguments.js';
+import { withoutPassword } from '../../../base/redact.js';
 import type { Registrant } from '../../../cluster/discovery.js';
-import type { Answer } from '../../../net/ask.js';
+import type { Answer } from '../../../net/http-client.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { fetchWeb, type WebRequest } from '../../../net/web-request.js';
 import { type JoinableRegistry, type RegistryAtRevision, RegistryRefusal } from './registry.js';

@@ -7,7 +7,7 @@ import { silentLogger } from '../../../base/logger.js';
 import { EtcdError } from '../../../client/errors.js';
 import type { PeerState } from '../../../cluster/first-start.js';
 import type { Member } from '../../../cluster/member.js';
-import type { MemberChanges } from './authority.js';
+import type { MemberChanges } from './admin-client.js';
 import { Replacement } from './replacement.js';
 
 const memberOf = (name: string, id: number): Member => ({

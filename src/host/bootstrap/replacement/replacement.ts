@@ -19,7 +19,7 @@ import { EtcdError } from '../../../client/errors.js';
 import { entryOf, hasRun, lostMajority, type PeerState } from '../../../cluster/first-start.js';
 import type { RunningCluster } from '../../../cluster/joining.js';
 import type { Member } from '../../../cluster/member.js';
-import { asAuthorityError, type MemberChanges, NoAuthority } from './authority.js';
+import { asAuthorityError, type MemberChanges, NoAuthority } from './admin-client.js';
 
 const retryMs = 500;
 /** Attempts between two log lines with the same error. */

@@ -4,7 +4,7 @@ import { finishSettingAside, type MemberFolders, setMemberAside } from '../../..
 import type { Server } from '../../../server/server.js';
 import { type Host, type HostOptions, startHost } from '../../host.js';
 import type { BootstrapContext } from '../bootstrap.js';
-import { type Credentials, connectTo } from './authority.js';
+import { type Credentials, connectTo } from './admin-client.js';
 import { Replacement } from './replacement.js';
 
 export interface ReplacingOptions {

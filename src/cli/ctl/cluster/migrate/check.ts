@@ -1,6 +1,6 @@
 /** What `quoratectl migrate check` does. It is loaded only for that command. */
 import { idToHex } from '../../../../base/ids.js';
-import { withoutCredentials } from '../../../../base/open-arguments.js';
+import { withoutCredentials } from '../../../../base/redact.js';
 import { visibleText } from '../../../../base/visible-text.js';
 import { shortVersion } from '../../../../cluster/version.js';
 import { openBundle } from '../../../bundle.js';

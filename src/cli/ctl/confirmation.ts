@@ -2,8 +2,8 @@
 import type { Init, Method, Table } from '../../base/message-table.js';
 import type { ResponseHeader } from '../../gen/api.js';
 import { headerFields } from './fields.js';
+import { messageFormats, type Shown } from './printable.js';
 import type { Session } from './session.js';
-import { messageFormats, type Shown } from './shown.js';
 
 interface Headed {
   readonly header?: ResponseHeader | undefined;

@@ -2,8 +2,8 @@
 import { equal } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
+import { Sha256 } from './digest.js';
 import { forSeeds } from './fixtures/seeds.js';
-import { Sha256 } from './sha256.js';
 
 test('the digest matches the native one', () => {
   forSeeds(150, (random) => {

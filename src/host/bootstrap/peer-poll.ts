@@ -11,7 +11,7 @@ import {
   type Verdict,
 } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
-import type { AskOptions } from '../../net/ask.js';
+import type { AskOptions } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { currentStateOf, stateOf } from './peer-states.js';
 

@@ -10,7 +10,7 @@ import type { Fields, Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
 import type { Identity } from '../../disk/storage.js';
 import type { RecoveredLog } from '../../member/recovered-log.js';
-import { type ListenPlace, placeText } from '../../net/listen-place.js';
+import { type ListenPlace, placeText } from '../../net/address.js';
 
 export interface MemberUrls {
   readonly dataDir: string;

@@ -1,7 +1,7 @@
 // Proves: whoever reads the log or the debug pages sees how a program was started, but no password.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { isSecretName, openArguments, withoutCredentials, withoutPassword } from './open-arguments.js';
+import { isSecretName, openArguments, withoutCredentials, withoutPassword } from './redact.js';
 
 test('values of secret flags and passwords in URLs are hidden', () => {
   const argv = [

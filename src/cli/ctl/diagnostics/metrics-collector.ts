@@ -3,9 +3,9 @@ import { performance } from 'node:perf_hooks';
 import { type Expirations, samplesIn, vitalsOf } from '../../../diagnosis/vitals.js';
 import { pageAt, repairAt } from '../metrics.js';
 import type { Session } from '../session.js';
+import { readingsOf } from './counter-sample.js';
 import { presentedExpirations } from './expirations.js';
-import type { MemberFacts } from './member-facts.js';
-import { readingsOf } from './readings.js';
+import type { MemberFacts } from './member-info.js';
 
 /** A member may log each handshake that it refuses, so `top` does not try one every second. */
 const handshakeEveryMs = 15_000;

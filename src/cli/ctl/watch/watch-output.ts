@@ -4,7 +4,7 @@ import { Event, EventEventType, type KeyValue, ResponseHeader, WatchResponse } f
 import { field, headerFields, pairFields } from '../fields.js';
 import { type PairStyle, pairText } from '../kv/pair-text.js';
 import { messageJson } from '../message-json.js';
-import { messageFormats, type Shown } from '../shown.js';
+import { messageFormats, type Shown } from '../printable.js';
 
 export const typeOf = ({ type }: Event): 'PUT' | 'DELETE' => (type === EventEventType.PUT ? 'PUT' : 'DELETE');
 

@@ -27,8 +27,8 @@ import { endpointsOf, securityOf } from '../connect.js';
 import { errorText, exitCode, Failure, isUnanswered } from '../failure.js';
 import type { Session } from '../session.js';
 import { SlowLogin } from '../slow-login.js';
-import type { Readings } from './readings.js';
-import { whyUnanswered } from './unanswered.js';
+import { whyUnanswered } from './connect-failure.js';
+import type { Readings } from './counter-sample.js';
 
 export interface MemberFacts {
   readonly id: bigint;

@@ -7,7 +7,7 @@ import { endpointsOf } from '../connect.js';
 import { metricsOf, repairAt } from '../metrics.js';
 import type { Session } from '../session.js';
 import { ownCertificatesOf, presentedExpirations } from './expirations.js';
-import { worded } from './wording.js';
+import { worded } from './finding-text.js';
 import { wrongEndpoint } from './wrong-endpoint.js';
 
 export async function whyUnanswered(session: Session, timeoutMs: number): Promise<string> {

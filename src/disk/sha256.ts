@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { plainBytes } from '../base/bytes.js';
-import type { Digest } from '../base/sha256.js';
+import type { Digest } from '../base/digest.js';
 
 export function sha256(): Digest {
   const hash = createHash('sha256');

@@ -33,7 +33,7 @@ import type { Bootstrap, BootstrapContext } from './bootstrap/bootstrap.js';
 import { warnOfCopy } from './bootstrap/copied-directory.js';
 import { type Beginnings, isEmpty, startStateOf } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
-import { type MemberUrls, Milestones } from './logging/milestones.js';
+import { type MemberUrls, Milestones } from './logging/lifecycle-log.js';
 import { Loop } from './loop.js';
 import { type MemberTls, Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process/process-stats.js';

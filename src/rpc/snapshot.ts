@@ -7,9 +7,9 @@
  */
 import type { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
+import type { Digest } from '../base/digest.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
-import type { Digest } from '../base/sha256.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';

@@ -10,7 +10,7 @@
  */
 
 import type { Passwords } from '../auth/passwords.js';
-import type { Digest } from '../base/sha256.js';
+import type { Digest } from '../base/digest.js';
 import { type BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { Serve } from '../http/exchange.js';
 import { plainHandler } from '../http/http2.js';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { silentLogger } from '../../dist/base/logger.js';
 import { connect } from '../../dist/client/index.js';
-import { get } from '../../dist/net/ask.js';
+import { get } from '../../dist/net/http-client.js';
 import { SecureDialing } from '../../dist/net/tls/secure-dialing.js';
 import { writePem } from '../../dist/net/tls/x509/pem.js';
 import { startCluster } from '../harness/cluster.js';

@@ -3,8 +3,8 @@ import { basename } from 'node:path';
 import { quote } from '../../base/go-text.js';
 import { canonicalHost, joinHostPort } from '../../base/ip.js';
 import { urlAddress, urlOf } from '../../base/urls.js';
+import { isSecure, listenPlace } from '../../net/address.js';
 import { asciiName } from '../../net/dns/resolver.js';
-import { isSecure, listenPlace } from '../../net/listen-place.js';
 
 export interface Endpoint {
   /** The endpoint with its scheme and port. Endpoints with the same URL are the same. */

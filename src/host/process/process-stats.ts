@@ -7,7 +7,7 @@ import { gzip } from 'node:zlib';
 import { type Bytes, plainBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { JsonOut } from '../../base/json.js';
-import { openArguments } from '../../base/open-arguments.js';
+import { openArguments } from '../../base/redact.js';
 import type { ProcessStats } from '../../http/metrics/process-metrics.js';
 import type { ProcessView } from '../../server/endpoints.js';
 import { timestamp } from '../logging/log-line.js';

@@ -1,6 +1,7 @@
 /** Parses peer URLs for sockets and `node:http`, and chooses one of several. */
+
+import { type ListenPlace, listenPlace } from '../address.js';
 import { asciiName } from '../dns/resolver.js';
-import { type ListenPlace, listenPlace } from '../listen-place.js';
 
 export interface PeerPlace extends ListenPlace {
   readonly url: string;

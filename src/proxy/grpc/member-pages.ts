@@ -9,7 +9,7 @@ import type { Caller } from '../../client/caller.js';
 import { maintenanceService } from '../../gen/api.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, textType } from '../../http/message.js';
 import { onlyGet } from '../../http/router.js';
-import { type Answer, get } from '../../net/ask.js';
+import { type Answer, get } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
 export interface Members {

@@ -3,7 +3,7 @@
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
-import { listenPlace } from '../../net/listen-place.js';
+import { listenPlace } from '../../net/address.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import type { Endpoint } from './remotes.js';
 

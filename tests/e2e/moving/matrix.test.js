@@ -8,7 +8,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { silentLogger } from '../../../dist/base/logger.js';
-import { get } from '../../../dist/net/ask.js';
+import { get } from '../../../dist/net/http-client.js';
 import { SecureDialing } from '../../../dist/net/tls/secure-dialing.js';
 import { Certificates } from '../../harness/certificates.js';
 import { outputOf } from '../../harness/processes.js';

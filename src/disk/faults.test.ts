@@ -38,7 +38,7 @@ function outcome(t: TestContext, cause: Error, { canClose = true, canRepair = tr
 test('a bad page of the catalog and a missing folder are repaired', (t) => {
   const { end, path } = outcome(t, badPage);
   equal(end, 'repair');
-  match(path, /store\.lmdb$/);
+  match(path, /book\.lmdb$/);
   deepEqual(outcome(t, missing), { end: 'repair', path: '/wal', advice: '' });
 });
 
@@ -51,7 +51,7 @@ test('a failed write or sync ends the process with 74', (t) => {
 test('a transaction that has failed is left to the next start, and its file is named', (t) => {
   const { end, path, advice } = outcome(t, badPage, { canClose: false });
   deepEqual([end, advice], ['exit 74', 'advice']);
-  match(path, /store\.lmdb$/);
+  match(path, /book\.lmdb$/);
 });
 
 test('damage that cannot be repaired is not blamed on the disk', (t) => {

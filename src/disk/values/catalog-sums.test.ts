@@ -75,7 +75,7 @@ const leaseName = Buffer.from('lease\0lease-1');
 test('a changed record is refused at the start, and when it is read', async (t) => {
   const folder = await written(t);
   overwrite(folder, 'granted', 'Granted');
-  const refusal = /store.lmdb: the entry lease of the catalog is damaged; with other members alive/;
+  const refusal = /book.lmdb: the entry lease of the catalog is damaged; with other members alive/;
   throws(() => checkCatalog(folder), refusal);
   const store = openStoredValues(folder, { onFatal });
   throws(() => store.getRecord('lease', lease), refusal);
@@ -88,9 +88,9 @@ test('a changed name is refused in every format', async (t) => {
       const folder = await written(t);
       if (format < 3) await lowerFormat(folder, format);
       overwrite(folder, name, `m${name.slice(1)}`);
-      if (format > 1 || name.startsWith('records')) throws(() => checkCatalog(folder), /store.lmdb: /);
+      if (format > 1 || name.startsWith('records')) throws(() => checkCatalog(folder), /book.lmdb: /);
       overwrite(folder, 'ease\0lease-1', 'ease\0lease-3');
-      throws(() => checkCatalog(folder), /store.lmdb: /);
+      throws(() => checkCatalog(folder), /book.lmdb: /);
     }
   }
 });

@@ -20,7 +20,8 @@ const settings = (path: string, more: Partial<LogSettings> = {}): LogSettings =>
 const messages = (path: string): unknown[] =>
   textOf(path)
     .split('\n')
-    .filter((line) => line !== '')
+    // The last line is empty, or still being written.
+    .slice(0, -1)
     .map((line) => JSON.parse(line).msg);
 const numbers = (from: number, to: number) => Array.from({ length: to - from }, (_, i) => `line ${from + i}`);
 

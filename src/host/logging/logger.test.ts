@@ -16,7 +16,7 @@ test('a JSON line has level, ts, logger, caller, msg, then the fields in order',
     .info('say "hi"', { id: 7601040239782319370n, list: ['a', 1], none: undefined, on: true });
   match(
     lines[0] as string,
-    /^\{"level":"info","ts":"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}(?:Z|[+-]\d{4})","logger":"raft","caller":"host\/logger\.test\.[jt]s:\d+","msg":"say \\"hi\\"","id":7601040239782319370,"list":\["a",1\],"on":true\}\n$/,
+    /^\{"level":"info","ts":"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}(?:Z|[+-]\d{4})","logger":"raft","caller":"logging\/logger\.test\.[jt]s:\d+","msg":"say \\"hi\\"","id":7601040239782319370,"list":\["a",1\],"on":true\}\n$/,
   );
 });
 

@@ -203,8 +203,9 @@ export class V2Users {
 
   /** Lets every waiter that waits at no member ask one. */
   #wait(): void {
-    const { serving, nowMs } = this.#cluster;
     for (const waiter of this.#waiters) {
+      // The previous request may have met damage, and ended its member.
+      const { serving, nowMs } = this.#cluster;
       if (waiter.host !== undefined || nowMs < waiter.retryAtMs || serving.length === 0) continue;
       const host = this.#random.pick(serving);
       waiter.host = host;

@@ -96,7 +96,7 @@ export const memberDefaults = {
   quotaBytes: 2 * 1024 ** 3,
   snapshotCount: 10_000,
   catchUpEntries: 5000,
-  logBytesMax: 32 * 1024 ** 2,
+  logBytesMax: 16 * 1024 ** 2,
   bufferScale: 1,
   commitIntervalMs: 100,
   commitEntries: 10_000,

@@ -9,7 +9,7 @@ import type { ValueStore } from './value-store.js';
 export interface ChangeListener {
   /**
    * One put or deletion. `value` is the encoded `KeyValue` that was appended to the value store; a tombstone has only
-   * the key. `value` is never written to again, so the listener may keep it. `key` is valid only during the call.
+   * the key. `key` and `value` are valid only during the call.
    */
   changed(main: number, sub: number, tombstone: boolean, key: Bytes, value: Bytes): void;
   /**

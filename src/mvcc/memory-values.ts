@@ -7,6 +7,7 @@
  */
 import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
+import { Slab } from '../base/slab.js';
 import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from './value-store.js';
 
 type Revision = { readonly main: number; readonly sub: number; readonly tombstone: boolean; value: Bytes | undefined };
@@ -18,6 +19,7 @@ export class MemoryValues implements ValueStore {
   #valueBytes = 0;
   readonly #records = new Map<string, NamedRecord[]>();
   #uncommitted: (() => void)[] = [];
+  readonly #slab = new Slab();
 
   append(main: number, sub: number, tombstone: boolean, value: Bytes): void {
     const last = this.#rows.at(-1);
@@ -25,7 +27,7 @@ export class MemoryValues implements ValueStore {
       last === undefined || last.main < main || (last.main === main && last.sub < sub),
       'revisions arrive in ascending order',
     );
-    this.#rows.push({ main, sub, tombstone, value });
+    this.#rows.push({ main, sub, tombstone, value: this.#slab.copy(value, 0, value.length) });
     this.#valueBytes += value.length;
   }
 

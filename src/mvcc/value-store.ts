@@ -42,10 +42,7 @@ export interface ValuesView {
 export interface ValueStore {
   /** The disks that the values and their log are on. A store in memory has none. */
   readonly space?: DiskSpace | undefined;
-  /**
-   * Adds a revision. Revisions arrive in ascending order. The store keeps `value` without a copy, so the caller must
-   * never write to it again.
-   */
+  /** Adds a revision, and copies its value. Revisions arrive in ascending order. */
   append(main: number, sub: number, tombstone: boolean, value: Bytes): void;
   /**
    * The value of one revision, or undefined if it was dropped or never existed. Valid until the next call to the store.

@@ -1,7 +1,7 @@
 /**
  * A write transaction. All its changes share one main revision, and sub revisions number them in order.
  *
- * Each `KeyValue` is encoded once, into a buffer of the exact size. The same bytes are stored, returned by ranges and
+ * Each `KeyValue` is encoded once, into a buffer that is reused. The same bytes are stored, returned by ranges and
  * sent to watchers. A transaction may take several turns. It sees its own changes at once. All other readers see them
  * after `end`.
  */
@@ -20,6 +20,7 @@ export class WriteTxn {
   readonly #state = new KeyState();
   readonly #kv = new KeyValue();
   readonly #slab = new Slab();
+  #encoded = new Uint8Array(0);
   #open = false;
   /** The main revision of this transaction's changes. */
   #main = 0;
@@ -68,7 +69,7 @@ export class WriteTxn {
       kv.leaseLo = lowOf(lease);
       kv.leaseHi = highOf(lease);
     }
-    const stored = kv.encodeFrom(this.#slab);
+    const stored = this.#encode();
     store.index.setStoredBytes(stored.length);
     store.values.append(main, sub, false, stored);
     if (lease !== replaced) {
@@ -148,6 +149,13 @@ export class WriteTxn {
     return this.#changes;
   }
 
+  /** The result is valid until the next call. */
+  #encode(): Bytes {
+    const length = this.#kv.sizeBytes();
+    if (length > this.#encoded.length) this.#encoded = new Uint8Array(2 * length);
+    return this.#encoded.subarray(0, this.#kv.encodeInto(this.#encoded, 0));
+  }
+
   #change(): number {
     this.#store.isChanging = true;
     return this.#changes++;
@@ -161,7 +169,7 @@ export class WriteTxn {
     kv.setKey(key, 0, key.length);
     kv.setValue(key, 0, 0);
     kv.createRevision = kv.modRevision = kv.version = kv.leaseLo = kv.leaseHi = 0;
-    const stored = kv.encodeFrom(this.#slab);
+    const stored = this.#encode();
     store.values.append(this.#main, sub, true, stored);
     if (leased) store.leases.detach(key);
     store.listener?.changed(this.#main, sub, true, key, stored);

@@ -98,7 +98,8 @@ export class SimValues extends MemoryValues {
   override append(main: number, sub: number, tombstone: boolean, value: Bytes): void {
     super.append(main, sub, tombstone, value);
     this.#changed?.(crc32c(value, 0, value.length, (main * 16 + sub) * 2 + Number(tombstone)));
-    this.#note('value', (values) => MemoryValues.prototype.append.call(values, main, sub, tombstone, value));
+    const own = this.get(main, sub) as Bytes;
+    this.#note('value', (values) => MemoryValues.prototype.append.call(values, main, sub, tombstone, own));
   }
 
   override drop(main: number, sub: number, tombstone: boolean): void {

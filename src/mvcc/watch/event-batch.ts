@@ -95,16 +95,13 @@ export class EventBatch {
     if (this.#mains.length > columnsKept) this.#resize(16);
   }
 
-  /**
-   * Adds a change and returns its place. `value` is copied, unless it is `lasting`, which means that it is never
-   * written to again.
-   */
-  add(main: number, tombstone: boolean, key: Bytes, value: Bytes, lasting: boolean): number {
+  /** Adds a change and returns its place. `value` is copied. */
+  add(main: number, tombstone: boolean, key: Bytes, value: Bytes): number {
     const place = this.#count++;
     if (place === this.#mains.length) this.#resize(2 * place);
     this.#mains[place] = main;
     this.#tombstones[place] = tombstone ? 1 : 0;
-    this.#kvOf[place] = tombstone ? this.#kvs.add(deletedKeyValue(key, main), true) : this.#kvs.add(value, lasting);
+    this.#kvOf[place] = this.#kvs.add(tombstone ? deletedKeyValue(key, main) : value);
     this.#prevKvOf[place] = unknown;
     return place;
   }
@@ -234,7 +231,7 @@ export class EventBatch {
   #prevKv(place: number): number {
     if (this.#prevKvOf[place] === unknown) {
       const found = this.#findPrevKv(place);
-      this.#prevKvOf[place] = found === undefined ? none : this.#kvs.add(found, false);
+      this.#prevKvOf[place] = found === undefined ? none : this.#kvs.add(found);
     }
     return this.#prevKvOf[place] as number;
   }

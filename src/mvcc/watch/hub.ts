@@ -228,7 +228,7 @@ export class WatchHub implements ChangeListener {
         this.#suspended.add(spot);
         continue;
       }
-      if (place < 0) place = this.#news.batch.add(main, tombstone, key, value, true);
+      if (place < 0) place = this.#news.batch.add(main, tombstone, key, value);
       this.#news.touch(spot, place);
     }
   }

@@ -21,13 +21,10 @@ export class PackedBytes {
   #starts = new Uint32Array(16);
   #ends = new Uint32Array(16);
 
-  /**
-   * Adds an array and returns its number. The bytes are copied, unless they are `lasting`, which means that they are
-   * never written to again.
-   */
-  add(bytes: Bytes, lasting: boolean): number {
+  /** Adds a copy of an array and returns its number. */
+  add(bytes: Bytes): number {
     const { length } = bytes;
-    if (length > packedMax) return this.#note(this.#chunks.push(lasting ? bytes : bytes.slice()) - 1, 0, length);
+    if (length > packedMax) return this.#note(this.#chunks.push(new Uint8Array(bytes)) - 1, 0, length);
     if (this.#used + length > chunkBytes) {
       this.#open = this.#chunks.push(new Uint8Array(chunkBytes)) - 1;
       this.#used = 0;

@@ -118,7 +118,7 @@ export class Stretch {
     for (let i = 0; i < hits; i++) {
       const spot = this.#ranges.hits[i] as Spot;
       if (spot.catching.first === undefined) continue;
-      if (place < 0) place = this.events.batch.add(main, tombstone, key, value, false);
+      if (place < 0) place = this.events.batch.add(main, tombstone, key, value);
       this.events.touch(spot, place);
     }
     if (place < 0) return;

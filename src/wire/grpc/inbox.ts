@@ -9,7 +9,8 @@ import { messagePrefixBytes } from './messages.js';
 
 /** A message counts as large once this much of it has arrived. */
 const largeBytes = 1 << 20;
-/** Capacity for a large message, as a multiple of what has arrived. Pages that are never written to use no memory. */
+/** Capacity for a message, as a multiple of what has arrived. Pages that are never written to use no memory. */
+const smallGrowth = 8;
 const largeGrowth = 64;
 
 export class Inbox {
@@ -19,7 +20,7 @@ export class Inbox {
   add(bytes: Bytes, start: number, end: number): void {
     const needed = this.length + end - start;
     if (needed > this.bytes.length) {
-      const growth = needed < largeBytes ? 2 : largeGrowth;
+      const growth = needed < largeBytes ? smallGrowth : largeGrowth;
       const larger = new Uint8Array(Math.max(needed, Math.min(needed * growth, this.wholeLength())));
       larger.set(this.bytes.subarray(0, this.length));
       this.bytes = larger;

@@ -7,7 +7,6 @@
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { LeaseId } from '../../base/ids.js';
-import type { Slab } from '../../base/slab.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
 import { signedOf } from '../proto/int64.js';
 import { Reader } from '../proto/reader.js';
@@ -69,13 +68,6 @@ export class KeyValue {
   /** Encodes into newly allocated bytes, as the value store keeps them. */
   encode(): Bytes {
     const bytes = new Uint8Array(this.sizeBytes());
-    this.encodeInto(bytes, 0);
-    return bytes;
-  }
-
-  /** Encodes into bytes from a slab, for many key-values with the same lifetime. */
-  encodeFrom(slab: Slab): Bytes {
-    const bytes = slab.take(this.sizeBytes());
     this.encodeInto(bytes, 0);
     return bytes;
   }

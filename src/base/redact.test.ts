@@ -1,7 +1,7 @@
 // Proves: whoever reads the log or the debug pages sees how a program was started, but no password.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { isSecretName, openArguments, withoutCredentials, withoutPassword } from './redact.js';
+import { isSecretName, redactArguments, withoutCredentials, withoutPassword } from './redact.js';
 
 test('values of secret flags and passwords in URLs are hidden', () => {
   const argv = [
@@ -16,7 +16,7 @@ test('values of secret flags and passwords in URLs are hidden', () => {
     '-hunter2',
     '--initial-cluster=a=http://127.0.0.1:1',
   ];
-  deepEqual(openArguments(argv), [
+  deepEqual(redactArguments(argv), [
     'quorate',
     '--discovery-password=***',
     '--discovery-user',

@@ -28,14 +28,14 @@ export function withoutPassword(value: string): string {
 }
 
 /** The value of the flag or variable with this name. */
-export const openValue = (name: string, value: string): string =>
+export const redactValue = (name: string, value: string): string =>
   value !== '' && isSecretName(name) ? hidden : withoutPassword(value);
 
-export function openArguments(argv: readonly string[]): string[] {
+export function redactArguments(argv: readonly string[]): string[] {
   return argv.map((argument, i) => {
     const before = argv[i - 1] ?? '';
     if (/^-[^=]+$/.test(before) && isSecretName(before)) return hidden;
     const [, flag, value] = /^(-[^=]+)=(.*)$/s.exec(argument) ?? [];
-    return flag === undefined ? withoutPassword(argument) : `${flag}=${openValue(flag, value ?? '')}`;
+    return flag === undefined ? withoutPassword(argument) : `${flag}=${redactValue(flag, value ?? '')}`;
   });
 }

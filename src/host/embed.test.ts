@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Logger, silentLogger } from '../base/logger.js';
-import { authority, certified, get, issued, server, trusting } from '../net/fixtures/tls-files.js';
+import { certified, get, issued, server, testCa, trusting } from '../net/fixtures/tls-files.js';
 import { startMember } from './embed.js';
 
 const health = async (clientUrl: string) => (await fetch(`${clientUrl}/health`)).text();
@@ -88,7 +88,7 @@ test('a member serves over TLS, and only clients with a certificate if it names 
   await using open = await startMember({ tls: { cert, key: server.key } });
   match(open.clientUrl, /^https:/);
   equal(await get(open.clientUrl.concat('/health'), trusting), '1.1 {"health":"true","reason":""}');
-  await using closed = await startMember({ tls: { cert, key: Buffer.from(server.key), ca: authority.cert } });
+  await using closed = await startMember({ tls: { cert, key: Buffer.from(server.key), ca: testCa.cert } });
   const url = `${closed.clientUrl}/health`;
   equal(await get(url, certified(issued('alice'))), '1.1 {"health":"true","reason":""}');
   await rejects(get(url, trusting));

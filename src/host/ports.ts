@@ -6,7 +6,7 @@
  */
 import type { Logger } from '../base/logger.js';
 import type { Serve } from '../http/exchange.js';
-import { isSecure, type ListenPlace } from '../net/address.js';
+import { isSecure, type NetAddress } from '../net/address.js';
 import type { Connections } from '../net/connections.js';
 import { type Http1Limits, type Http1Serve, Http1Server } from '../net/http1/server.js';
 import { Listener } from '../net/listener.js';
@@ -48,9 +48,9 @@ export class Ports {
   readonly #metrics: Listener;
   #servePeers: Http1Serve | undefined;
   #serveMetrics: Serve | undefined;
-  readonly peerPlaces: ListenPlace[] = [];
-  readonly clientPlaces: ListenPlace[] = [];
-  readonly clientHttpPlaces: ListenPlace[] = [];
+  readonly peerAddresses: NetAddress[] = [];
+  readonly clientAddresses: NetAddress[] = [];
+  readonly clientHttpAddresses: NetAddress[] = [];
   /** The configured client URLs, with the ports that the system chose. */
   readonly clientUrls: string[] = [];
 
@@ -72,7 +72,7 @@ export class Ports {
   }
 
   async bind(urls: MemberUrls, { client = {}, peer = {} }: MemberTls): Promise<void> {
-    for (const url of urls.listenPeerUrls) this.peerPlaces.push(await this.#peer.listen({ url, tls: peer }));
+    for (const url of urls.listenPeerUrls) this.peerAddresses.push(await this.#peer.listen({ url, tls: peer }));
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = urls;
     const uncertified = [...listenClientUrls, ...listenClientHttpUrls].find(isSecure);
     if (uncertified !== undefined && !hasCertificate(client))
@@ -80,13 +80,13 @@ export class Ports {
         `TLS key/cert (--cert-file, --key-file) must be provided for client url ${uncertified} with HTTPS scheme`,
       );
     for (const url of listenClientUrls) {
-      const place = await openToClients(() => this.#client.listen({ url, tls: client }));
-      this.clientPlaces.push(place);
-      this.clientUrls.push(withPort(url, place.port));
+      const address = await openToClients(() => this.#client.listen({ url, tls: client }));
+      this.clientAddresses.push(address);
+      this.clientUrls.push(withPort(url, address.port));
     }
     if (listenClientUrls.some(isSecure)) await openToClients(() => checkHttp2Ciphers(client));
     for (const url of listenClientHttpUrls)
-      this.clientHttpPlaces.push(await openToClients(() => this.#clientHttp.listen({ url, tls: client })));
+      this.clientHttpAddresses.push(await openToClients(() => this.#clientHttp.listen({ url, tls: client })));
     if (listenMetricsUrls.some(isSecure) && !hasCertificate(client))
       throw new Error('client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url');
     for (const url of listenMetricsUrls) await this.#metrics.listen({ url, tls: isSecure(url) ? client : undefined });
@@ -110,7 +110,7 @@ export class Ports {
   }
 
   serveClients({ grpc, http }: Server): void {
-    const isApart = this.clientHttpPlaces.length > 0;
+    const isApart = this.clientHttpAddresses.length > 0;
     this.#client.serve({ grpc, ...(!isApart && { http1: this.#http1(http.client) }) });
     this.#clientHttp.serve({ http1: this.#http1(http.client) });
   }

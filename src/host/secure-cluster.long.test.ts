@@ -12,7 +12,7 @@ import {
   RangeResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { freePort } from '../net/fixtures/free-ports.js';
-import { authority, certified, get, issued, trusting } from '../net/fixtures/tls-files.js';
+import { certified, get, issued, testCa, trusting } from '../net/fixtures/tls-files.js';
 import { type EmbeddedMember, startMember } from './embed.js';
 import { untilJoinable } from './fixtures/until-joinable.js';
 
@@ -23,7 +23,7 @@ const freeUrl = async () => `https://127.0.0.1:${await freePort()}`;
 
 const peerTls = (name: string) => {
   const { cert, key } = issued(name, { hosts: ['127.0.0.1'] });
-  return { cert, key, ca: authority.cert, requestCert: true };
+  return { cert, key, ca: testCa.cert, requestCert: true };
 };
 
 async function call({ clientUrl }: EmbeddedMember, path: string, request: Uint8Array): Promise<Uint8Array> {

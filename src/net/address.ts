@@ -6,7 +6,7 @@ import { urlAddress } from '../base/urls.js';
 import { LookupError } from './dns/queries.js';
 import { asciiName, resolver } from './dns/resolver.js';
 
-export interface ListenPlace {
+export interface NetAddress {
   /** A name, or an address as Go prints it. For a listener, `0.0.0.0`, `::` and none all mean every address. */
   readonly host: string;
   readonly port: number;
@@ -19,33 +19,33 @@ export interface ListenPlace {
 export const isSecure = (url: string): boolean => /^(?:https|unixs):/i.test(url);
 
 /** Throws if the URL is invalid. */
-export function listenPlace(url: string): ListenPlace {
+export function addressOfUrl(url: string): NetAddress {
   const secure = isSecure(url);
   const unix = /^unixs?:\/\/(.+)$/.exec(url);
   if (unix !== null) return { host: '', port: 0, path: unix[1] as string, secure };
-  const address = urlAddress(url);
-  if (!address.ok) throw new Error(address.why);
+  const parsed = urlAddress(url);
+  if (!parsed.ok) throw new Error(parsed.why);
   if (!/^[^/]*:\/\/[^/]/.test(url)) throw new Error(`URL address does not have the form "host:port": ${url}`);
-  const { host, port = secure ? 443 : 80 } = address.value;
+  const { host, port = secure ? 443 : 80 } = parsed.value;
   return { host: canonicalHost(asciiName(host)), port, path: '', secure };
 }
 
 /** `127.0.0.1:2379`, `[::]:2379` or the path of a unix socket. */
-export function placeText({ host, port, path }: ListenPlace): string {
+export function printAddress({ host, port, path }: NetAddress): string {
   return path === '' ? joinHostPort(host || '::', port) : path;
 }
 
 /** The same text for all places that are one socket. */
-export const placeKey = (place: ListenPlace): string =>
-  placeText(isWildcard(place.host) ? { ...place, host: '' } : place);
+export const addressKey = (address: NetAddress): string =>
+  printAddress(isWildcard(address.host) ? { ...address, host: '' } : address);
 
 /** Resolves a host name to its first IPv4 address, as Go does, so that `localhost` means 127.0.0.1. */
-export async function resolvePlace(place: ListenPlace): Promise<ListenPlace> {
-  if (place.path !== '' || place.host === '') return place;
+export async function resolveAddress(address: NetAddress): Promise<NetAddress> {
+  if (address.path !== '' || address.host === '') return address;
   try {
-    return { ...place, host: await resolver().addressOf(place.host) };
+    return { ...address, host: await resolver().addressOf(address.host) };
   } catch (error) {
-    throw new ListenError(place, error instanceof Error ? error : new Error(String(error)));
+    throw new ListenError(address, error instanceof Error ? error : new Error(String(error)));
   }
 }
 
@@ -53,7 +53,7 @@ export async function resolvePlace(place: ListenPlace): Promise<ListenPlace> {
  * Removes the socket file of a process that was killed, because it would keep the next process from listening. etcd
  * does the same.
  */
-export function removeStaleSocket({ path }: ListenPlace): void {
+export function removeStaleSocket({ path }: NetAddress): void {
   if (path !== '' && statSync(path, { throwIfNoEntry: false })?.isSocket() === true) unlinkSync(path);
 }
 
@@ -71,18 +71,18 @@ const reasons: Readonly<Record<string, string>> = {
 export class ListenError extends Error {
   override readonly name = 'ListenError';
 
-  constructor(place: ListenPlace, cause: NodeJS.ErrnoException) {
-    super(listenText(place, cause), { cause });
+  constructor(address: NetAddress, cause: NodeJS.ErrnoException) {
+    super(listenText(address, cause), { cause });
   }
 }
 
-function listenText(place: ListenPlace, cause: NodeJS.ErrnoException): string {
+function listenText(address: NetAddress, cause: NodeJS.ErrnoException): string {
   if (cause instanceof LookupError) return `listen tcp: ${cause.message}`;
-  if (place.path !== '' && process.platform === 'win32' && !place.path.startsWith('\\\\'))
-    return `listen unix ${place.path}: Node has no unix sockets on Windows; use an http or https URL`;
+  if (address.path !== '' && process.platform === 'win32' && !address.path.startsWith('\\\\'))
+    return `listen unix ${address.path}: Node has no unix sockets on Windows; use an http or https URL`;
   // libuv reports EACCES if the directory of a unix socket is missing.
-  const missing = place.path !== '' && cause.code === 'EACCES' && !existsSync(dirname(place.path));
+  const missing = address.path !== '' && cause.code === 'EACCES' && !existsSync(dirname(address.path));
   const reason = reasons[missing ? 'ENOENT' : (cause.code ?? '')] ?? cause.message;
-  if (place.path !== '') return `listen unix ${place.path}: ${reason}`;
-  return `listen tcp ${joinHostPort(place.host, place.port)}: ${reason}`;
+  if (address.path !== '') return `listen unix ${address.path}: ${reason}`;
+  return `listen tcp ${joinHostPort(address.host, address.port)}: ${reason}`;
 }

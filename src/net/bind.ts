@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { createServer, type ListenOptions, type Server, type Socket } from 'node:net';
 import { isWildcard } from '../base/ip.js';
-import { ListenError, type ListenPlace, removeStaleSocket } from './address.js';
+import { ListenError, type NetAddress, removeStaleSocket } from './address.js';
 
 /** Go's listeners also probe idle connections every 15 seconds. */
 const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
@@ -16,7 +16,7 @@ const backlog = 65_535;
 export interface Bound {
   readonly server: Server;
   /** Includes the port that the system chose if it was left open. Every address is `::`, or `0.0.0.0` without IPv6. */
-  readonly place: ListenPlace;
+  readonly address: NetAddress;
 }
 
 export interface BindOptions {
@@ -30,28 +30,28 @@ export interface BindOptions {
 
 /** Rejects with the error text that Go would give. */
 export async function bind(
-  place: ListenPlace,
+  address: NetAddress,
   accepted: (socket: Socket) => void,
   { reusePort = false, allowHalfOpen = false, isBackground = false }: BindOptions = {},
 ): Promise<Bound> {
-  removeStaleSocket(place);
+  removeStaleSocket(address);
   const server = createServer({ ...socketOptions, allowHalfOpen }, accepted);
-  const host = await listen(server, place, reusePort).catch((error: Error) => {
-    throw new ListenError(place, error);
+  const host = await listen(server, address, reusePort).catch((error: Error) => {
+    throw new ListenError(address, error);
   });
   // First, because others may take the connection over.
   if (isBackground) server.unref().prependListener('connection', (socket) => socket.unref());
   server.on('error', () => {}); // A failed accept (out of descriptors, for example) affects that connection only.
-  const address = server.address();
-  const bound = address !== null && typeof address === 'object' ? { ...place, host, port: address.port } : place;
-  return { server, place: bound };
+  const local = server.address();
+  const bound = local !== null && typeof local === 'object' ? { ...address, host, port: local.port } : address;
+  return { server, address: bound };
 }
 
 /** Resolves to the host that was bound. As in Go, a wildcard of either family accepts connections of both. */
-async function listen(server: Server, { host, port, path }: ListenPlace, reusePort: boolean): Promise<string> {
-  const listenOn = async (address: ListenOptions & { readonly reusePort?: boolean }) => {
-    await once(server.listen({ ...address, backlog }), 'listening');
-    return address.host ?? '';
+async function listen(server: Server, { host, port, path }: NetAddress, reusePort: boolean): Promise<string> {
+  const listenOn = async (options: ListenOptions & { readonly reusePort?: boolean }) => {
+    await once(server.listen({ ...options, backlog }), 'listening');
+    return options.host ?? '';
   };
   if (path !== '') return listenOn({ path });
   if (!isWildcard(host)) return listenOn({ host, port, reusePort });

@@ -5,16 +5,16 @@ import { connect, createServer, Server, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { test } from 'node:test';
 import { createServer as createSecureServer } from 'node:tls';
-import { listenPlace, placeText } from './address.js';
+import { addressOfUrl, printAddress } from './address.js';
 import { bind } from './bind.js';
 import { type DialOptions, dial } from './dial.js';
 import { listen } from './fixtures/test-server.js';
-import { authority, ofServer } from './fixtures/tls-files.js';
+import { ofServer, testCa } from './fixtures/tls-files.js';
 import { parseProxy } from './proxy-rules.js';
 import { factsOf } from './socket-facts.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
-const trusting = { ca: authority.cert };
+const trusting = { ca: testCa.cert };
 const ignoreErrors = (socket: Socket) => socket.on('error', () => {});
 const greeting = await listen(createSecureServer({ ...ofServer } as object, (socket) => socket.end('hello')));
 
@@ -95,26 +95,26 @@ test('without IPv6, a wildcard accepts IPv4', async (t) => {
     process.nextTick(() => this.emit('error', unsupported));
     return this;
   });
-  const { server, place } = await bind(listenPlace('http://[::]:0'), (socket) => socket.end('hello'));
+  const { server, address } = await bind(addressOfUrl('http://[::]:0'), (socket) => socket.end('hello'));
   t.after(() => server.close());
-  equal(place.host, '0.0.0.0');
-  equal(await readThrough('', { host: '127.0.0.1', port: place.port }), 'hello');
+  equal(address.host, '0.0.0.0');
+  equal(await readThrough('', { host: '127.0.0.1', port: address.port }), 'hello');
 });
 
 const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ address }) => address === '::1'));
 
 test('every wildcard accepts both families', { skip: !hasIpv6 }, async () => {
   for (const wildcard of ['0.0.0.0', '', '[::]']) {
-    const { server, place } = await bind(listenPlace(`http://${wildcard}:0`), (socket) =>
+    const { server, address } = await bind(addressOfUrl(`http://${wildcard}:0`), (socket) =>
       socket.end(factsOf(socket).local ?? ''),
     );
     try {
-      const { port } = place;
-      equal(placeText(place), `[::]:${port}`);
+      const { port } = address;
+      equal(printAddress(address), `[::]:${port}`);
       equal(await readThrough('', { host: '::1', port }), `[::1]:${port}`);
       equal(await readThrough('', { host: '127.0.0.1', port }), `127.0.0.1:${port}`);
       const message = `listen tcp 0.0.0.0:${port}: bind: address already in use`;
-      await rejects(bind(listenPlace(`http://0.0.0.0:${port}`), ignoreErrors), { message });
+      await rejects(bind(addressOfUrl(`http://0.0.0.0:${port}`), ignoreErrors), { message });
     } finally {
       server.close();
     }

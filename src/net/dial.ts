@@ -65,8 +65,8 @@ async function dialDirectly(options: DialOptions): Promise<Socket> {
   // As in Go, no host means this machine.
   const host = canonicalHost(options.host) || '127.0.0.1';
   const lookup = lookupWith(options);
-  const place = path === '' ? { host, port, lookup, ...(localAddress !== undefined && { localAddress }) } : { path };
-  const common = { ...place, allowHalfOpen };
+  const address = path === '' ? { host, port, lookup, ...(localAddress !== undefined && { localAddress }) } : { path };
+  const common = { ...address, allowHalfOpen };
   const socket =
     tls === undefined
       ? connect({ ...common, ...(onread && { onread }) })

@@ -6,11 +6,12 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { silentLogger } from '../base/logger.js';
 import { listen } from './fixtures/test-server.js';
-import { authority, ofServer, stranger } from './fixtures/tls-files.js';
+import { ofServer, stranger, testCa } from './fixtures/tls-files.js';
+import { type HttpRequest, request } from './http-client.js';
+import { parseProxy } from './proxy-rules.js';
 import { SecureDialing } from './tls/secure-dialing.js';
-import { fetchWeb, type WebRequest } from './web-request.js';
 
-const dialing = new SecureDialing({ ca: authority.cert }, silentLogger);
+const dialing = new SecureDialing({ ca: testCa.cert }, silentLogger);
 const serve: RequestListener = async (asked, response) => {
   const { method, url, headers } = asked;
   if (url === '/never') return;
@@ -43,20 +44,22 @@ forwarding.on('connect', ({ url = '' }, client) => {
 });
 const proxy = `127.0.0.1:${await listen(forwarding)}`;
 
-const ask = (url: string, more: Partial<WebRequest> = {}) =>
-  fetchWeb({ url: new URL(url), method: 'GET', dialing, ...more });
+const ask = (url: string, more: Partial<HttpRequest> = {}) => {
+  const { origin, pathname, search } = new URL(url);
+  return request(origin, { method: 'GET', path: pathname + search, dialing, proxy: 'none', ...more });
+};
 
 test('without a proxy', async () => {
-  const put = await ask(`${plain}/a?b=c`, { method: 'PUT', form: { value: 'x=y&z' } });
+  const put = await ask(`${plain}/a?b=c`, { method: 'PUT', body: 'value=x%3Dy%26z' });
   deepEqual([put.status, put.body], [201, `PUT /a?b=c ${plain.slice(7)} value=x%3Dy%26z `]);
   equal((await ask(`${secure}/a`)).body, `GET /a ${secure.slice(8)}  `);
 });
 
 test('through a proxy, which sees nothing of secure requests but the host', async () => {
   const login = Buffer.from('me:a b').toString('base64');
-  const open = await ask(`${plain}/a`, { proxy: new URL(`http://me:a%20b@${proxy}`) });
+  const open = await ask(`${plain}/a`, { proxy: parseProxy(`http://me:a%20b@${proxy}`, 'http') });
   equal(open.body, `GET ${plain}/a ${plain.slice(7)}  Basic ${login}`);
-  const hidden = await ask(`${secure}/a`, { proxy: new URL(`http://${proxy}`) });
+  const hidden = await ask(`${secure}/a`, { proxy: parseProxy(`http://${proxy}`, 'http') });
   equal(hidden.body, `GET /a ${secure.slice(8)}  `);
   ok(tunneledBytes > 0);
   deepEqual(asked, [`GET ${plain}/a`, `CONNECT ${secure.slice(8)}`]);
@@ -65,7 +68,8 @@ test('through a proxy, which sees nothing of secure requests but the host', asyn
 test('failures', async () => {
   await rejects(ask('http://127.0.0.1:1'), { message: 'dial tcp 127.0.0.1:1: connect: connection refused' });
   await rejects(ask(`${plain}/never`, { timeoutMs: 1 }), { message: 'context deadline exceeded' });
-  const through = { proxy: new URL(`http://${proxy}`) };
+  await rejects(ask(`${plain}/a`, { replyBytesMax: 3 }), { message: 'response body too large' });
+  const through = { proxy: parseProxy(`http://${proxy}`, 'http') };
   await rejects(ask('https://closed.test/', through), { message: `Forbidden (from the proxy ${proxy})` });
   const misled = new SecureDialing({ ca: stranger.cert }, silentLogger);
   await rejects(ask(secure, { dialing: misled }), /certificate signed by unknown authority/);

@@ -1,47 +1,59 @@
-/** Single HTTP requests. `get` asks a member, for programs that have no peer transport because no member runs here yet. */
+/**
+ * The HTTP client for single requests: each has its own connection, and its response is read whole. Callers that stream
+ * bodies or keep connections (peers, S3) use the layer below, `http-route.ts`.
+ */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { anyOf } from '../base/any-of.js';
 import { HttpRoute, type RequestHead, RouteAgent, type RouteOptions } from './http-route.js';
-import { peerPlace } from './peers/peer-url.js';
+import { peerAddress } from './peers/peer-url.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
-export interface Answer {
+export interface RequestOptions extends RouteOptions {
+  /** For the whole request and response. Default: no limit. */
+  readonly timeoutMs?: number | undefined;
+}
+
+export interface HttpRequest extends RequestHead, RequestOptions {
+  readonly body?: string | undefined;
+  /** Default: 4 MiB. */
+  readonly replyBytesMax?: number;
+  /** Called when the response headers have arrived. */
+  onHeaders?(): void;
+}
+
+export interface HttpReply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }
 
-/** Size limit of an answer. No member sends a longer one. */
-const answerBytesMax = 4 << 20;
-
-export interface AskOptions extends RouteOptions {
-  /** For the whole answer. */
-  readonly timeoutMs: number;
-}
-
-/** Rejects if no whole answer arrives. */
-export async function get(url: string, path: string, options: AskOptions): Promise<Answer> {
-  const route = new HttpRoute(peerPlace(url), options);
+/** Rejects with Go's error text unless the whole response arrives. The original error is the `cause`. */
+export async function request(origin: string, options: HttpRequest): Promise<HttpReply> {
+  const { method, path, headers = {}, body, timeoutMs, replyBytesMax = 4 << 20 } = options;
+  const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timeoutMs);
+  const signal = timeout === undefined ? options.signal : anyOf(timeout, options.signal);
   try {
-    return await answerTo(route, { method: 'GET', path, signal: AbortSignal.timeout(options.timeoutMs) });
+    const route = new HttpRoute(peerAddress(origin), options);
+    const response = await new Promise<IncomingMessage>((resolve, reject) =>
+      new RouteAgent().open(route, { method, path, headers, signal }, resolve).on('error', reject).end(body),
+    );
+    options.onHeaders?.();
+    return { status: response.statusCode ?? 0, headers: response.headers, body: await bodyOf(response, replyBytesMax) };
   } catch (cause) {
-    throw new Error(dialErrorText(cause as Error), { cause });
+    throw new Error(timeout?.aborted === true ? 'context deadline exceeded' : dialErrorText(cause as Error), { cause });
   }
 }
 
-/** Sends a request on a connection of its own. Resolves when the response begins. */
-export function responseTo(route: HttpRoute, head: RequestHead, body?: string): Promise<IncomingMessage> {
-  return new Promise((resolve, reject) => new RouteAgent().open(route, head, resolve).on('error', reject).end(body));
-}
+export const get = (origin: string, path: string, options: RequestOptions): Promise<HttpReply> =>
+  request(origin, { ...options, method: 'GET', path });
 
-/** The same with the whole body of the response. */
-export async function answerTo(route: HttpRoute, head: RequestHead, body?: string): Promise<Answer> {
-  const response = await responseTo(route, head, body);
-  const pieces: Buffer[] = [];
+async function bodyOf(response: IncomingMessage, bytesMax: number): Promise<string> {
+  const chunks: Buffer[] = [];
   let bytes = 0;
-  for await (const piece of response) {
-    pieces.push(piece);
-    bytes += piece.length;
-    if (bytes > answerBytesMax) throw new Error('the answer is too long');
+  for await (const chunk of response) {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > bytesMax) throw new Error('response body too large');
   }
-  return { status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(pieces).toString() };
+  return Buffer.concat(chunks).toString();
 }

@@ -6,12 +6,12 @@
 import { Agent, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
 import type { OnReadOpts, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { ListenPlace } from './address.js';
+import type { NetAddress } from './address.js';
 import { dial } from './dial.js';
 import { loginHeader, type ProxyServer, proxyFor } from './proxy-rules.js';
 import type { SecureDialing } from './tls/secure-dialing.js';
 
-export interface HttpServer extends ListenPlace {
+export interface HttpServer extends NetAddress {
   /** Value of the `Host` header. */
   readonly authority: string;
 }

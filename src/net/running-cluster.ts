@@ -6,7 +6,7 @@ import { parseJson } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
 import type { RunningCluster } from '../cluster/joining.js';
 import { membersOfJson } from '../cluster/member.js';
-import { type Answer, type AskOptions, get } from './http-client.js';
+import { get, type HttpReply, type RequestOptions } from './http-client.js';
 
 /** etcd's timeout for a request for the list of members. */
 export const membersTimeoutMs = 10_000;
@@ -14,7 +14,7 @@ export const membersTimeoutMs = 10_000;
 /** Asks the URLs one after the other, and uses the first answer. */
 export async function askForMembers(
   urls: readonly string[],
-  ask: AskOptions,
+  ask: RequestOptions,
   log: Logger,
 ): Promise<Parsed<RunningCluster>> {
   for (const url of urls) {
@@ -31,12 +31,12 @@ export async function askForMembers(
 }
 
 /** Rejects if the member does not answer. */
-export async function clusterAt(url: string, ask: AskOptions): Promise<Parsed<RunningCluster>> {
+export async function clusterAt(url: string, ask: RequestOptions): Promise<Parsed<RunningCluster>> {
   return clusterIn(await get(url, '/members', ask));
 }
 
 /** Reads an answer to `GET /members`. */
-export function clusterIn({ headers, body }: Answer): Parsed<RunningCluster> {
+export function clusterIn({ headers, body }: HttpReply): Parsed<RunningCluster> {
   const members = membersOfJson(parseJson(body));
   const id = idFromHex(String(headers['x-etcd-cluster-id'] ?? ''));
   if (members === undefined) return refused('failed to unmarshal cluster response');

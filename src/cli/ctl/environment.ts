@@ -2,7 +2,7 @@
  * Reads flags from the environment: `ETCDCTL_ENDPOINTS` or `QUORATECTL_ENDPOINTS` for `--endpoints`. Only flags that a
  * command inherits have variables, as in etcdctl.
  */
-import { hidden, openValue } from '../../base/redact.js';
+import { hidden, redactValue } from '../../base/redact.js';
 import { normal, refusalOf } from '../command-flags.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { exitCode, Failure } from './failure.js';
@@ -45,7 +45,7 @@ export function readVariables(
       );
     } else if (value !== '') {
       if (refusalOf(flag, value) === undefined) values.set(flag.name, normal(flag, value));
-      else warn(`environment variable is ignored: ${refusalOf(flag, value)}`, `${name}=${openValue(name, value)}`);
+      else warn(`environment variable is ignored: ${refusalOf(flag, value)}`, `${name}=${redactValue(name, value)}`);
     }
   }
   return values;
@@ -54,7 +54,7 @@ export function readVariables(
 /** The variables that would have the same effect as the flags, for `--debug`. Unlike etcdctl, it hides passwords. */
 export function variablesText(flags: readonly CommandFlag[], values: FlagValues): string {
   const lines = flags.map(({ name, type }) => {
-    const value = openValue(name, values.get(name) ?? '');
+    const value = redactValue(name, values.get(name) ?? '');
     return `ETCDCTL_${name.replaceAll('-', '_').toUpperCase()}=${type === 'strings' ? `[${value}]` : value}\n`;
   });
   return lines.sort().join('');

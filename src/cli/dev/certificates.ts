@@ -19,17 +19,17 @@ export interface DevCertificates {
 export function makeCertificates(dir: string): DevCertificates {
   const nowMs = Date.now();
   const validity = { notBefore: new Date(nowMs - dayMs), notAfter: new Date(nowMs + 365 * dayMs) };
-  const authority = selfSigned({ commonName: 'quorate dev', isAuthority: true, ...validity });
-  const member = authority.issue({ commonName: 'member', hosts: ['localhost', loopback], ...validity });
+  const rootCa = selfSigned({ commonName: 'quorate dev', isCa: true, ...validity });
+  const member = rootCa.issue({ commonName: 'member', hosts: ['localhost', loopback], ...validity });
   // Once users exist, the common name says which of them the client is.
-  const client = authority.issue({ commonName: 'root', ...validity });
+  const client = rootCa.issue({ commonName: 'root', ...validity });
   mkdirSync(dir, { recursive: true });
   const write = (name: string, content: string) => {
     const path = join(dir, name);
     writeFileSync(path, content, { mode: 0o600 });
     return path;
   };
-  const ca = write('ca.crt', authority.cert);
+  const ca = write('ca.crt', rootCa.cert);
   const [cert, key] = [write('member.crt', member.cert), write('member.key', member.key)];
   const [clientCert, clientKey] = [write('client.crt', client.cert), write('client.key', client.key)];
   return {
@@ -40,6 +40,6 @@ export function makeCertificates(dir: string): DevCertificates {
       `--${side}client-cert-auth`,
     ]),
     clientFlags: [`--cacert=${ca}`, `--cert=${clientCert}`, `--key=${clientKey}`],
-    client: { ca: authority.cert, cert: client.cert, key: client.key },
+    client: { ca: rootCa.cert, cert: client.cert, key: client.key },
   };
 }

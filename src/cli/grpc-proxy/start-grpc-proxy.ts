@@ -20,7 +20,7 @@ import { stopOnSignals } from '../../host/process/signals.js';
 import { type DebugParts, debugRoutes } from '../../http/debug/debug-pages.js';
 import { processFamilies } from '../../http/metrics/process-metrics.js';
 import type { Routes } from '../../http/router.js';
-import { listenPlace, resolvePlace } from '../../net/address.js';
+import { addressOfUrl, resolveAddress } from '../../net/address.js';
 import { shareDescriptors } from '../../net/connections.js';
 import { resolver } from '../../net/dns/resolver.js';
 import { systemSrv } from '../../net/srv-records.js';
@@ -76,7 +76,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
     connections,
     pages: hasPprof ? await profilePages(watch, channel) : new Map(),
     self: advertised === '' ? undefined : connect(advertised, { tls: listenTls, log }),
-    families: () => processFamilies(watch.figures()),
+    families: () => processFamilies(watch.stats()),
     log,
   });
   stopOnSignals(log, async () => {
@@ -132,9 +132,9 @@ const lookupMsMax = 1000;
 
 /** A proxy that uses itself would pass each call on for ever. */
 async function refuseLoop(endpoint: string, listenAddr: string): Promise<void> {
-  const [listening, { host, port }] = [listenPlace(urlOf('http', listenAddr)), listenPlace(endpoint)];
+  const [listening, { host, port }] = [addressOfUrl(urlOf('http', listenAddr)), addressOfUrl(endpoint)];
   if (port !== listening.port) return;
-  const own = new OwnAddress((await resolvePlace(listening)).host, port);
+  const own = new OwnAddress((await resolveAddress(listening)).host, port);
   const found = await resolver()
     .addressesOf(host, AbortSignal.timeout(lookupMsMax))
     .catch(() => []);

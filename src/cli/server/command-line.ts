@@ -7,7 +7,7 @@
  */
 
 import { type Parsed, parseBoolean, parsed, quote, refused } from '../../base/go-text.js';
-import { openArguments, openValue } from '../../base/redact.js';
+import { redactArguments, redactValue } from '../../base/redact.js';
 import { GivenOptions } from './given-options.js';
 import { flagMeantBy } from './hints.js';
 import { oldFlags } from './old-options.js';
@@ -52,7 +52,7 @@ export function parseCommandLine(argv: readonly string[], given = new GivenOptio
     }
     const { name, inline, broken } = splitFlag(argument);
     if (broken) {
-      wrong(`bad flag syntax: ${openArguments([argument])[0]}`);
+      wrong(`bad flag syntax: ${redactArguments([argument])[0]}`);
       continue;
     }
     if (!isKnown(name)) {
@@ -119,5 +119,5 @@ function setFlag(flag: string, value: string, given: GivenOptions, errand: Erran
 
 function faultyValue(flag: string, value: string, why: string): string {
   if (isBoolean(flag)) return `invalid boolean value ${quote(value)} for -${flag}: ${why}`;
-  return `invalid value ${quote(openValue(flag, value))} for flag -${flag}: ${why}`;
+  return `invalid value ${quote(redactValue(flag, value))} for flag -${flag}: ${why}`;
 }

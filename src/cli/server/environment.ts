@@ -6,7 +6,7 @@
  */
 
 import { quote } from '../../base/go-text.js';
-import { hidden, openValue } from '../../base/redact.js';
+import { hidden, redactValue } from '../../base/redact.js';
 import type { GivenOptions } from './given-options.js';
 import { variableMeantBy } from './hints.js';
 import type { Note } from './note.js';
@@ -77,12 +77,12 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
       option === undefined ? old && given.readOld(old, value, variable) : given.read(option, value, variable);
     if (read?.ok === false) {
       errors.push({
-        why: `invalid value ${quote(openValue(variable, value))} for ${variable}: ${read.why}`,
+        why: `invalid value ${quote(redactValue(variable, value))} for ${variable}: ${read.why}`,
         meant: read.meant,
       });
       continue;
     }
-    const fields = { 'variable-name': variable, 'variable-value': openValue(variable, value) };
+    const fields = { 'variable-name': variable, 'variable-value': redactValue(variable, value) };
     notes.push({ level: 'info', msg: 'recognized and used environment variable', fields });
   }
   for (const [variable, value] of Object.entries(environment)) {
@@ -97,7 +97,7 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
 /** Charts and images keep passwords in variables of their own. So a value is shown only if its option can be guessed. */
 function unrecognized(variable: string, value = ''): Note {
   const meant = variableMeantBy(variable);
-  const shown = meant === undefined && value !== '' ? hidden : openValue(meant ?? '', openValue(variable, value));
+  const shown = meant === undefined && value !== '' ? hidden : redactValue(meant ?? '', redactValue(variable, value));
   const fields = { 'environment-variable': `${variable}=${shown}`, 'did-you-mean': meant };
   return { level: 'warn', msg: 'unrecognized environment variable', fields };
 }

@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { UnaryClient } from '../../client/unary.js';
 import { freePort } from '../../net/fixtures/free-ports.js';
-import { authority, certified, get, issued, server } from '../../net/fixtures/tls-files.js';
+import { certified, get, issued, server, testCa } from '../../net/fixtures/tls-files.js';
 import { Program } from '../fixtures/launched-program.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-revoked-'));
@@ -29,9 +29,9 @@ test('GHSA-3wh4-j44w-pg92', async () => {
   const files = {
     'cert-file': file('server.crt', server.cert),
     'key-file': file('server.key', server.key),
-    'trusted-ca-file': file('ca.crt', authority.cert),
+    'trusted-ca-file': file('ca.crt', testCa.cert),
   };
-  const crl = file('revoked.crl', authority.revoke([revoked], new Date('2024-01-01')));
+  const crl = file('revoked.crl', testCa.revoke([revoked], new Date('2024-01-01')));
   const [grpc, http, metrics, peer] = await Promise.all(
     Array.from({ length: 4 }, async () => `https://127.0.0.1:${await freePort()}`),
   );
@@ -45,7 +45,7 @@ test('GHSA-3wh4-j44w-pg92', async () => {
   await program.line('ready to serve client requests');
 
   async function read({ key, cert }: typeof good): Promise<void> {
-    using client = await UnaryClient.dial(`${grpc}`, { key, cert, ca: authority.cert });
+    using client = await UnaryClient.dial(`${grpc}`, { key, cert, ca: testCa.cert });
     await client.call('/etcdserverpb.Maintenance/Status', noBytes);
   }
   await read(good);

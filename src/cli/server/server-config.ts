@@ -5,7 +5,7 @@
  * This module is pure: the caller passes in everything it reads, and gets back what to print or log.
  */
 
-import { openArguments } from '../../base/redact.js';
+import { redactArguments } from '../../base/redact.js';
 import type { LogSettings } from '../../host/logging/open-logger.js';
 import { parseCommandLine } from './command-line.js';
 import { configText } from './config-text.js';
@@ -103,5 +103,5 @@ const failedToVerify = 'failed to verify flags';
 const running = ({ argv }: Inputs): Note => ({
   level: 'info',
   msg: 'Running: ',
-  fields: { args: openArguments(argv) },
+  fields: { args: redactArguments(argv) },
 });

@@ -3,22 +3,22 @@
  * found without touching the machine, so `--check-config` reports them too.
  */
 
-import { listenPlace, placeText } from '../../net/address.js';
+import { addressOfUrl, printAddress } from '../../net/address.js';
 import { cipherFault } from '../../net/tls/cipher-suites.js';
 import { autoCompactionOf } from './auto-compaction.js';
 import type { Config } from './options.js';
 
 export function startFaults(config: Config): readonly string[] {
   const compaction = autoCompactionOf(config);
-  const faults = [cipherFault(config.cipherSuites), sharedPlace(config), compaction.ok ? undefined : compaction.why];
+  const faults = [cipherFault(config.cipherSuites), sharedAddress(config), compaction.ok ? undefined : compaction.why];
   return faults.filter((fault) => fault !== undefined);
 }
 
-function sharedPlace({ listenClientUrls, listenClientHttpUrls }: Config): string | undefined {
-  const places = listenClientUrls.map(placeOf);
-  const shared = listenClientHttpUrls.find((url) => places.includes(placeOf(url)));
+function sharedAddress({ listenClientUrls, listenClientHttpUrls }: Config): string | undefined {
+  const addresses = listenClientUrls.map(addressOf);
+  const shared = listenClientHttpUrls.find((url) => addresses.includes(addressOf(url)));
   if (shared === undefined) return undefined;
   return `cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${shared}`;
 }
 
-const placeOf = (url: string): string => placeText(listenPlace(url));
+const addressOf = (url: string): string => printAddress(addressOfUrl(url));

@@ -53,7 +53,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
     refreshMs: config.proxyRefreshIntervalMs,
     isReadonly: config.proxy === 'readonly',
     rules: { cors: config.cors, hostWhitelist: config.hostWhitelist },
-    families: () => processFamilies(watch.figures()),
+    families: () => processFamilies(watch.stats()),
     log,
   });
   const listener = new Listener({ turn, connections, warnings: tlsWarnings(log, 'client') });

@@ -1,7 +1,7 @@
 /** Turns the security options into the TLS settings of a member. */
 import type { Logger } from '../../base/logger.js';
 import { ownCertificate } from '../../host/credentials/own-certificate.js';
-import { listenPlace } from '../../net/address.js';
+import { addressOfUrl } from '../../net/address.js';
 import { type FileOrContent, pathOf } from '../../net/file-backed.js';
 import { hasCertificate, requiresCertificates, type TlsSettings, type TlsVersion } from '../../net/tls/tls-settings.js';
 import type { Config } from './options.js';
@@ -23,7 +23,7 @@ function selfCertified(traffic: 'client' | 'peer', given: TlsSettings, config: C
   }
   const urls =
     traffic === 'peer' ? config.listenPeerUrls : [...config.listenClientUrls, ...config.listenClientHttpUrls];
-  const hosts = urls.map(listenPlace).flatMap(({ host }) => (host === '' ? [] : [host]));
+  const hosts = urls.map(addressOfUrl).flatMap(({ host }) => (host === '' ? [] : [host]));
   const { dataDir, selfSignedCertValidity: validityYears } = config;
   const files = ownCertificate({ dataDir, traffic, hosts: [...new Set(hosts)], validityYears }, log);
   if (traffic === 'client') return { ...given, ...files };

@@ -1,5 +1,5 @@
 /** Turns the options of older versions of etcd into today's. `old-options.ts` has the table. */
-import { openValue } from '../../base/redact.js';
+import { redactValue } from '../../base/redact.js';
 import { type FeatureName, featureEnabled, namedGates } from './feature-gates.js';
 import type { GivenOptions, OldSetting } from './given-options.js';
 import type { Note } from './note.js';
@@ -87,7 +87,7 @@ const disagreement = (setting: OldSetting, other: string): Step => ({
 });
 
 function oldText({ option, value, origin, key }: OldSetting): string {
-  const text = openValue(option.flag ?? '', option.kind.print(value));
+  const text = redactValue(option.flag ?? '', option.kind.print(value));
   return key === undefined ? `${origin}=${text}` : `${key}: ${text}`;
 }
 
@@ -97,7 +97,7 @@ const presentText = (name: OptionName, text: string, given: GivenOptions): strin
 /** Writes a setting in the form that `origin` has: as a flag, a variable or a key. */
 function settingText(name: OptionName, text: string, origin: string): string {
   const { flag, fileKey = flag } = anyOption(name);
-  const value = openValue(flag, text);
+  const value = redactValue(flag, text);
   if (origin.startsWith('--')) return `--${flag}=${value}`;
   const prefix = /^\w+$/.test(origin) ? environmentPrefixOf(origin) : undefined;
   return prefix === undefined ? `${fileKey}: ${value}` : `${environmentName(flag, prefix)}=${value}`;

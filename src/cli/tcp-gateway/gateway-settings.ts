@@ -1,14 +1,14 @@
 /** Reads the flags of `quorate gateway start`. The error texts are etcd's. */
 import { type Parsed, parseDurationMs, parsed, quote, refused } from '../../base/go-text.js';
 import { splitHostPort } from '../../base/urls.js';
-import type { ListenPlace } from '../../net/address.js';
+import type { NetAddress } from '../../net/address.js';
 import type { Endpoint } from '../../proxy/tcp/remotes.js';
 import type { FlagValues } from '../command-tree.js';
 
 export interface GatewaySettings {
   /** As it was given. */
   readonly listenAddr: string;
-  readonly place: ListenPlace;
+  readonly address: NetAddress;
   /** Used if there is no domain. */
   readonly endpoints: readonly Endpoint[];
   /** The domain whose records name the endpoints, or empty. */
@@ -39,7 +39,7 @@ export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> 
   if (listen === undefined) return refused(`failed to validate listen address: ${listenAddr}`);
   return parsed({
     ...{ listenAddr, endpoints, domain, ca },
-    place: { ...listen, path: '', secure: false },
+    address: { ...listen, path: '', secure: false },
     srvName: value('discovery-srv-name'),
     isInsecure: value('insecure-discovery') === 'true',
     retryDelayMs: parseDurationMs(value('retry-delay')) || retryDelayMsDefault,
@@ -52,11 +52,11 @@ export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> 
  */
 function endpointOf(text: string, hasCas: boolean): Parsed<Endpoint> {
   const [, scheme, address = text] = /^([a-z]+):\/\/([^/]*)/i.exec(text.trim()) ?? [];
-  const place = hostAndPort(address.trim());
-  if (place === undefined || place.port === 0) return refused(`error parsing endpoint ${quote(address)}`);
+  const target = hostAndPort(address.trim());
+  if (target === undefined || target.port === 0) return refused(`error parsing endpoint ${quote(address)}`);
   if (hasCas && scheme === 'http')
     return refused(`${quote(text)} is insecure, and --trusted-ca-file requires a certificate`);
-  return parsed({ ...place, priority: 0, weight: 0, needsProof: hasCas });
+  return parsed({ ...target, priority: 0, weight: 0, needsProof: hasCas });
 }
 
 /** Go reads ports that are no numbers as 0. */

@@ -1,13 +1,13 @@
 /** Starts the gateway, and keeps it running until a signal. */
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
-import { openArguments } from '../../base/redact.js';
+import { redactArguments } from '../../base/redact.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { endOnFault } from '../../host/process/crash.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
-import { resolvePlace } from '../../net/address.js';
+import { resolveAddress } from '../../net/address.js';
 import { resolver } from '../../net/dns/resolver.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { loopText } from '../../proxy/tcp/dialer.js';
@@ -28,7 +28,7 @@ class Refusal extends Error {
 export async function startGateway(flags: FlagValues, output: Output): Promise<number> {
   const log = openLogger(defaultLogSettings);
   endOnFault(log);
-  log.info('Running: ', { args: openArguments(process.argv.slice(1)) });
+  log.info('Running: ', { args: redactArguments(process.argv.slice(1)) });
   try {
     const settings = readGatewaySettings(flags);
     if (!settings.ok) throw new Refusal(settings.why);
@@ -44,20 +44,20 @@ export async function startGateway(flags: FlagValues, output: Output): Promise<n
 async function run(settings: GatewaySettings, log: Logger): Promise<void> {
   const { domain, srvName, isInsecure, ca, retryDelayMs } = settings;
   const dialing = new SecureDialing({ ca }, log);
-  const places = domain === '' ? undefined : new SrvPlaces({ domain, srvName, isInsecure, log });
-  if (places !== undefined) dialing.requireDomain(domain);
-  const endpoints = (await places?.look()) ?? settings.endpoints;
-  const place = await resolvePlace(settings.place).catch(() => {
-    throw new Refusal(`failed to resolve listen host: ${settings.place.host}`);
+  const srv = domain === '' ? undefined : new SrvPlaces({ domain, srvName, isInsecure, log });
+  if (srv !== undefined) dialing.requireDomain(domain);
+  const endpoints = (await srv?.look()) ?? settings.endpoints;
+  const address = await resolveAddress(settings.address).catch(() => {
+    throw new Refusal(`failed to resolve listen host: ${settings.address.host}`);
   });
-  const own = new OwnAddress(place.host, place.port);
+  const own = new OwnAddress(address.host, address.port);
   await Promise.all(endpoints.map((endpoint) => refuseLoop(endpoint, own, settings)));
   if (endpoints.length === 0) throw new Refusal('no endpoints found');
   const gateway = await TcpGateway.listen({
-    ...{ place, endpoints, dialing, retryDelayMs, log },
+    ...{ address, endpoints, dialing, retryDelayMs, log },
     descriptorsMax: fdLimit(),
   });
-  const following = places?.follow(retryDelayMs, (changed) => void gateway.use(changed));
+  const following = srv?.follow(retryDelayMs, (changed) => void gateway.use(changed));
   stopOnSignals(log, () => {
     clearInterval(following);
     return gateway.close();

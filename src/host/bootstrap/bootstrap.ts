@@ -17,7 +17,7 @@ import { type Resolve, unresolved } from '../../cluster/same-urls.js';
 import { membershipTexts } from '../../cluster/texts.js';
 import { shortVersion } from '../../cluster/version.js';
 import type { Identity } from '../../disk/storage.js';
-import { type AskOptions, get } from '../../net/http-client.js';
+import { get, type RequestOptions } from '../../net/http-client.js';
 import { resolverFor } from '../../net/resolve-urls.js';
 import { askForMembers, membersTimeoutMs } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
@@ -167,7 +167,7 @@ function urlsOfOthers({ own, members }: Named): readonly string[] {
     .sort();
 }
 
-async function incompatibilityWith(others: readonly Member[], ask: AskOptions, log: Logger) {
+async function incompatibilityWith(others: readonly Member[], ask: RequestOptions, log: Logger) {
   const seen = await Promise.all(
     others.map(async (member) => {
       const answer = parseJson((await askMember(member, '/version', ask, log)) ?? '');
@@ -196,7 +196,7 @@ function logIncompatible(why: Incompatibility, log: Logger): void {
 async function askMember(
   { id, peerUrls }: { readonly id: MemberId; readonly peerUrls: readonly string[] },
   path: string,
-  ask: AskOptions,
+  ask: RequestOptions,
   log: Logger,
 ): Promise<string | undefined> {
   for (const url of peerUrls) {

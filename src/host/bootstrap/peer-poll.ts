@@ -11,7 +11,7 @@ import {
   type Verdict,
 } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
-import type { AskOptions } from '../../net/http-client.js';
+import type { RequestOptions } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { currentStateOf, stateOf } from './peer-states.js';
 
@@ -64,7 +64,7 @@ class Survey {
   }
 
   /** Judges only when all have had their time, so that a quick "no" cannot overtake a slow "yes". */
-  async round(ask: AskOptions): Promise<Verdict> {
+  async round(ask: RequestOptions): Promise<Verdict> {
     await this.#askEach(this.#others, (member) => stateOf(member, ask));
     const verdict = checkFirstStart(this.#start, this.#answers);
     if (verdict.kind !== 'wait') return verdict;

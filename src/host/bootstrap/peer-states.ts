@@ -10,7 +10,7 @@ import type { PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpResponse, notFound, textType } from '../../http/message.js';
-import { type AskOptions, get } from '../../net/http-client.js';
+import { get, type RequestOptions } from '../../net/http-client.js';
 import { clusterIn } from '../../net/running-cluster.js';
 
 /** Its value is the id of the cluster that the member would found, or `none`. */
@@ -18,7 +18,7 @@ const emptyHeader = 'x-quorate-empty-member';
 const waitingText = 'this member has no data yet, and waits for the other members';
 
 /** Resolves to what the member says at any of its URLs, or to the reason why it says nothing. */
-export async function stateOf({ peerUrls }: Member, ask: AskOptions): Promise<PeerState | string> {
+export async function stateOf({ peerUrls }: Member, ask: RequestOptions): Promise<PeerState | string> {
   return Promise.any(peerUrls.map((url) => stateAt(url, ask))).catch(faultText);
 }
 
@@ -26,7 +26,7 @@ export async function stateOf({ peerUrls }: Member, ask: AskOptions): Promise<Pe
  * Like `stateOf`, but only a list that a quorum has confirmed counts. `/downgrade/enabled` is the one request on etcd's
  * peer port that waits for a linearizable read, so a list that is read after it is current.
  */
-export async function currentStateOf({ peerUrls }: Member, ask: AskOptions): Promise<PeerState | undefined> {
+export async function currentStateOf({ peerUrls }: Member, ask: RequestOptions): Promise<PeerState | undefined> {
   const confirmed = peerUrls.map(async (url) => {
     const { status } = await get(url, '/downgrade/enabled', ask);
     if (status !== 200) throw new Error('no quorum');
@@ -36,7 +36,7 @@ export async function currentStateOf({ peerUrls }: Member, ask: AskOptions): Pro
   return Promise.any(confirmed).catch(() => undefined);
 }
 
-async function stateAt(url: string, ask: AskOptions): Promise<PeerState> {
+async function stateAt(url: string, ask: RequestOptions): Promise<PeerState> {
   const answer = await get(url, '/members', ask);
   const empty = answer.headers[emptyHeader];
   if (typeof empty === 'string') return { kind: 'empty', founds: idFromHex(empty) as ClusterId | undefined };

@@ -20,7 +20,7 @@ import type { Bootstrap } from './bootstrap.js';
 import { refuseBesideOthers } from './forced-beside-others.js';
 import { refuseSecondRestore } from './second-restore.js';
 
-export interface Beginnings {
+export interface StartState {
   readonly recovered: RecoveredLog;
   /** The first members of a new cluster. Empty if the log names the members, or if a leader will send the log. */
   readonly founders: () => readonly ClusterMember[];
@@ -39,7 +39,7 @@ export interface StartStateParts {
   bootstrap(): Promise<Bootstrap>;
 }
 
-export async function startStateOf(storage: Storage, parts: StartStateParts): Promise<Beginnings> {
+export async function startStateOf(storage: Storage, parts: StartStateParts): Promise<StartState> {
   const logged = storage.takeRecovered();
   const recovered = parts.directory?.opened(storage.identity, logged) ?? logged;
   if (isEmpty(recovered)) {

@@ -39,7 +39,7 @@ export function ownCertificate(options: OwnCertificateOptions, log: Logger): Cer
   const notBefore = new Date();
   const notAfter = new Date(notBefore.getTime() + validityYears * yearMs);
   log.warn('automatically generate certificates', { 'certificate-validity-bound-not-after': notAfter.toISOString() });
-  const made = selfSigned({ organization: 'etcd', hosts, isAuthority: true, notBefore, notAfter });
+  const made = selfSigned({ organization: 'etcd', hosts, isCa: true, notBefore, notAfter });
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   chmodSync(dir, 0o700);
   writeFileSync(files.cert, made.cert);

@@ -10,7 +10,7 @@ import type { Fields, Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
 import type { Identity } from '../../disk/storage.js';
 import type { RecoveredLog } from '../../member/recovered-log.js';
-import { type ListenPlace, placeText } from '../../net/address.js';
+import { type NetAddress, printAddress } from '../../net/address.js';
 
 export interface MemberUrls {
   readonly dataDir: string;
@@ -25,7 +25,7 @@ export interface MemberUrls {
 
 export type Traffic = 'grpc+http' | 'grpc' | 'http';
 
-export class Milestones {
+export class LifecycleLog {
   constructor(
     readonly log: Logger,
     readonly name: string,
@@ -63,18 +63,18 @@ export class Milestones {
     for (const address of urls.listenMetricsUrls) log.info('serving metrics', { address });
   }
 
-  servingPeers(places: readonly ListenPlace[]): void {
-    for (const place of places) this.log.info('serving peer traffic', { address: placeText(place) });
+  servingPeers(addresses: readonly NetAddress[]): void {
+    for (const address of addresses) this.log.info('serving peer traffic', { address: printAddress(address) });
   }
 
   ready(): void {
     this.log.info('ready to serve client requests');
   }
 
-  servingClients(places: readonly ListenPlace[], traffic: Traffic): void {
-    for (const place of places) {
-      const how = place.secure ? 'securely' : 'insecurely; this is strongly discouraged!';
-      this.log.info(`serving client traffic ${how}`, { traffic, address: placeText(place) });
+  servingClients(addresses: readonly NetAddress[], traffic: Traffic): void {
+    for (const address of addresses) {
+      const how = address.secure ? 'securely' : 'insecurely; this is strongly discouraged!';
+      this.log.info(`serving client traffic ${how}`, { traffic, address: printAddress(address) });
     }
   }
 

@@ -22,7 +22,7 @@ const log = new RecordingLogger();
 
 async function gatewayOn(host: string, descriptorsMax = 0): Promise<TcpGateway> {
   const gateway = await TcpGateway.listen({
-    place: { host, port: 0, path: '', secure: false },
+    address: { host, port: 0, path: '', secure: false },
     ...{ endpoints: [], descriptorsMax, dialing: new SecureDialing({}, log), log },
     ...{ retryDelayMs: 3_600_000, dialTimeoutMs: 60_000 },
   });
@@ -81,8 +81,8 @@ test('CVE-2020-15114: while it runs', async () => {
     await using nameServer = await NameServer.start(names);
     const dns = new Resolver();
     dns.setServers([nameServer.address]);
-    const places = new SrvPlaces({ domain: 'loop.test', srvName: '', isInsecure: true, log, dns });
-    const bySrv = (await places.look()) ?? [];
+    const srv = new SrvPlaces({ domain: 'loop.test', srvName: '', isInsecure: true, log, dns });
+    const bySrv = (await srv.look()) ?? [];
     for (const loop of [at('127.0.0.1', port), at('localhost', port), at('::ffff:127.0.0.1', port), ...bySrv]) {
       log.lines.length = 0;
       await gateway.use([{ ...loop, priority: 0 }]);

@@ -113,8 +113,8 @@ test('signed tokens without a signature, or signed with the public key', async (
 });
 
 const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') };
-const authority = selfSigned({ commonName: 'authority', isAuthority: true, ...validity });
-const ofServer = authority.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...validity });
+const testCa = selfSigned({ commonName: 'authority', isCa: true, ...validity });
+const ofServer = testCa.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...validity });
 
 /** A secure port that tells callers who they are, by the guard of a member with `--client-cert-auth`. */
 async function securePort(t: TestContext): Promise<string> {
@@ -133,7 +133,7 @@ async function securePort(t: TestContext): Promise<string> {
   const listener = new Listener();
   t.after(() => listener.close(0));
   const { key, cert } = ofServer;
-  const tls = { key, cert, ca: authority.cert, requestCert: true };
+  const tls = { key, cert, ca: testCa.cert, requestCert: true };
   const { port } = await listener.listen({ url: 'https://127.0.0.1:0', tls });
   listener.serve({ grpc: createGrpcServer(new Map([['/test/WhoAmI', whoAmI]])) });
   return `https://127.0.0.1:${port}`;
@@ -143,10 +143,10 @@ async function securePort(t: TestContext): Promise<string> {
 // gateway had the permissions of this user.
 test('CVE-2018-16886', async (t) => {
   const url = await securePort(t);
-  const { key, cert } = authority.issue({ commonName: root, ...validity });
+  const { key, cert } = testCa.issue({ commonName: root, ...validity });
   const dialer = new Dialer();
   t.after(() => dialer.close());
-  const connection = await dialer.dial({ port: Number(new URL(url).port), tls: { ca: authority.cert, key, cert } });
+  const connection = await dialer.dial({ port: Number(new URL(url).port), tls: { ca: testCa.cert, key, cert } });
   const answerTo = (metadata: readonly { name: string; value: string }[]) =>
     new Promise<string>((resolve) => {
       const head = new CallHead('/test/WhoAmI', 'localhost', { scheme: 'https', metadata });
@@ -162,10 +162,10 @@ test('CVE-2018-16886', async (t) => {
 // but its connections will be made by this client.
 test('CVE-2020-15136', async (t) => {
   const url = await securePort(t);
-  const stranger = selfSigned({ commonName: 'authority', isAuthority: true, ...validity });
-  const { key, cert } = authority.issue({ commonName: 'ada', ...validity });
+  const stranger = selfSigned({ commonName: 'authority', isCa: true, ...validity });
+  const { key, cert } = testCa.issue({ commonName: 'ada', ...validity });
   await rejects(UnaryClient.dial(url, { key, cert }), /certificate/);
   await rejects(UnaryClient.dial(url, { key, cert, ca: stranger.cert }), /certificate/);
-  using client = await UnaryClient.dial(url, { key, cert, ca: authority.cert });
+  using client = await UnaryClient.dial(url, { key, cert, ca: testCa.cert });
   equal(text(await client.call('/test/WhoAmI', noBytes)), 'ada');
 });

@@ -3,7 +3,7 @@ import type { TLSSocket } from 'node:tls';
 import { silentLogger } from '../../base/logger.js';
 import { FileBacked } from '../file-backed.js';
 import { HttpRoute } from '../http-route.js';
-import { peerPlace } from '../peers/peer-url.js';
+import { peerAddress } from '../peers/peer-url.js';
 import { readCas, readKeyPair } from './certificate-files.js';
 import { SecureDialing } from './secure-dialing.js';
 import type { TlsSettings } from './tls-settings.js';
@@ -55,7 +55,9 @@ function caExpiry(authorities: readonly Certificate[], chain: readonly Certifica
 export async function presentedExpiry(url: string, tls: TlsSettings, timeoutMs: number): Promise<number | undefined> {
   try {
     const dialing = new SecureDialing({ ...tls, isSelfSigned: true }, silentLogger);
-    const socket = (await new HttpRoute(peerPlace(url), { dialing }).dial(AbortSignal.timeout(timeoutMs))) as TLSSocket;
+    const socket = (await new HttpRoute(peerAddress(url), { dialing }).dial(
+      AbortSignal.timeout(timeoutMs),
+    )) as TLSSocket;
     const { raw } = socket.getPeerCertificate();
     // Closing before our last message has left would make the server log a failed handshake.
     socket.end(() => socket.destroy());

@@ -12,9 +12,9 @@ import { parseCertificate } from './x509/parse.js';
 import { readPem, writePem } from './x509/pem.js';
 
 const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') };
-const authority = selfSigned({ commonName: 'authority', isAuthority: true, ...validity });
-const leaf = authority.issue({ commonName: 'leaf', ...validity });
-const chain = leaf.cert + authority.cert;
+const testCa = selfSigned({ commonName: 'authority', isCa: true, ...validity });
+const leaf = testCa.issue({ commonName: 'leaf', ...validity });
+const chain = leaf.cert + testCa.cert;
 const file = (content: string | Uint8Array) => ({ name: 'my.pem', content: Buffer.from(content) });
 const pair = (cert: string | Uint8Array, key: string | Uint8Array) => readKeyPair(file(cert), file(key));
 const namesIn = (content: string | Uint8Array) => readCas(file(content)).map(({ subject }) => subject.commonName);
@@ -50,7 +50,7 @@ test('one file may hold parameters, the key in any format, and the chain', () =>
 
 test('an authority that is commented out is not trusted', () => {
   for (const old of [`#${leaf.cert}`, leaf.cert.replace(/^(?=.)/gm, '# ')])
-    deepEqual(namesIn(old + authority.cert), ['authority']);
+    deepEqual(namesIn(old + testCa.cert), ['authority']);
 });
 
 test('half of a file does not count as all of it', () => {
@@ -79,7 +79,7 @@ test('encrypted keys, binary files and keys of another type are named', () => {
   throws(() => namesIn(derOf(chain)), /seems to be in DER/);
   const other = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' });
   throws(() => pair(chain, other), /private key type does not match public key type/);
-  throws(() => pair(chain, authority.key), /private key does not match public key/);
+  throws(() => pair(chain, testCa.key), /private key does not match public key/);
 });
 
 test('a weak key is named', () => {
@@ -100,7 +100,7 @@ test("the system's authorities come from its file and from SSL_CERT_DIR, and dam
   process.env.SSL_CERT_DIR = dir;
   writeFileSync(join(dir, 'both.pem'), chain);
   const damaged = writePem({ label: 'CERTIFICATE', bytes: Buffer.of(1) });
-  const found = systemCas(Buffer.from(damaged + authority.cert));
+  const found = systemCas(Buffer.from(damaged + testCa.cert));
   deepEqual(
     found.map(({ subject }) => subject.commonName),
     ['authority', 'leaf'],

@@ -7,10 +7,10 @@ import { selfSigned } from './certificate.js';
 const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2049-12-31T23:59:59Z') };
 
 test('an authority, and a certificate that it signed', () => {
-  const authority = selfSigned({ commonName: 'authority', organization: 'etcd', isAuthority: true, ...validity });
+  const testCa = selfSigned({ commonName: 'authority', organization: 'etcd', isCa: true, ...validity });
   const hosts = ['localhost', '*.example.com', '127.0.0.1', '::1', 'fe80::1:2'];
-  const issued = authority.issue({ commonName: 'sërver', hosts, ...validity, notAfter: new Date('2120-06-01') });
-  const [signer, signed] = [new X509Certificate(authority.cert), new X509Certificate(issued.cert)];
+  const issued = testCa.issue({ commonName: 'sërver', hosts, ...validity, notAfter: new Date('2120-06-01') });
+  const [signer, signed] = [new X509Certificate(testCa.cert), new X509Certificate(issued.cert)];
   deepEqual([signer.subject, signer.issuer], ['O=etcd\nCN=authority', 'O=etcd\nCN=authority']);
   deepEqual([signer.ca, signed.ca], [true, false]);
   equal(signed.toLegacyObject().subject.CN, 'sërver');

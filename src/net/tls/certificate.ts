@@ -19,7 +19,7 @@ export interface CertificateOptions {
   readonly notBefore: Date;
   readonly notAfter: Date;
   /** The certificate may sign other certificates. */
-  readonly isAuthority?: boolean;
+  readonly isCa?: boolean;
 }
 
 export class KeyedCertificate {
@@ -148,17 +148,16 @@ const yes = der(tag.boolean, Uint8Array.of(0xff));
 const usage = { signature: bitString(Uint8Array.of(0x80), 7), signatureAndIssuing: bitString(Uint8Array.of(0x86), 1) };
 
 function extensionsOf(options: CertificateOptions, keyId: Bytes, issuerKeyId: Bytes): readonly Bytes[] {
-  const { hosts = [], isAuthority = false, commonName, organization } = options;
+  const { hosts = [], isCa = false, commonName, organization } = options;
   const extension = (id: string, value: Bytes, isCritical = false) =>
     sequence(objectId(id), ...(isCritical ? [yes] : []), der(tag.octetString, value));
   const extensions = [
-    extension(extensionId.basicConstraints, isAuthority ? sequence(yes) : sequence(), true),
-    extension(extensionId.keyUsage, isAuthority ? usage.signatureAndIssuing : usage.signature, true),
+    extension(extensionId.basicConstraints, isCa ? sequence(yes) : sequence(), true),
+    extension(extensionId.keyUsage, isCa ? usage.signatureAndIssuing : usage.signature, true),
     extension(extensionId.subjectKey, der(tag.octetString, keyId)),
     extension(extensionId.issuerKey, sequence(der(tag.keyId, issuerKeyId))),
   ];
-  if (!isAuthority)
-    extensions.push(extension(extensionId.purposes, sequence(...Object.values(purposes).map(objectId))));
+  if (!isCa) extensions.push(extension(extensionId.purposes, sequence(...Object.values(purposes).map(objectId))));
   const isNameless = commonName === undefined && organization === undefined;
   if (hosts.length > 0) extensions.push(extension(extensionId.hosts, sequence(...hosts.map(hostName)), isNameless));
   return extensions;

@@ -9,7 +9,6 @@ import { after, test } from 'node:test';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { silentLogger } from '../../base/logger.js';
 import {
-  authority,
   certified,
   get,
   issued,
@@ -18,6 +17,7 @@ import {
   served,
   server,
   stranger,
+  testCa,
   told,
   trusting,
   validity,
@@ -33,7 +33,7 @@ after(() => rmSync(dir, { recursive: true }));
 const [alice, bob] = [issued('alice'), issued('bob', { hosts: ['bob.example.com', '10.0.0.1'] })];
 const asAlice = certified(alice);
 const asBob = certified(bob);
-const verifying = { ca: authority.cert, requestCert: true };
+const verifying = { ca: testCa.cert, requestCert: true };
 
 function file(name: string, content: string | Uint8Array): string {
   const path = join(dir, name);
@@ -53,7 +53,7 @@ async function dial(url: string, options: ConnectionOptions): Promise<TLSSocket>
 
 test('a certificate names a user only if certificates are requested for that', async () => {
   equal(await get(await served(verifying), asAlice), '1.1 true 127.0.0.1:port alice');
-  equal(await get(await served({ ca: authority.cert }), asAlice), '1.1 true 127.0.0.1:port nobody');
+  equal(await get(await served({ ca: testCa.cert }), asAlice), '1.1 true 127.0.0.1:port nobody');
   equal(await get(await served({}), asAlice), '1.1 true 127.0.0.1:port nobody');
 });
 
@@ -67,7 +67,7 @@ test('an expired certificate and one that is not valid yet are refused', async (
 });
 
 test('a certificate without a common name names a user who does not exist, not nobody', async () => {
-  const nameless = certified(authority.issue({ organization: 'Example', ...validity }));
+  const nameless = certified(testCa.issue({ organization: 'Example', ...validity }));
   match(await get(await served(verifying), nameless), /port $/);
 });
 
@@ -86,13 +86,13 @@ test('only allowed names and hosts are accepted', async () => {
 
 test('revoked certificates are refused as soon as the list names them', async () => {
   const since = new Date('2024-01-01');
-  const crl = file('crl', authority.revoke([alice], since));
+  const crl = file('crl', testCa.revoke([alice], since));
   const url = await served({ ...verifying, crl });
   match(await get(url, asBob), /bob$/);
   await rejects(get(url, asAlice));
   match(await rejection(), /^transport: certificate serial [0-9a-f]+ revoked$/);
 
-  const pem = Buffer.from(authority.revoke([alice, bob], since)).toString('base64');
+  const pem = Buffer.from(testCa.revoke([alice, bob], since)).toString('base64');
   writeFileSync(crl, `-----BEGIN X509 CRL-----\n${pem}\n-----END X509 CRL-----\n`);
   await rejects(get(url, asBob));
   const { error, ...whom } = await rejected();
@@ -100,20 +100,20 @@ test('revoked certificates are refused as soon as the list names them', async ()
   deepEqual([whom['dns-names'], whom['ip-addresses']], [['bob.example.com'], ['10.0.0.1']]);
 
   // The last good list stays in use.
-  writeFileSync(crl, authority.revoke([], since).subarray(0, 50));
+  writeFileSync(crl, testCa.revoke([], since).subarray(0, 50));
   await rejects(get(url, asBob));
   equal(told.shift()?.[0], 'failed to read revoked certificates');
   match(await rejection(), /revoked$/);
-  writeFileSync(crl, authority.revoke([], since));
+  writeFileSync(crl, testCa.revoke([], since));
   match(await get(url, asBob), /bob$/);
 });
 
 test('a revoked intermediate authority revokes its certificates', async () => {
-  const between = authority.issue({ commonName: 'between', isAuthority: true, ...validity });
+  const between = testCa.issue({ commonName: 'between', isCa: true, ...validity });
   const { key, cert } = between.issue({ commonName: 'carol', ...validity });
   const asCarol = certified({ key, cert: cert + between.cert });
   match(await get(await served(verifying), asCarol), /carol$/);
-  const url = await served({ ...verifying, crl: authority.revoke([between], new Date('2024-01-01')) });
+  const url = await served({ ...verifying, crl: testCa.revoke([between], new Date('2024-01-01')) });
   await rejects(get(url, asCarol));
   match(await rejection(), /revoked$/);
   const trustsBetween = await served({ ca: between.cert, requestCert: true });
@@ -139,7 +139,7 @@ test('a certificate must fit the address of its owner where that is checked', as
 });
 
 test('replaced files apply to the next connection, and a pair that does not fit changes nothing', async () => {
-  const [cert, key, ca] = [file('crt', server.cert), file('key', server.key), file('ca', authority.cert)];
+  const [cert, key, ca] = [file('crt', server.cert), file('key', server.key), file('ca', testCa.cert)];
   const url = await served({ cert, key, ca });
   const subject = async () => {
     const socket = await dial(url, asAlice);
@@ -173,7 +173,7 @@ test('replaced files apply to the next connection, and a pair that does not fit 
 
 test('no request is lost while certificates are replaced', async () => {
   const [cert, key] = [file('busy.crt', server.cert), file('busy.key', server.key)];
-  const url = await served({ cert, key, ca: authority.cert });
+  const url = await served({ cert, key, ca: testCa.cert });
   let answered = 0;
   const clients = Array.from({ length: 4 }, async () => {
     for (let i = 0; i < 40; i++) {
@@ -247,7 +247,7 @@ test('a member does not start with files that it could not present to others', a
 test('a member that dials presents its certificate and verifies the other', async () => {
   const url = await served(verifying);
   const dialing = (tls: object) =>
-    new SecureDialing({ cert: alice.cert, key: alice.key, ca: authority.cert, ...tls }, silentLogger);
+    new SecureDialing({ cert: alice.cert, key: alice.key, ca: testCa.cert, ...tls }, silentLogger);
   const to = async (host: string, tls = {}) => {
     const socket = await dial(url, dialing(tls).to(host));
     socket.destroy();
@@ -265,7 +265,7 @@ test('a member that dials presents its certificate and verifies the other', asyn
 
 test('members found in DNS must have a certificate for the domain, unless the cluster has its own authorities', async (t) => {
   const file = join(dir, 'system.crt');
-  writeFileSync(file, authority.cert);
+  writeFileSync(file, testCa.cert);
   const before = process.env.SSL_CERT_FILE;
   process.env.SSL_CERT_FILE = file;
   t.after(() => {
@@ -280,5 +280,5 @@ test('members found in DNS must have a certificate for the domain, unless the cl
   };
   match(await asked('localhost', {}), /^1\.1 /);
   await rejects(asked('example.test', {}), /certificate is valid for .*, not example\.test$/);
-  match(await asked('example.test', { ca: authority.cert }), /^1\.1 /);
+  match(await asked('example.test', { ca: testCa.cert }), /^1\.1 /);
 });

@@ -5,16 +5,7 @@ import { type AddressInfo, connect as connectPlainly } from 'node:net';
 import { test } from 'node:test';
 import { connect, createServer } from 'node:tls';
 import { silentLogger } from '../../base/logger.js';
-import {
-  authority,
-  certified,
-  issued,
-  rejection,
-  served,
-  stranger,
-  trusting,
-  validity,
-} from '../fixtures/tls-files.js';
+import { certified, issued, rejection, served, stranger, testCa, trusting, validity } from '../fixtures/tls-files.js';
 import { SecureDialing } from './secure-dialing.js';
 import { connectSecurely } from './secure-socket.js';
 import { dialErrorText } from './tls-errors.js';
@@ -29,7 +20,7 @@ for (const ciphers of [
 ]) {
   test(`a refused client gets an alert and no answer: ${ciphers}`, async () => {
     const isModern = ciphers.startsWith('TLS_');
-    const port = Number(new URL(await served({ ca: authority.cert, allowedCommonNames: ['ada'] })).port);
+    const port = Number(new URL(await served({ ca: testCa.cert, allowedCommonNames: ['ada'] })).port);
     for (const [options, alert, logged] of [
       [certified(issued('bob')), 'bad certificate', /authentication failed$/],
       [certified(stranger), 'unknown certificate authority', /unknown authority$/],
@@ -54,7 +45,7 @@ test('a refused server gets an alert, and nothing that was written early', async
   await once(server.listen(0, host), 'listening');
   t.after(() => server.close());
   const { port } = server.address() as AddressInfo;
-  const options = new SecureDialing({ ca: authority.cert }, silentLogger).to(host);
+  const options = new SecureDialing({ ca: testCa.cert }, silentLogger).to(host);
   // The second is how connections through a proxy begin.
   for (const place of [() => ({ host, port }), () => ({ socket: connectPlainly({ host, port }) })]) {
     const failed = once(server, 'tlsClientError');

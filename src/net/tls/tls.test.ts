@@ -14,7 +14,6 @@ import type { Method } from '../../wire/grpc/service.js';
 import { frameType, preface } from '../../wire/http2/protocol.js';
 import { Connections } from '../connections.js';
 import {
-  authority,
   certified,
   facts,
   get,
@@ -26,6 +25,7 @@ import {
   rejection,
   serve,
   stranger,
+  testCa,
   told,
   trusting,
   validity,
@@ -182,7 +182,7 @@ test('a client refuses a server with an untrusted certificate or another name', 
 
 test('a verified certificate names its client, and clients without one are rejected', async () => {
   const listener = listenerWith();
-  const url = await open(listener, 'https', { ...ofServer, ca: authority.cert, requestCert: true });
+  const url = await open(listener, 'https', { ...ofServer, ca: testCa.cert, requestCert: true });
   listener.serve(serving());
   equal(await call(url, alice), 'call 127.0.0.1:port alice');
   equal(await get(url, alice), '1.1 true 127.0.0.1:port alice');

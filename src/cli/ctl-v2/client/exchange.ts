@@ -1,9 +1,6 @@
 /** A single HTTP request to a member. */
-import type { IncomingMessage } from 'node:http';
 import { anyOf } from '../../../base/any-of.js';
-import { responseTo } from '../../../net/http-client.js';
-import { HttpRoute } from '../../../net/http-route.js';
-import { peerPlace } from '../../../net/peers/peer-url.js';
+import { request } from '../../../net/http-client.js';
 import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../../net/tls/tls-errors.js';
 import { Unanswered } from './errors.js';
@@ -57,40 +54,28 @@ export async function exchange(endpoint: string, asked: Asked, access: Access, l
   throw new Unanswered('client: too many redirects', false);
 }
 
-async function requestOnce(url: string, asked: Asked, access: Access, { signal, headMs }: Limits) {
-  const late = new AbortController();
-  const timer = headMs === 0 ? undefined : setTimeout(() => late.abort(), headMs);
-  try {
-    const response = await send(url, asked, access, anyOf(signal, late.signal));
-    clearTimeout(timer);
-    const pieces: Buffer[] = [];
-    for await (const piece of response) pieces.push(piece as Buffer);
-    const { statusCode: status = 0, headers } = response;
-    return { status, headers, body: Buffer.concat(pieces).toString() };
-  } catch (cause) {
-    clearTimeout(timer);
-    throw late.signal.aborted
-      ? new Unanswered(`client: endpoint ${originOf(url).replace(userInfoOf(url), '')} exceeded header timeout`, false)
-      : cause;
-  }
-}
-
-function send(
-  url: string,
-  { method, body, type }: Asked,
-  { dialing, domain, login }: Access,
-  signal: AbortSignal,
-): Promise<IncomingMessage> {
+async function requestOnce(url: string, { method, body, type }: Asked, access: Access, { signal, headMs }: Limits) {
   const origin = originOf(url);
   const { pathname, search, username, password } = new URL(`http://${userInfoOf(url)}host${url.slice(origin.length)}`);
-  const credentials = login ?? (username === '' ? undefined : decodeURIComponent(`${username}:${password}`));
-  const headers = {
-    ...(type !== undefined && { 'Content-Type': type }),
-    ...(body !== undefined && { 'Content-Length': Buffer.byteLength(body) }),
-    ...(credentials !== undefined && { Authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }),
-  };
-  const route = new HttpRoute(peerPlace(origin), { dialing, serverName: domain });
-  return responseTo(route, { method, path: pathname + search, headers, signal }, body);
+  const credentials = access.login ?? (username === '' ? undefined : decodeURIComponent(`${username}:${password}`));
+  const late = new AbortController();
+  const timer = headMs === 0 ? undefined : setTimeout(() => late.abort(), headMs);
+  return request(origin, {
+    ...{ method, path: pathname + search, body, dialing: access.dialing, serverName: access.domain },
+    headers: {
+      ...(type !== undefined && { 'Content-Type': type }),
+      ...(body !== undefined && { 'Content-Length': Buffer.byteLength(body) }),
+      ...(credentials !== undefined && { Authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }),
+    },
+    signal: anyOf(signal, late.signal),
+    replyBytesMax: Number.POSITIVE_INFINITY,
+    onHeaders: () => clearTimeout(timer),
+  }).catch(({ cause }: Error) => {
+    clearTimeout(timer);
+    throw late.signal.aborted
+      ? new Unanswered(`client: endpoint ${origin.replace(userInfoOf(url), '')} exceeded header timeout`, false)
+      : cause;
+  });
 }
 
 /** `URL` is of no use for the host, because it refuses the zone of an IPv6 address. */

@@ -8,7 +8,7 @@ import { faultText } from '../../../base/fault.js';
 import { type Parsed, parsed, quote, refused } from '../../../base/go-text.js';
 import { parseIp } from '../../../base/ip.js';
 import type { Logger } from '../../../base/logger.js';
-import { listenPlace } from '../../../net/address.js';
+import { addressOfUrl } from '../../../net/address.js';
 import { LookupError } from '../../../net/dns/queries.js';
 import { resolver } from '../../../net/dns/resolver.js';
 import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../../../net/srv-records.js';
@@ -42,7 +42,7 @@ export async function membersBySrv(
   log: Logger,
   lookups = systemLookups,
 ): Promise<string> {
-  const search = new SrvSearch(own.name, await ownPlaces(own, lookups), lookups);
+  const search = new SrvSearch(own.name, await ownAddresses(own, lookups), lookups);
   const faults: string[] = [];
   for (const scheme of srvSchemes) {
     const service = srvService('etcd-server', scheme, srvName);
@@ -71,18 +71,18 @@ function refuse(why: string): never {
 }
 
 /** Returns this member's URLs by address and port. */
-async function ownPlaces({ advertisePeerUrls }: OwnMember, lookups: Lookups): Promise<ReadonlyMap<string, string>> {
-  const places = new Map<string, string>();
+async function ownAddresses({ advertisePeerUrls }: OwnMember, lookups: Lookups): Promise<ReadonlyMap<string, string>> {
+  const addresses = new Map<string, string>();
   for (const url of advertisePeerUrls) {
-    const { host, port } = listenPlace(url);
-    const place = await placeOf(host, port, lookups);
-    if (!place.ok) return refuse(place.why);
-    places.set(place.value, url);
+    const { host, port } = addressOfUrl(url);
+    const address = await resolvedAddress(host, port, lookups);
+    if (!address.ok) return refuse(address.why);
+    addresses.set(address.value, url);
   }
-  return places;
+  return addresses;
 }
 
-async function placeOf(host: string, port: number, { addressOf }: Lookups): Promise<Parsed<string>> {
+async function resolvedAddress(host: string, port: number, { addressOf }: Lookups): Promise<Parsed<string>> {
   try {
     return parsed(`${parseIp(host) === undefined ? await addressOf(host) : host} ${port}`);
   } catch (cause) {
@@ -110,11 +110,11 @@ class SrvSearch {
       // All at once, so that names without an answer do not add up.
       const found = records.map(async ({ name, port }) => ({
         url: `${scheme}://${name}:${port}`,
-        place: await placeOf(name, port, this.lookups),
+        address: await resolvedAddress(name, port, this.lookups),
       }));
-      for (const { url, place } of await Promise.all(found)) {
-        const ownUrl = place.ok ? this.ownUrls.get(place.value) : undefined;
-        if (!place.ok) why = place.why;
+      for (const { url, address } of await Promise.all(found)) {
+        const ownUrl = address.ok ? this.ownUrls.get(address.value) : undefined;
+        if (!address.ok) why = address.why;
         else if (ownUrl === undefined) this.members.push(`${this.#nextNumber()}=${url}`);
         else if (ownUrl.startsWith(`${scheme}:`)) this.members.push(`${this.ownName}=${url}`);
         else why = `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${ownUrl}`;

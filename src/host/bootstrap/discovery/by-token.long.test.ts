@@ -9,7 +9,7 @@ import { silentLogger } from '../../../base/logger.js';
 import { Channel } from '../../../client/channel/channel.js';
 import { calmClock } from '../../../client/fixtures/calm-clock.js';
 import { authService, clusterService } from '../../../gen/api.js';
-import { authority, ofServer } from '../../../net/fixtures/tls-files.js';
+import { ofServer, testCa } from '../../../net/fixtures/tls-files.js';
 import { type EmbeddedMember, startMember } from '../../embed.js';
 import type { TokenDiscovery } from './by-token.js';
 import { RegistryClient } from './registry-client.js';
@@ -60,7 +60,7 @@ test('a cluster with certificates and users', async () => {
   const open: TokenDiscovery = {
     token: 'secret',
     endpoints: ['127.0.0.1:1', service.clientUrl.replace('https://', '')],
-    tls: { ca: authority.cert },
+    tls: { ca: testCa.cert },
   };
   const root = { ...open, user: 'root', password: 'secret', dialTimeoutMs: 60_000 };
   // Until there are users, the login is ignored.
@@ -81,7 +81,7 @@ test('a cluster with certificates and users', async () => {
 
 test('a certificate for another name, and an endpoint that is none', async () => {
   await using service = await startMember({ tls: ofServer });
-  const access = { endpoints: [service.clientUrl], tls: { ca: authority.cert } };
+  const access = { endpoints: [service.clientUrl], tls: { ca: testCa.cert } };
   const why = async (dialTimeoutMs: number): Promise<string> => {
     using elsewhere = new Channel({ ...access, serverName: 'elsewhere', dialTimeoutMs });
     const { message } = await elsewhere.call(clusterService.memberList, {}).then(

@@ -9,9 +9,9 @@ import { parseJson } from '../../../base/json.js';
 import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/redact.js';
 import type { Registrant } from '../../../cluster/discovery.js';
-import type { Answer } from '../../../net/http-client.js';
+import { type HttpReply, type HttpRequest, request } from '../../../net/http-client.js';
+import { type ProxyServer, parseProxy } from '../../../net/proxy-rules.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
-import { fetchWeb, type WebRequest } from '../../../net/web-request.js';
 import { type JoinableRegistry, type RegistryAtRevision, RegistryRefusal } from './registry.js';
 
 export interface UrlDiscovery {
@@ -36,7 +36,8 @@ const codes = { keyNotFound: 100, exists: 105, outdatedIndex: 401 } as const;
 export class UrlRegistry implements JoinableRegistry {
   readonly members: string;
   readonly #url: URL;
-  readonly #proxy: URL | undefined;
+  /** As in etcd's discovery, the proxy of the environment is not used. */
+  readonly #proxy: ProxyServer | 'none';
   readonly #timeoutMs: number;
   readonly #dialing: SecureDialing;
 
@@ -44,9 +45,11 @@ export class UrlRegistry implements JoinableRegistry {
   constructor({ url, proxy = '', requestTimeoutMs = requestTimeoutMsDefault }: UrlDiscovery, log: Logger) {
     this.#url = webUrl(url, 'discovery URL');
     this.#url.pathname = this.#url.pathname.replace(/\/+$/, '');
-    this.#proxy = proxy === '' ? undefined : webUrl(proxy.includes('://') ? proxy : `http://${proxy}`, 'proxy address');
-    if (this.#proxy?.protocol === 'https:')
+    const proxyUrl =
+      proxy === '' ? undefined : webUrl(proxy.includes('://') ? proxy : `http://${proxy}`, 'proxy address');
+    if (proxyUrl?.protocol === 'https:')
       throw new RegistryRefusal(`invalid proxy address ${quote(withoutPassword(proxy))}: use http`);
+    this.#proxy = (proxyUrl && parseProxy(proxyUrl.href, 'http')) ?? 'none';
     this.#timeoutMs = requestTimeoutMs;
     this.#dialing = new SecureDialing({}, log);
     this.members = `${this.#url.pathname}/`;
@@ -69,7 +72,8 @@ export class UrlRegistry implements JoinableRegistry {
   async register({ id, urls }: Registrant): Promise<void> {
     const answer = await this.#ask(`/${id}?prevExist=false`, {
       method: 'PUT',
-      form: { value: urls },
+      headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
+      body: new URLSearchParams({ value: urls }).toString(),
       timeoutMs: this.#timeoutMs,
     });
     if (answer.status >= 300 && codeOf(answer) !== codes.exists) refuse(answer);
@@ -92,12 +96,13 @@ export class UrlRegistry implements JoinableRegistry {
   }
 
   /** Rejects with an error that is worth another attempt if the service does not answer, or has a problem of its own. */
-  async #ask(path: string, more: Pick<WebRequest, 'method' | 'form' | 'timeoutMs'>): Promise<Answer> {
+  async #ask(path: string, more: Omit<HttpRequest, 'path' | 'dialing'>): Promise<HttpReply> {
     const url = new URL(this.#url);
     const [below = '', query = ''] = path.split('?');
     url.pathname += below;
     url.search = query;
-    const answer = await fetchWeb({ url, proxy: this.#proxy, dialing: this.#dialing, ...more });
+    const route = { proxy: this.#proxy, dialing: this.#dialing };
+    const answer = await request(url.origin, { ...route, path: url.pathname + url.search, ...more });
     if (answer.status >= 500) throw new Error(`${withoutPassword(url.href)} answers with status ${answer.status}`);
     return answer;
   }
@@ -123,10 +128,10 @@ function nodeOf(value: unknown): Node {
   };
 }
 
-const codeOf = ({ body }: Answer): unknown => tableOf(parseJson(body)).errorCode;
+const codeOf = ({ body }: HttpReply): unknown => tableOf(parseJson(body)).errorCode;
 
 /** Words an error of the v2 API as Go's client does. */
-function refuse({ status, body }: Answer): never {
+function refuse({ status, body }: HttpReply): never {
   const { errorCode, message, cause, index } = tableOf(parseJson(body));
   if (errorCode === undefined) throw new RegistryRefusal(`discovery: bad discovery endpoint (status ${status})`);
   throw new RegistryRefusal(`${errorCode}: ${message} (${cause}) [${index}]`);

@@ -6,7 +6,7 @@ import { type GeneralNames, readAlternativeNames } from './names.js';
 
 /** What is absent from the certificate is absent here. */
 export interface Extensions {
-  readonly basicConstraints?: { readonly isAuthority: boolean; readonly intermediatesMax: number };
+  readonly basicConstraints?: { readonly isCa: boolean; readonly intermediatesMax: number };
   /** The key usage is limited, and signing certificates is not part of it. */
   readonly mayNotSignCertificates?: boolean;
   /** The extended key usages. */
@@ -75,10 +75,10 @@ const known: Readonly<Record<string, Known>> = {
     name: 'basic constraints',
     read(value) {
       const fields = value.enter();
-      const isAuthority = fields.flag();
+      const isCa = fields.flag();
       const intermediatesMax = fields.has(tag.integer) ? fields.count() : Number.POSITIVE_INFINITY;
       if (intermediatesMax < 0) throw value.malformed();
-      return { basicConstraints: { isAuthority, intermediatesMax } };
+      return { basicConstraints: { isCa, intermediatesMax } };
     },
   },
   '2.5.29.30': {

@@ -119,8 +119,8 @@ const isSameEntity = (a: Certificate, b: Certificate): boolean =>
 
 function signingFault(child: Certificate, issuer: Certificate): string | undefined {
   // Older versions have no way to say that they are authorities.
-  const isAuthority = issuer.basicConstraints?.isAuthority ?? issuer.version < 3;
-  if (isAuthority && issuer.mayNotSignCertificates !== true) return issuer.key.signatureFault(child.signature);
+  const isCa = issuer.basicConstraints?.isCa ?? issuer.version < 3;
+  if (isCa && issuer.mayNotSignCertificates !== true) return issuer.key.signatureFault(child.signature);
   return 'x509: invalid signature: parent certificate cannot sign this kind of certificate';
 }
 
@@ -136,8 +136,8 @@ function ownFault(certificate: Certificate, nowMs: number): ChainFault | undefin
 }
 
 function caFault(issuer: Certificate, intermediatesBelow: number, isTrusted: boolean): ChainFault | undefined {
-  const { isAuthority = false, intermediatesMax = intermediatesBelow } = issuer.basicConstraints ?? {};
-  if (!isTrusted && !isAuthority) return invalid('certificate is not authorized to sign other certificates');
+  const { isCa = false, intermediatesMax = intermediatesBelow } = issuer.basicConstraints ?? {};
+  if (!isTrusted && !isCa) return invalid('certificate is not authorized to sign other certificates');
   if (intermediatesBelow > intermediatesMax) return invalid('too many intermediates for path length constraint');
   return undefined;
 }

@@ -5,7 +5,7 @@ import { silentLogger } from '../../../../base/logger.js';
 import { minClusterVersion } from '../../../../base/version.js';
 import { compareVersions, parseVersion, shortVersion, versionText } from '../../../../cluster/version.js';
 import { authService } from '../../../../gen/api.js';
-import { type Answer, get } from '../../../../net/http-client.js';
+import { get, type HttpReply } from '../../../../net/http-client.js';
 import { SecureDialing } from '../../../../net/tls/secure-dialing.js';
 import { errors } from '../../../../wire/errors.js';
 import { securityOf } from '../../connect.js';
@@ -121,13 +121,13 @@ async function pagesOf(session: Session, member: MemberFacts): Promise<Pages> {
   }
 }
 
-function fieldOf({ body }: Answer, ...path: string[]): unknown {
+function fieldOf({ body }: HttpReply, ...path: string[]): unknown {
   const child = (value: unknown, name: string) =>
     typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined;
   return path.reduce<unknown>(child, parseJson(body));
 }
 
-async function v2DataAt(page: (path: string) => Promise<Answer>): Promise<Pages['v2']> {
+async function v2DataAt(page: (path: string) => Promise<HttpReply>): Promise<Pages['v2']> {
   const keys = await page('/v2/keys/');
   if (keys.status === 404) return 'hidden';
   // Only a store with users asks for a password.

@@ -106,7 +106,7 @@ async function overTls(kind, seconds) {
   const { selfSigned } = await import('../dist/net/tls/certificate.js');
   const dir = mkdtempSync(join(tmpdir(), 'quorate-bench-tls-'));
   const validity = { notBefore: new Date(Date.now() - 60_000), notAfter: new Date(Date.now() + 86_400_000) };
-  const authority = selfSigned({ commonName: 'bench', isAuthority: true, ...validity });
+  const authority = selfSigned({ commonName: 'bench', isCa: true, ...validity });
   const issued = authority.issue({ hosts: ['127.0.0.1'], ...validity });
   const [ca, cert, key] = ['ca.crt', 'server.crt', 'server.key'].map((name) => join(dir, name));
   writeFileSync(ca, authority.cert);

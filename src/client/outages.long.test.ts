@@ -68,7 +68,7 @@ test('a release that has failed can be repeated', async (t) => {
 
 test('with a forgotten authority, every wait names the certificate, and a callback can supply it', async (t) => {
   const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') };
-  const authority = selfSigned({ commonName: 'authority', isAuthority: true, ...validity });
+  const authority = selfSigned({ commonName: 'authority', isCa: true, ...validity });
   const { cert, key } = authority.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...validity });
   const secure = await startMember({ listenClientUrls: 'https://127.0.0.1:0', tls: { cert, key } });
   t.after(() => secure.close());

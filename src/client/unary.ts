@@ -4,7 +4,7 @@
  */
 import type { ConnectionOptions } from 'node:tls';
 import type { Bytes } from '../base/bytes.js';
-import { peerPlace } from '../net/peers/peer-url.js';
+import { peerAddress } from '../net/peers/peer-url.js';
 import { CallHead, type ClientCall, type ClientConnection, type ClientEvents } from '../wire/grpc/client.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
 import { Dialer, type Target } from './connection.js';
@@ -59,7 +59,7 @@ export class UnaryClient implements Disposable {
    * certificate.
    */
   static async dial(url: string, tls: ConnectionOptions = {}, limits: DialLimits = {}): Promise<UnaryClient> {
-    const { host, port, secure, authority } = peerPlace(url);
+    const { host, port, secure, authority } = peerAddress(url);
     const dialer = new Dialer();
     const connection = await dialer.dial({ host, port, ...limits, ...(secure && { tls }) });
     return new UnaryClient(dialer, connection, authority);

@@ -1,7 +1,7 @@
 /** The SHA-256 digest of a snapshot file. A streamed file ends with its digest, and a copied database does not. */
 import { type Bytes, equalBytes } from '../base/bytes.js';
+import { sha256 } from '../base/digest.js';
 import { DatabaseFile } from './database-file.js';
-import { sha256 } from './sha256.js';
 
 const digestBytes = 32;
 /** Databases consist of whole sectors. */

@@ -1,9 +1,9 @@
 /** Writes a dump as a snapshot file, like `etcdctl snapshot save`: the database, followed by its SHA-256 digest. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bytes } from '../base/bytes.js';
+import { sha256 } from '../base/digest.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import type { Progress } from './offline/verify/findings.js';
-import { sha256 } from './sha256.js';
 import { UnfinishedFile } from './unfinished-file.js';
 
 export interface SavedSnapshot {

@@ -13,7 +13,6 @@ import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import type { Unservable } from '../base/unservable.js';
-import { sha256 } from '../disk/sha256.js';
 import type { Identity, Storage } from '../disk/storage.js';
 import type { MemberOptions } from '../member/options.js';
 import type { RepairDirectory } from '../member/repair/directory.js';
@@ -31,9 +30,9 @@ import { type HostBackup, loadBackups } from './backups.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { Bootstrap, BootstrapContext } from './bootstrap/bootstrap.js';
 import { warnOfCopy } from './bootstrap/copied-directory.js';
-import { type Beginnings, isEmpty, startStateOf } from './bootstrap/start-state.js';
+import { isEmpty, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
-import { type MemberUrls, Milestones } from './logging/lifecycle-log.js';
+import { LifecycleLog, type MemberUrls } from './logging/lifecycle-log.js';
 import { Loop } from './loop.js';
 import { type MemberTls, Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process/process-stats.js';
@@ -123,7 +122,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     storage = await options.openStorage(async () => (await bootstrap()).identity);
     const { forceNewCluster = false, urls } = options;
     const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir, directory: repairHost?.directory };
-    const beginnings = await startStateOf(storage, parts).catch(async (cause: unknown) => {
+    const startState = await startStateOf(storage, parts).catch(async (cause: unknown) => {
       await storage?.close(undefined);
       throw cause;
     });
@@ -133,7 +132,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
       turn,
       ports,
       storage,
-      beginnings,
+      startState,
       dialing,
       passwords,
       watch,
@@ -165,7 +164,7 @@ interface HostParts {
   readonly turn: Turn;
   readonly ports: Ports;
   readonly storage: Storage;
-  readonly beginnings: Beginnings;
+  readonly startState: StartState;
   readonly passwords: BcryptPasswords;
   readonly watch: ProcessWatch;
   readonly createBackups: CreateBackups | undefined;
@@ -177,7 +176,7 @@ class RunningHost implements Run {
   readonly ready: Promise<void>;
   readonly left: Promise<void>;
   readonly #parts: HostParts;
-  readonly #milestones: Milestones;
+  readonly #lifecycle: LifecycleLog;
   readonly #peers: PeerTransport;
   readonly server: Server;
   readonly #loop: Loop;
@@ -187,9 +186,9 @@ class RunningHost implements Run {
   #leaving = false;
 
   static async start(options: HostOptions, parts: HostParts): Promise<Run> {
-    const { log, storage, beginnings } = parts;
-    const milestones = new Milestones(log, options.member.name, options.urls);
-    milestones.opened(storage.identity, beginnings.recovered, options.forceNewCluster === true);
+    const { log, storage, startState } = parts;
+    const lifecycle = new LifecycleLog(log, options.member.name, options.urls);
+    lifecycle.opened(storage.identity, startState.recovered, options.forceNewCluster === true);
     const peers = peersOf(options, parts, () => server);
     let server: Server;
     try {
@@ -204,7 +203,7 @@ class RunningHost implements Run {
         persisted(batches);
         parts.turn.begin();
       });
-      const hasOwnData = !isEmpty(beginnings.recovered) && repair.directory?.progress.isActive !== true;
+      const hasOwnData = !isEmpty(startState.recovered) && repair.directory?.progress.isActive !== true;
       if (options.initialCorruptCheck === true && hasOwnData) await compareAtStart(server);
     } catch (cause) {
       // This server must not serve the data, or not with these options.
@@ -212,23 +211,23 @@ class RunningHost implements Run {
       await storage.close(undefined);
       throw cause;
     }
-    const host = new RunningHost(parts, milestones, peers, server);
+    const host = new RunningHost(parts, lifecycle, peers, server);
     if (options.isBackground === true) host.#loop.unref();
     host.#repairOnDamage();
     startScrub(storage, server.assembled);
     return host;
   }
 
-  private constructor(parts: HostParts, milestones: Milestones, peers: PeerTransport, server: Server) {
+  private constructor(parts: HostParts, lifecycle: LifecycleLog, peers: PeerTransport, server: Server) {
     this.#parts = parts;
-    this.#milestones = milestones;
+    this.#lifecycle = lifecycle;
     this.#peers = peers;
     this.server = server;
     const { assembled } = server;
     this.#loop = new Loop(parts.turn, guardedServer(server), assembled.options.heartbeatMs);
     this.#backups = parts.createBackups?.(assembled, parts.turn);
     if (this.#backups !== undefined) parts.storage.holdLog?.(this.#backups.holdsLog);
-    milestones.restored(parts.storage.identity, assembled.store.revision, assembled.members.version);
+    lifecycle.restored(parts.storage.identity, assembled.store.revision, assembled.members.version);
     this.#servePeers();
     this.ready = this.#whenReady();
     this.left = this.#whenLeft();
@@ -273,19 +272,19 @@ class RunningHost implements Run {
     const { ports } = this.#parts;
     const { http } = this.server;
     ports.servePeers((exchange) => this.#peers.serve(exchange) ?? http.peer(exchange));
-    this.#milestones.servingPeers(ports.peerPlaces);
+    this.#lifecycle.servingPeers(ports.peerAddresses);
     if (this.server.assembled.repair.directory?.progress.isActive !== true) ports.serveMetrics(http.metrics);
   }
 
   #serveClients(): void {
     const { ports } = this.#parts;
-    this.#milestones.ready();
+    this.#lifecycle.ready();
     this.#backups?.start();
     ports.serveMetrics(this.server.http.metrics);
     ports.serveClients(this.server);
-    const isApart = ports.clientHttpPlaces.length > 0;
-    this.#milestones.servingClients(ports.clientPlaces, isApart ? 'grpc' : 'grpc+http');
-    this.#milestones.servingClients(ports.clientHttpPlaces, 'http');
+    const isApart = ports.clientHttpAddresses.length > 0;
+    this.#lifecycle.servingClients(ports.clientAddresses, isApart ? 'grpc' : 'grpc+http');
+    this.#lifecycle.servingClients(ports.clientHttpAddresses, 'http');
   }
 
   #whenReady(): Promise<void> {
@@ -318,7 +317,7 @@ class RunningHost implements Run {
     const { ports, storage } = this.#parts;
     const server = this.server;
     const { member, restoring, repair, store, v2 } = server.assembled;
-    this.#milestones.closing();
+    this.#lifecycle.closing();
     server.gateway.drain();
     v2.watchers.stop();
     // Without a leader, most calls in flight would never be answered.
@@ -335,13 +334,13 @@ class RunningHost implements Run {
     if (!repair.hasHalted) await new Promise<void>((resolve) => server.finish(resolve));
     if (!restoring.active && !repair.hasHalted) await storage.saveIndex(store);
     await storage.close(member.takeUnwrittenHardState());
-    this.#milestones.closed();
+    this.#lifecycle.closed();
   }
 }
 
 /** Creates the server with the resources of this machine. */
 function serverOf(options: HostOptions, parts: HostParts, world: World): Server {
-  const { ports, storage, log, beginnings, passwords, watch } = parts;
+  const { ports, storage, log, startState, passwords, watch } = parts;
   const { urls, member, tokens } = options;
   const clientUrls = member.clientUrls.map((url) => ports.clientUrls[urls.listenClientUrls.indexOf(url)] ?? url);
   return new Server(
@@ -354,7 +353,7 @@ function serverOf(options: HostOptions, parts: HostParts, world: World): Server 
       bodyBytesMax: http1Limits(member.maxRequestBytes).bodyBytesMax,
     },
     {
-      ...beginnings,
+      ...startState,
       world,
       repairHost: parts.repairHost,
       log,
@@ -363,7 +362,6 @@ function serverOf(options: HostOptions, parts: HostParts, world: World): Server 
       savedIndex: member.plainIndex ? undefined : storage.loadIndex(),
       around: watch,
       defragment: (done) => storage.defragment(done),
-      sha256,
       tokens,
       passwords,
     },

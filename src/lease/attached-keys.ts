@@ -8,7 +8,7 @@
 import { type Bytes, compareBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { hashBytes } from '../base/hash.js';
-import { sortedPlaces } from '../base/merge-sort.js';
+import { sortedIndexes } from '../base/merge-sort.js';
 import { SlotTable } from '../base/slot-table.js';
 import { type Budget, cost, type Work } from '../base/work.js';
 
@@ -116,7 +116,7 @@ export class AttachedKeys {
       if (budget.left <= 0) yield;
     }
     const isInOrder = (a: number, b: number) => this.#compare(entries[a] as number, entries[b] as number) <= 0;
-    return (yield* sortedPlaces(entries.length, isInOrder, budget)).map((place) => entries[place] as number);
+    return (yield* sortedIndexes(entries.length, isInOrder, budget)).map((place) => entries[place] as number);
   }
 
   /**

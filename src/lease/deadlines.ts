@@ -10,7 +10,7 @@
  */
 import { check } from '../base/check.js';
 import { type LeaseId, noLease } from '../base/ids.js';
-import { sortedPlaces } from '../base/merge-sort.js';
+import { sortedIndexes } from '../base/merge-sort.js';
 import { type Budget, cost, type Work } from '../base/work.js';
 import type { LeaseFollower, LeaseSlot, LeaseStore } from './store.js';
 
@@ -128,7 +128,7 @@ export class Deadlines implements LeaseFollower {
     }
     if (!this.#leading) return slots.subarray(0, count);
     const isInOrder = (a: number, b: number) => (dueMs[a] as number) <= (dueMs[b] as number);
-    const places = yield* sortedPlaces(count, isInOrder, budget);
+    const places = yield* sortedIndexes(count, isInOrder, budget);
     return Int32Array.from(places, (place) => slots[place] as number);
   }
 

@@ -9,7 +9,7 @@
  * small ranges this way.
  */
 import { compareBytes } from '../base/bytes.js';
-import { sortedPlaces } from '../base/merge-sort.js';
+import { sortedIndexes } from '../base/merge-sort.js';
 import { type Budget, cost, valueCost, type Work } from '../base/work.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
@@ -174,7 +174,7 @@ export class RangeSelection {
       if (difference !== 0 || heads === undefined) return difference * sign <= 0;
       return this.#compareValues(heads, a, b) * sign <= 0;
     };
-    return sortedPlaces(this.entries.count, inOrder, this.#budget);
+    return sortedIndexes(this.entries.count, inOrder, this.#budget);
   }
 
   #compareValues(heads: ValueHeads, a: number, b: number): number {

@@ -22,7 +22,7 @@ import type { GrpcServer } from '../wire/grpc/server.js';
 import type { ServerCall } from '../wire/grpc/server-call.js';
 import { ChunkPool } from '../wire/http2/output.js';
 import { takeOver } from './accepted-socket.js';
-import { isSecure, type ListenPlace, listenPlace, placeKey, placeText, resolvePlace } from './address.js';
+import { addressKey, addressOfUrl, isSecure, type NetAddress, printAddress, resolveAddress } from './address.js';
 import { bind } from './bind.js';
 import type { Connections } from './connections.js';
 import { FirstBytes, type FirstProtocol } from './first-bytes.js';
@@ -153,28 +153,28 @@ export class Listener {
    * Listens on one URL. A plain and a secure URL may have the same address. Resolves to the address, with the port that
    * the system chose, and rejects with the error text that Go would give.
    */
-  async listen({ url, tls }: ListenOptions): Promise<ListenPlace> {
-    const place = await resolvePlace(listenPlace(url));
-    const handshakes = isSecure(url) ? this.#handshakesFor(place, tls) : undefined;
+  async listen({ url, tls }: ListenOptions): Promise<NetAddress> {
+    const address = await resolveAddress(addressOfUrl(url));
+    const handshakes = isSecure(url) ? this.#handshakesFor(address, tls) : undefined;
     if (handshakes === undefined && tls !== undefined) this.#options.warnings?.ignored(url, tls);
-    const other = this.#doors.get(placeKey(place));
+    const other = this.#doors.get(addressKey(address));
     if (other !== undefined && (handshakes === undefined ? !other.isPlain : other.handshakes === undefined)) {
       other.isPlain = true;
       other.handshakes ??= handshakes;
-      return isWildcard(place.host) ? { ...place, host: '' } : place;
+      return isWildcard(address.host) ? { ...address, host: '' } : address;
     }
     const door: Door = { isPlain: handshakes === undefined, handshakes };
     // TLS reads its connections by itself.
     const accepted = (socket: Socket) => this.#arrived(door.handshakes === undefined ? takeOver(socket) : socket, door);
-    const bound = await bind(place, accepted, this.#options);
-    this.#doors.set(placeKey(bound.place), door);
+    const bound = await bind(address, accepted, this.#options);
+    this.#doors.set(addressKey(bound.address), door);
     this.#servers.add(bound.server);
-    return bound.place;
+    return bound.address;
   }
 
-  #handshakesFor(place: ListenPlace, tls: TlsSettings | undefined): Handshakes {
+  #handshakesFor(address: NetAddress, tls: TlsSettings | undefined): Handshakes {
     if (tls === undefined || !hasCertificate(tls))
-      throw new Error(`cannot listen on TLS for ${placeText(place)}: KeyFile and CertFile are not presented`);
+      throw new Error(`cannot listen on TLS for ${printAddress(address)}: KeyFile and CertFile are not presented`);
     const { warnings, checksAddresses = false } = this.#options;
     return new Handshakes(
       tls,

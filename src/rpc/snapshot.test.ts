@@ -5,7 +5,6 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { concatBytes, noBytes } from '../base/bytes.js';
-import { Sha256 } from '../base/digest.js';
 import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { SnapshotResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
@@ -44,7 +43,6 @@ function begin() {
       return dump;
     },
     storageVersion: () => '3.7.0',
-    sha256: () => new Sha256(),
   });
   const call = new RecordingCall(new Map(methods).get('/etcdserverpb.Maintenance/Snapshot') as Method);
   call.write(noBytes);

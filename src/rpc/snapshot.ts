@@ -7,7 +7,7 @@
  */
 import type { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
-import type { Digest } from '../base/digest.js';
+import { sha256 } from '../base/digest.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
@@ -39,7 +39,6 @@ export interface SnapshotParts {
   beginDump(): DatabaseDump | undefined;
   /** `3.7.0`; empty if the storage version is unknown. */
   storageVersion(): string;
-  sha256(): Digest;
 }
 
 export function snapshotMethods(parts: SnapshotParts): [string, Method][] {
@@ -80,7 +79,7 @@ class SnapshotStream implements BackgroundTask {
   readonly #parts: SnapshotParts;
   readonly #permission: LastingPermission;
   readonly #version: string;
-  readonly #sum: Digest;
+  readonly #sum = sha256();
   #dump: DatabaseDump | undefined;
   #totalBytes = 0;
   #beganMs = 0;
@@ -92,7 +91,6 @@ class SnapshotStream implements BackgroundTask {
     this.#parts = parts;
     this.#permission = permission;
     this.#version = parts.storageVersion();
-    this.#sum = parts.sha256();
   }
 
   close(): void {

@@ -59,7 +59,7 @@ export interface ProcessView {
   readonly argv: readonly string[];
   readonly fdLimit: number;
   /** Called for each scrape. */
-  figures(): ProcessStats;
+  stats(): ProcessStats;
   /** The memory of the process, as Go describes it. */
   memoryStats(): JsonOut;
   /** Missing if the process cannot compress in the background. */
@@ -119,7 +119,7 @@ export function endpointsOf(
         ...repairFamilies(assembled.repair.directory?.progress, counters.server),
         ...storeFamilies(assembled.v2),
         ...keyRequestFamilies(keyRequests),
-        ...processFamilies(around.figures()),
+        ...processFamilies(around.stats()),
         ...diagnosisFamilies(options.certificates?.() ?? {}, assembled.options.autoCompaction !== undefined),
       ];
     },

@@ -10,7 +10,6 @@
  */
 
 import type { Passwords } from '../auth/passwords.js';
-import type { Digest } from '../base/digest.js';
 import { type BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { Serve } from '../http/exchange.js';
 import { plainHandler } from '../http/http2.js';
@@ -54,8 +53,6 @@ export interface ServerParts extends AssemblyParts {
   readonly around: ProcessView;
   /** Rewrites the value files without dropped data. `failed` is the reason of a failure, in one line. */
   defragment(done: (failed: string | undefined) => void): void;
-  /** Creates a SHA-256 digest. The default is the slower implementation in `base/`. */
-  sha256?(): Digest;
   readonly passwords: Passwords;
 }
 
@@ -81,7 +78,6 @@ export class Server {
       progressNotifyMs: options.progressNotifyMs,
       random: (below) => world.random(below),
       passwords: parts.passwords,
-      ...(parts.sha256 !== undefined && { sha256: parts.sha256 }),
     });
     this.#slowRequests = new SlowRequests(() => world.wallMs());
     const methods = this.#offered();

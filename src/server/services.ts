@@ -5,7 +5,6 @@ import { openGuard } from '../auth/guard.js';
 import { LocalLogins } from '../auth/local-logins.js';
 import type { Passwords } from '../auth/passwords.js';
 import { check } from '../base/check.js';
-import { type Digest, Sha256 } from '../base/digest.js';
 import type { LeaseId } from '../base/ids.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import { Lessor } from '../lease/lessor.js';
@@ -38,8 +37,6 @@ export interface ServiceOptions {
   readonly maxTxnOps: number;
   readonly progressNotifyMs: number;
   random(below: number): number;
-  /** Creates a SHA-256 digest. The default is the slower implementation in `base/`. */
-  sha256?(): Digest;
   readonly passwords: Passwords;
 }
 
@@ -105,7 +102,6 @@ export function memberServices(
       nowMs: () => member.nowMs(),
       beginDump: () => assembled.beginDump(),
       storageVersion: () => maintenance.storageVersion ?? '',
-      sha256: options.sha256 ?? (() => new Sha256()),
     }),
     ...clusterMaintenanceMethods({ answers, log, transfer, downgrades, clusterVersion: () => members.version }),
     ...leaseMethods({ answers, store: leases, deadlines, lessor, room, taskQueue, nextLeaseId }),

@@ -296,7 +296,7 @@ export class SimHost implements PeerProcess {
 export const noProcess: ProcessView = {
   argv: [],
   fdLimit: 0,
-  figures: () => ({
+  stats: () => ({
     cpuSeconds: 0,
     openFds: 0,
     maxFds: 0,

@@ -9,7 +9,7 @@ const valid = { notBefore: yearsFromNow(-1), notAfter: yearsFromNow(10) };
 
 export class Certificates {
   dir;
-  #authority = selfSigned({ commonName: 'authority', isAuthority: true, ...valid });
+  #authority = selfSigned({ commonName: 'authority', isCa: true, ...valid });
 
   constructor(dir) {
     this.dir = dir;
@@ -36,7 +36,7 @@ export class Certificates {
     const revoked = this.#authority.issue({ commonName: 'revoked', ...valid });
     this.#write('revoked', revoked);
     writeFileSync(this.path('revoked.crl'), this.#authority.revoke([revoked], valid.notBefore));
-    const stranger = selfSigned({ commonName: 'authority', isAuthority: true, ...valid });
+    const stranger = selfSigned({ commonName: 'authority', isCa: true, ...valid });
     this.#write('foreign', stranger.issue({ commonName: 'good', ...valid }));
     this.#write('self-signed', selfSigned({ commonName: 'good', ...valid }));
   }

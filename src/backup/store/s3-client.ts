@@ -6,7 +6,7 @@ import aws4 from 'aws4';
 import { silentLogger } from '../../base/logger.js';
 import { visibleText } from '../../base/visible-text.js';
 import { HttpRoute, RouteAgent } from '../../net/http-route.js';
-import { peerPlace } from '../../net/peers/peer-url.js';
+import { peerAddress } from '../../net/peers/peer-url.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { BackupError } from '../errors.js';
@@ -152,7 +152,7 @@ export class S3Client {
 
   #send({ method, key, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
     const url = bucketUrl(this.#bucket, this.#config, this.#region);
-    const route = new HttpRoute(peerPlace(url.origin), { dialing: this.#dialing });
+    const route = new HttpRoute(peerAddress(url.origin), { dialing: this.#dialing });
     const search = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
     const object = key === '' ? url.pathname.replace(/(?<=.)\/$/, '') : url.pathname + encodeKey(key);
     const signed = aws4.sign(

@@ -3,7 +3,7 @@ import { basename } from 'node:path';
 import { quote } from '../../base/go-text.js';
 import { canonicalHost, joinHostPort } from '../../base/ip.js';
 import { urlAddress, urlOf } from '../../base/urls.js';
-import { isSecure, listenPlace } from '../../net/address.js';
+import { addressOfUrl, isSecure } from '../../net/address.js';
 import { asciiName } from '../../net/dns/resolver.js';
 
 export interface Endpoint {
@@ -46,7 +46,7 @@ function endpointOf(text: string, isSecureByDefault: boolean): Endpoint {
 }
 
 function unixEndpoint(url: string): Endpoint {
-  const { path } = listenPlace(url);
+  const { path } = addressOfUrl(url);
   return { url, place: { path }, isSecure: isSecure(url), authority: 'localhost', serverName: basename(path) };
 }
 

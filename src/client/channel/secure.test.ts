@@ -13,8 +13,8 @@ import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 
 const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') };
-const authority = selfSigned({ commonName: 'authority', isAuthority: true, ...validity });
-const stranger = selfSigned({ commonName: 'stranger', isAuthority: true, ...validity });
+const authority = selfSigned({ commonName: 'authority', isCa: true, ...validity });
+const stranger = selfSigned({ commonName: 'stranger', isCa: true, ...validity });
 const server = authority.issue({ commonName: 'server', hosts: ['127.0.0.1', 'etcd.example'], ...validity });
 const alice = authority.issue({ commonName: 'alice', ...validity });
 const mallory = stranger.issue({ commonName: 'mallory', ...validity });

@@ -7,7 +7,7 @@ import { gzip } from 'node:zlib';
 import { type Bytes, plainBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { JsonOut } from '../../base/json.js';
-import { openArguments } from '../../base/redact.js';
+import { redactArguments } from '../../base/redact.js';
 import type { ProcessStats } from '../../http/metrics/process-metrics.js';
 import type { ProcessView } from '../../server/endpoints.js';
 import { timestamp } from '../logging/log-line.js';
@@ -28,7 +28,7 @@ const unlimited = 2 ** 64;
 
 /** Measures the process from its creation until it is closed. */
 export class ProcessWatch implements ProcessView {
-  readonly argv = openArguments(process.argv.slice(1));
+  readonly argv = redactArguments(process.argv.slice(1));
   readonly fdLimit = fdLimit();
   readonly #host: HostStats;
   readonly #delay = new LoopDelay();
@@ -39,7 +39,7 @@ export class ProcessWatch implements ProcessView {
     this.#host = host;
   }
 
-  figures(): ProcessStats {
+  stats(): ProcessStats {
     const cpu = process.cpuUsage();
     const memory = process.memoryUsage();
     const [receivedBytes, sentBytes] = networkBytes();

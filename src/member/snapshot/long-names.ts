@@ -9,7 +9,7 @@
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, equalBytes } from '../../base/bytes.js';
-import { Sha256 } from '../../base/digest.js';
+import { sha256 } from '../../base/digest.js';
 import { RoleSchema, UserSchema } from '../../gen/authpb/auth_pb.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { keyBytesMax } from '../../wire/bolt/format.js';
@@ -21,7 +21,7 @@ const markAt = keyBytesMax - digestBytes - 1;
 /** The key that a record has in a snapshot. */
 export function snapshotKey(key: Bytes): Bytes {
   if (key.length <= keyBytesMax) return key;
-  const sum = new Sha256();
+  const sum = sha256();
   sum.update(key);
   return concatBytes([key.subarray(0, markAt), Uint8Array.of(mark), sum.digest()]);
 }

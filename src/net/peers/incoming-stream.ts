@@ -13,7 +13,7 @@ import { HttpRoute } from '../http-route.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import { type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { Carrier, PeerStatus } from './peer-status.js';
-import type { PeerPlace, UrlPicker } from './peer-url.js';
+import type { PeerAddress, UrlPicker } from './peer-url.js';
 import { streamRefusal } from './refusals.js';
 
 const redialMs = 100;
@@ -64,14 +64,14 @@ export class IncomingStream {
   }
 
   #dial(): void {
-    const place = this.#picker.pick();
+    const address = this.#picker.pick();
     if (this.#stopped) return;
-    if (place === undefined) {
+    if (address === undefined) {
       // An update of the membership may bring a usable URL.
       this.#redial = setTimeout(() => this.#dial(), redialMs);
       return;
     }
-    const attempt = new Attempt(this.#setup, place, this.#options, this.#status);
+    const attempt = new Attempt(this.#setup, address, this.#options, this.#status);
     this.#attempt = attempt;
     attempt.onEstablished = () => {
       this.#status.activate();
@@ -92,7 +92,7 @@ export class IncomingStream {
       // A peer that closes its stream properly may only be restarting.
       if (!ended) this.#status.deactivate(this.#options.carrier, 'read', reason);
     } else {
-      this.#picker.unreachable(attempt.place);
+      this.#picker.unreachable(attempt.address);
       this.#status.deactivate(this.#options.carrier, 'dial', reason);
     }
     this.#redial = setTimeout(() => this.#dial(), redialMs);
@@ -127,14 +127,14 @@ class Attempt {
 
   constructor(
     readonly setup: PeerSetup,
-    readonly place: PeerPlace,
+    readonly address: PeerAddress,
     options: IncomingOptions,
     readonly status: PeerStatus,
   ) {
     this.#decoder = options.makeDecoder();
     this.#order = new AppendOrder((message) => setup.events.received(message));
-    this.#timer = setTimeout(() => this.#end(`dial tcp ${place.authority}: i/o timeout`), setup.dialTimeoutMs);
-    const route = new HttpRoute(place, { dialing: setup.dialing });
+    this.#timer = setTimeout(() => this.#end(`dial tcp ${address.authority}: i/o timeout`), setup.dialTimeoutMs);
+    const route = new HttpRoute(address, { dialing: setup.dialing });
     const callback = (length: number) => {
       // Entries keep referring to their chunk.
       if (this.#socket !== undefined) this.#receive(this.#chunks.copy(input, 0, length));

@@ -7,7 +7,7 @@ import { utf8 } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
 import { SecureDialing } from '../tls/secure-dialing.js';
 import { type HttpAnswer, PeerHttp } from './peer-http.js';
-import { peerPlace } from './peer-url.js';
+import { peerAddress } from './peer-url.js';
 
 /**
  * A server that answers the first request of a connection, reads the second one completely, and resets the connection.
@@ -30,11 +30,11 @@ async function forgetful(t: TestContext) {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
   const http = new PeerHttp(new SecureDialing({}, silentLogger));
-  const place = peerPlace(`http://127.0.0.1:${port}`);
+  const address = peerAddress(`http://127.0.0.1:${port}`);
   const ask = (method: 'GET' | 'POST', body?: string) =>
     new Promise<HttpAnswer>((resolve) => {
       const asked = { method, path: '/', headers: {}, body: body === undefined ? undefined : utf8(body) };
-      http.ask(place, { ...asked, timeoutMs: 60_000 }, resolve);
+      http.ask(address, { ...asked, timeoutMs: 60_000 }, resolve);
     });
   t.after(() => {
     http.close();

@@ -5,7 +5,7 @@ import { faultText } from '../../base/fault.js';
 import { HttpRoute, RouteAgent } from '../http-route.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
 import { dialErrorText } from '../tls/tls-errors.js';
-import type { PeerPlace } from './peer-url.js';
+import type { PeerAddress } from './peer-url.js';
 
 export interface HttpAsk {
   readonly method: 'GET' | 'POST';
@@ -43,7 +43,7 @@ export class PeerHttp {
   }
 
   /** Calls `answered` once. The returned function cancels the request, and `answered` is then not called. */
-  ask(place: PeerPlace, ask: HttpAsk, answered: (answer: HttpAnswer) => void): () => void {
+  ask(address: PeerAddress, ask: HttpAsk, answered: (answer: HttpAnswer) => void): () => void {
     let request: ClientRequest | undefined;
     let over = false;
     const done = (answer: HttpAnswer) => {
@@ -58,7 +58,7 @@ export class PeerHttp {
     };
     const timer = ask.timeoutMs > 0 ? setTimeout(() => failed('context deadline exceeded'), ask.timeoutMs) : undefined;
     const begin = (again: boolean) => {
-      const sent = this.open(place, ask, (message) => gather(message, answerBytesMax, done));
+      const sent = this.open(address, ask, (message) => gather(message, answerBytesMax, done));
       request = sent;
       sent.on('error', (error) => {
         // The peer may have closed a kept connection just as we reused it. If it did not, it may have seen the request.
@@ -76,9 +76,9 @@ export class PeerHttp {
   }
 
   /** Opens a request whose body the caller writes. */
-  open(place: PeerPlace, ask: HttpHeadAsk, answered: (message: IncomingMessage) => void): ClientRequest {
+  open(address: PeerAddress, ask: HttpHeadAsk, answered: (message: IncomingMessage) => void): ClientRequest {
     const { method, path, headers } = ask;
-    return this.#agent.open(new HttpRoute(place, { dialing: this.#dialing }), { method, path, headers }, answered);
+    return this.#agent.open(new HttpRoute(address, { dialing: this.#dialing }), { method, path, headers }, answered);
   }
 
   close(): void {

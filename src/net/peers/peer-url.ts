@@ -1,29 +1,29 @@
 /** Parses peer URLs for sockets and `node:http`, and chooses one of several. */
 
-import { type ListenPlace, listenPlace } from '../address.js';
+import { addressOfUrl, type NetAddress } from '../address.js';
 import { asciiName } from '../dns/resolver.js';
 
-export interface PeerPlace extends ListenPlace {
+export interface PeerAddress extends NetAddress {
   readonly url: string;
   /** Value of the `Host` header. */
   readonly authority: string;
 }
 
-export function peerPlace(url: string): PeerPlace {
-  const place = listenPlace(url);
+export function peerAddress(url: string): PeerAddress {
+  const address = addressOfUrl(url);
   // The zone of an address means nothing on another machine.
   const authority = url.replace(/^[a-z]+:\/\/(?:[^/]*@)?|[/?#].*$/gi, '').replace(/%.*\]/, ']') || 'localhost';
-  return { ...place, url, authority: authority.replace(/^[^:]+/, asciiName) };
+  return { ...address, url, authority: authority.replace(/^[^:]+/, asciiName) };
 }
 
 /**
  * Parses the URLs and skips invalid ones, because the membership may contain any text. Without a valid URL, a member
  * cannot be reached.
  */
-function placesOf(urls: readonly string[]): readonly PeerPlace[] {
+function addressesOf(urls: readonly string[]): readonly PeerAddress[] {
   return urls.flatMap((url) => {
     try {
-      return [peerPlace(url)];
+      return [peerAddress(url)];
     } catch {
       return [];
     }
@@ -32,27 +32,27 @@ function placesOf(urls: readonly string[]): readonly PeerPlace[] {
 
 /** Chooses one URL until it fails, then the next. */
 export class UrlPicker {
-  #places: readonly PeerPlace[];
+  #addresses: readonly PeerAddress[];
   #picked = 0;
 
   constructor(urls: readonly string[]) {
-    this.#places = placesOf(urls);
+    this.#addresses = addressesOf(urls);
   }
 
-  get places(): readonly PeerPlace[] {
-    return this.#places;
+  get addresses(): readonly PeerAddress[] {
+    return this.#addresses;
   }
 
   update(urls: readonly string[]): void {
-    this.#places = placesOf(urls);
+    this.#addresses = addressesOf(urls);
     this.#picked = 0;
   }
 
-  pick(): PeerPlace | undefined {
-    return this.#places[this.#picked];
+  pick(): PeerAddress | undefined {
+    return this.#addresses[this.#picked];
   }
 
-  unreachable(place: PeerPlace | undefined): void {
-    if (place !== undefined && place === this.pick()) this.#picked = (this.#picked + 1) % this.#places.length;
+  unreachable(address: PeerAddress | undefined): void {
+    if (address !== undefined && address === this.pick()) this.#picked = (this.#picked + 1) % this.#addresses.length;
   }
 }

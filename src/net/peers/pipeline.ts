@@ -7,7 +7,7 @@ import type { Message } from '../../wire/raftpb/types.js';
 import { type HttpAnswer, headerOf, type PeerHttp } from './peer-http.js';
 import { type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { PeerStatus } from './peer-status.js';
-import type { PeerPlace, UrlPicker } from './peer-url.js';
+import type { PeerAddress, UrlPicker } from './peer-url.js';
 import { postRefusal } from './refusals.js';
 
 const postsMax = 4;
@@ -51,8 +51,8 @@ export class Pipeline {
   }
 
   #post(message: Message): void {
-    const place = this.#picker.pick();
-    if (place === undefined) return;
+    const address = this.#picker.pick();
+    if (address === undefined) return;
     const body = new Writer(messageSize(message));
     writeMessage(body, message);
     const ask = {
@@ -62,35 +62,35 @@ export class Pipeline {
       body: body.bytes,
       timeoutMs: postTimeoutMs,
     } as const;
-    const giveUp = this.#http.ask(place, ask, (answer) => {
+    const giveUp = this.#http.ask(address, ask, (answer) => {
       this.#inFlight.delete(giveUp);
-      this.#answered(place, answer, body.bytes.length);
+      this.#answered(address, answer, body.bytes.length);
       const next = this.#waiting.shift();
       if (next !== undefined) this.#post(next);
     });
     this.#inFlight.add(giveUp);
   }
 
-  #answered(place: PeerPlace, answer: HttpAnswer, bytes: number): void {
+  #answered(address: PeerAddress, answer: HttpAnswer, bytes: number): void {
     const { id, count } = this.#status;
-    const why = this.#refusal(place, answer);
+    const why = this.#refusal(address, answer);
     if (why === undefined) {
       this.#status.activate();
       count.sentBytes += bytes;
       return;
     }
-    this.#picker.unreachable(place);
+    this.#picker.unreachable(address);
     this.#status.deactivate('pipeline', 'write', why);
     count.sendFailures++;
     this.#setup.events.unreachable(id);
     this.#setup.turn.begin();
   }
 
-  #refusal(place: PeerPlace, answer: HttpAnswer): string | undefined {
+  #refusal(address: PeerAddress, answer: HttpAnswer): string | undefined {
     if (!answer.ok) return answer.why;
     const { status, statusText, headers, body } = answer;
     const clusterId = headerOf(headers, 'x-etcd-cluster-id');
-    const said = { url: `${place.url}/raft`, status, statusText, clusterId, body: text(body) };
+    const said = { url: `${address.url}/raft`, status, statusText, clusterId, body: text(body) };
     return postRefusal(this.#setup, this.#status.id, said);
   }
 }

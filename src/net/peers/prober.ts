@@ -62,8 +62,8 @@ export class Prober {
   }
 
   #probe(): void {
-    const place = this.#picker.pick();
-    if (place === undefined) return;
+    const address = this.#picker.pick();
+    if (address === undefined) return;
     this.#giveUp();
     const sentMs = performance.now();
     const ask = {
@@ -73,7 +73,7 @@ export class Prober {
       body: undefined,
       timeoutMs: probeEveryMs,
     } as const;
-    this.#giveUp = this.#http.ask(place, ask, (answer) => this.#answered(answer, performance.now() - sentMs));
+    this.#giveUp = this.#http.ask(address, ask, (answer) => this.#answered(answer, performance.now() - sentMs));
   }
 
   #answered(answer: HttpAnswer, tookMs: number): void {

@@ -16,7 +16,7 @@ import { dialErrorText } from '../tls/tls-errors.js';
 import { gather, headerOf, type PeerHttp } from './peer-http.js';
 import { checksumTrailer, type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { PeerStatus } from './peer-status.js';
-import type { PeerPlace, UrlPicker } from './peer-url.js';
+import type { PeerAddress, UrlPicker } from './peer-url.js';
 import { postRefusal } from './refusals.js';
 
 /** Size of one slice of the work and of one write. */
@@ -46,7 +46,7 @@ export class SnapshotSender {
   /** Closes `dump` at the end, and calls `done` in a later turn. */
   send(message: Message, dump: DatabaseDump, done: (arrived: boolean) => void): void {
     const { count } = this.#status;
-    const place = this.#picker.pick();
+    const address = this.#picker.pick();
     const beganMs = performance.now();
     count.snapshotsSending++;
     const sending = new Sending(this.#setup, this.#status, message, dump, (failed) => {
@@ -54,12 +54,12 @@ export class SnapshotSender {
       dump.close();
       count.snapshotsSending--;
       if (failed === undefined) this.#arrived(sending, (performance.now() - beganMs) / 1000);
-      else this.#failed(sending, failed, place);
+      else this.#failed(sending, failed, address);
       done(failed === undefined);
       this.#setup.turn.begin();
     });
     this.#sending.add(sending);
-    sending.begin(this.#http, place);
+    sending.begin(this.#http, address);
   }
 
   stop(): void {
@@ -75,10 +75,10 @@ export class SnapshotSender {
     count.snapshotSendSeconds.observe(seconds);
   }
 
-  #failed(sending: Sending, error: string, place: PeerPlace | undefined): void {
+  #failed(sending: Sending, error: string, address: PeerAddress | undefined): void {
     const { count, id } = this.#status;
     this.#setup.log.warn('failed to send database snapshot', { ...sending.fields(), error });
-    this.#picker.unreachable(place);
+    this.#picker.unreachable(address);
     this.#status.deactivate('sendMsgSnap', 'post', error);
     this.#setup.events.unreachable(id);
     count.sendFailures++;
@@ -127,31 +127,31 @@ class Sending {
     };
   }
 
-  begin(http: PeerHttp, place: PeerPlace | undefined): void {
+  begin(http: PeerHttp, address: PeerAddress | undefined): void {
     this.#dump.whenLost(() => this.end('the snapshot was given up for the disk space that it held back'));
-    if (place === undefined) return this.end('no URL of the peer is known');
+    if (address === undefined) return this.end('no URL of the peer is known');
     const plan = () => {
       if (this.#ended) return;
       this.#planned = this.#dump.plan(pieceBytes);
-      if (this.#planned) this.#open(http, place);
+      if (this.#planned) this.#open(http, address);
       else setImmediate(plan);
     };
     setImmediate(plan);
   }
 
-  #open(http: PeerHttp, place: PeerPlace): void {
+  #open(http: PeerHttp, address: PeerAddress): void {
     this.#setup.log.info('sending database snapshot', this.fields());
     const headers = {
       'Content-Type': 'application/octet-stream',
       Trailer: checksumTrailer,
       ...requestHeaders(this.#setup),
     };
-    const request = http.open(place, { method: 'POST', path: '/raft/snapshot', headers }, (message) => {
+    const request = http.open(address, { method: 'POST', path: '/raft/snapshot', headers }, (message) => {
       gather(message, answerBytesMax, (answer) => {
         if (!answer.ok) return this.end(answer.why);
         const { status, statusText, body } = answer;
         const clusterId = headerOf(answer.headers, 'x-etcd-cluster-id');
-        const said = { url: `${place.url}/raft/snapshot`, status, statusText, clusterId, body: text(body) };
+        const said = { url: `${address.url}/raft/snapshot`, status, statusText, clusterId, body: text(body) };
         this.end(postRefusal(this.#setup, this.#status.id, said));
       });
     });

@@ -13,7 +13,7 @@ import type { Http1Exchange } from '../http1/exchange.js';
 import { Peer } from './peer.js';
 import { PeerHttp } from './peer-http.js';
 import type { PeerSetup } from './peer-setup.js';
-import type { PeerPlace } from './peer-url.js';
+import type { PeerAddress } from './peer-url.js';
 import { RaftEndpoints } from './raft-endpoints.js';
 import { Remote } from './remote.js';
 
@@ -97,19 +97,19 @@ export class PeerTransport implements Peers {
   }
 
   ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void {
-    const places = this.#peers.get(id)?.picker.places ?? [];
-    if (places.length > 0) this.#askAt(places, request, answered);
+    const addresses = this.#peers.get(id)?.picker.addresses ?? [];
+    if (addresses.length > 0) this.#askAt(addresses, request, answered);
     else setImmediate(answered, undefined);
   }
 
   /** Tries the URLs one after the other until one answers. */
   #askAt(
-    [place, ...others]: readonly PeerPlace[],
+    [address, ...others]: readonly PeerAddress[],
     request: PeerRequest,
     answered: (answer: PeerAnswer | undefined) => void,
   ): void {
-    if (place === undefined) return answered(undefined);
-    this.#http.ask(place, request, (answer) => {
+    if (address === undefined) return answered(undefined);
+    this.#http.ask(address, request, (answer) => {
       if (this.#stopped) return;
       if (!answer.ok) return this.#askAt(others, request, answered);
       answered({ status: answer.status, body: answer.body });

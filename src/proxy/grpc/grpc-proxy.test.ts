@@ -7,7 +7,7 @@ import { connect } from '../../client/connect.js';
 import type { Etcd } from '../../client/etcd.js';
 import { startTestedMember } from '../../host/fixtures/member.js';
 import { startTestedProxy } from '../../host/fixtures/proxy.js';
-import { authority, ofServer, validity } from '../../net/fixtures/tls-files.js';
+import { ofServer, testCa, validity } from '../../net/fixtures/tls-files.js';
 import type { GrpcProxyOptions } from './grpc-proxy.js';
 
 const member = await startTestedMember();
@@ -61,17 +61,17 @@ test('answers and requests of any size', async () => {
 });
 
 test('over TLS on both sides, one proxy behind another', async () => {
-  const first = await startTestedProxy(member.clientUrl, {}, { ...ofServer, ca: authority.cert });
+  const first = await startTestedProxy(member.clientUrl, {}, { ...ofServer, ca: testCa.cert });
   after(() => first.proxy.close());
-  const certificate = authority.issue({ ...validity });
-  const tls = { ca: authority.cert, cert: certificate.cert, key: certificate.key };
+  const certificate = testCa.issue({ ...validity });
+  const tls = { ca: testCa.cert, cert: certificate.cert, key: certificate.key };
   const { client } = await proxied({ channel: new Channel({ endpoints: first.url, tls }) });
   const watch = client.watch('tls');
   await watch.ready;
   const { revision } = await client.put('tls', '1');
   equal((await watch.next()).value?.revision, revision);
   watch.close();
-  const nobody = connect(first.url, { tls: { ca: authority.cert }, dialTimeoutMs: 100 });
+  const nobody = connect(first.url, { tls: { ca: testCa.cert }, dialTimeoutMs: 100 });
   await rejects(nobody.get('tls'), /no endpoint can be reached/);
   await nobody.close();
 });

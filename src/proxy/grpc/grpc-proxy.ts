@@ -19,7 +19,7 @@ import { Gateway } from '../../http/json/gateway.js';
 import { countMethods, grpcFamilies } from '../../http/metrics/grpc-metrics.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
 import { type Routes, router } from '../../http/router.js';
-import type { ListenPlace } from '../../net/address.js';
+import type { NetAddress } from '../../net/address.js';
 import type { Connections } from '../../net/connections.js';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
 import { inflaters } from '../../net/inflate.js';
@@ -123,12 +123,12 @@ export class GrpcProxy {
   }
 
   /** Serves clients on this URL. Rejects if it cannot. */
-  listen(url: string, tls?: TlsSettings): Promise<ListenPlace> {
+  listen(url: string, tls?: TlsSettings): Promise<NetAddress> {
     return this.#clients.listen({ url, tls });
   }
 
   /** Serves metrics and health alone. */
-  listenToScrapers(url: string, tls?: TlsSettings): Promise<ListenPlace> {
+  listenToScrapers(url: string, tls?: TlsSettings): Promise<NetAddress> {
     return this.#scrapers.listen({ url, tls });
   }
 

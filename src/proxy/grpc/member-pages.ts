@@ -9,7 +9,7 @@ import type { Caller } from '../../client/caller.js';
 import { maintenanceService } from '../../gen/api.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, textType } from '../../http/message.js';
 import { onlyGet } from '../../http/router.js';
-import { type Answer, get } from '../../net/http-client.js';
+import { get, type HttpReply } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
 export interface Members {
@@ -72,8 +72,8 @@ export function memberChecks(members: Members, otherwise: () => Promise<HttpResp
 }
 
 /** Asks all members at once. Returns the first success, or else any answer. */
-async function bestAnswer({ endpoints, dialing }: Members, target: string): Promise<Answer | undefined> {
-  let failure: Answer | undefined;
+async function bestAnswer({ endpoints, dialing }: Members, target: string): Promise<HttpReply | undefined> {
+  let failure: HttpReply | undefined;
   const ask = async (url: string) => {
     const answer = await get(url, target, { ...direct, timeoutMs: pageMs, dialing });
     if (answer.status === 200) return answer;

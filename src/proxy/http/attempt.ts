@@ -2,7 +2,7 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Bytes } from '../../base/bytes.js';
 import type { HttpHeadAsk, PeerHttp } from '../../net/peers/peer-http.js';
-import { peerPlace } from '../../net/peers/peer-url.js';
+import { peerAddress } from '../../net/peers/peer-url.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 
 /** 0 means no limit. */
@@ -37,7 +37,7 @@ export class Attempt {
   ) {
     this.#timeouts = timeouts;
     const send = (): ClientRequest => {
-      const request = http.open(peerPlace(url), head, (response) => {
+      const request = http.open(peerAddress(url), head, (response) => {
         this.#isOver = true;
         answered(response);
       });

@@ -12,7 +12,7 @@ import { after, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
 import { freePort } from '../../net/fixtures/free-ports.js';
 import { listen } from '../../net/fixtures/test-server.js';
-import { authority, ofServer, stranger, validity } from '../../net/fixtures/tls-files.js';
+import { ofServer, stranger, testCa, validity } from '../../net/fixtures/tls-files.js';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
 import { Listener } from '../../net/listener.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
@@ -159,7 +159,7 @@ test('a member that advertises the proxy does not keep requests in a circle', as
 });
 
 test('members are reached over TLS if their certificates are valid', async () => {
-  const dialing = new SecureDialing({ ca: authority.cert }, silentLogger);
+  const dialing = new SecureDialing({ ca: testCa.cert }, silentLogger);
   const forged = stranger.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...validity });
   const urls = [await start(mirror, { key: forged.key, cert: forged.cert }), await start(mirror, { ...ofServer })];
   const { url, log } = await proxyFor(urls, { dialing: { peers: dialing, clients: dialing } });

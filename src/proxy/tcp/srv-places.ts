@@ -3,7 +3,7 @@
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
-import { listenPlace } from '../../net/address.js';
+import { addressOfUrl } from '../../net/address.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import type { Endpoint } from './remotes.js';
 
@@ -45,7 +45,7 @@ export class SrvPlaces {
       log.warn('failed to validate discovered endpoints', { 'srv-server': domain, error });
     }
     return usable.map(({ url, priority, weight }) => {
-      const { host, port } = listenPlace(url);
+      const { host, port } = addressOfUrl(url);
       return { host, port, priority, weight, needsProof: !isInsecure };
     });
   }

@@ -7,14 +7,14 @@ import { after, test } from 'node:test';
 import { createServer as createSecureServer } from 'node:tls';
 import { freePort } from '../../net/fixtures/free-ports.js';
 import { listen } from '../../net/fixtures/test-server.js';
-import { authority, ofServer, stranger, validity } from '../../net/fixtures/tls-files.js';
+import { ofServer, stranger, testCa, validity } from '../../net/fixtures/tls-files.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import type { Endpoint } from './remotes.js';
 import { TcpGateway, type TcpGatewayOptions } from './tcp-gateway.js';
 
 const loopback = '127.0.0.1';
-const place = { host: loopback, port: 0, path: '', secure: false };
+const address = { host: loopback, port: 0, path: '', secure: false };
 const at = (port: number, needsProof = false): Endpoint => ({
   ...{ host: loopback, port, priority: 0, weight: 0 },
   needsProof,
@@ -39,9 +39,9 @@ async function silent() {
 
 async function gatewayTo(endpoints: readonly Endpoint[], options: Partial<TcpGatewayOptions> = {}) {
   const log = new RecordingLogger();
-  const dialing = new SecureDialing({ ca: authority.cert }, log);
+  const dialing = new SecureDialing({ ca: testCa.cert }, log);
   const patience = { retryDelayMs: 3_600_000, dialTimeoutMs: 60_000 };
-  const gateway = await TcpGateway.listen({ place, endpoints, dialing, ...patience, log, ...options });
+  const gateway = await TcpGateway.listen({ address, endpoints, dialing, ...patience, log, ...options });
   after(() => gateway.close(1));
   return { gateway, log, port: gateway.own.port };
 }

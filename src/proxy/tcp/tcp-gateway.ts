@@ -2,7 +2,7 @@
  * etcd's TCP gateway: a fixed address for a cluster whose members may change. It forwards connections and does not look
  * into them, so TLS, gRPC and HTTP pass through it.
  *
- *     const gateway = await TcpGateway.listen({ place, endpoints, dialing, ... });
+ *     const gateway = await TcpGateway.listen({ address, endpoints, dialing, ... });
  *     await gateway.use(others);    // at any time; open connections stay
  *     ...
  *     await gateway.close();
@@ -15,7 +15,7 @@ import { ClientCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
-import type { ListenPlace } from '../../net/address.js';
+import type { NetAddress } from '../../net/address.js';
 import { bind } from '../../net/bind.js';
 import { type Connections, shareDescriptors } from '../../net/connections.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
@@ -25,7 +25,7 @@ import { OwnAddress } from './own-address.js';
 import { type Endpoint, type Remote, Remotes } from './remotes.js';
 
 export interface TcpGatewayOptions {
-  readonly place: ListenPlace;
+  readonly address: NetAddress;
   readonly endpoints: readonly Endpoint[];
   /** Verifies the certificates of endpoints that need a proof. */
   readonly dialing: SecureDialing;
@@ -61,10 +61,10 @@ export class TcpGateway {
   /** Resolves once it listens. Rejects with the error text that Go would give. */
   static async listen(options: TcpGatewayOptions): Promise<TcpGateway> {
     const accepted = (socket: Socket) => void gateway.#serve(socket);
-    const { server, place } = await bind(options.place, accepted, { allowHalfOpen: true });
+    const { server, address } = await bind(options.address, accepted, { allowHalfOpen: true });
     let gateway: TcpGateway;
     try {
-      gateway = new TcpGateway(options, server, place);
+      gateway = new TcpGateway(options, server, address);
       return gateway;
     } catch (cause) {
       server.close();
@@ -72,7 +72,7 @@ export class TcpGateway {
     }
   }
 
-  private constructor(options: TcpGatewayOptions, server: Server, { host, port }: ListenPlace) {
+  private constructor(options: TcpGatewayOptions, server: Server, { host, port }: NetAddress) {
     const { dialing, dialTimeoutMs: timeoutMs = dialTimeoutMsDefault, descriptorsMax: limit = 0, log } = options;
     this.own = new OwnAddress(host, port);
     this.#dialer = new Dialer({ own: this.own, dialing, timeoutMs });

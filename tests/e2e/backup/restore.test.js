@@ -13,7 +13,7 @@ import { createServer } from 'node:tls';
 import { readChains } from '../../../dist/backup/chain.js';
 import { wholeOf } from '../../../dist/backup/store/object-store.js';
 import { startMember as embedMember } from '../../../dist/index.js';
-import { authority, server } from '../../../dist/net/fixtures/tls-files.js';
+import { server, testCa } from '../../../dist/net/fixtures/tls-files.js';
 import { Member, startMember } from '../../harness/member.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
@@ -127,7 +127,7 @@ test('an encrypted backup in S3 goes over TLS, has parts and pages, and needs it
   const dir = tempDir(t);
   const [key, saved, wrong, ca] = ['key', 'saved', 'wrong', 'ca'].map((name) => join(dir, name));
   const secure = await withTls(t, seaweed.s3.endpoint);
-  writeFileSync(ca, authority.cert);
+  writeFileSync(ca, testCa.cert);
   const secret = randomBytes(32).toString('hex');
   writeFileSync(key, secret);
   writeFileSync(saved, `\ufeff${secret}\r\n`);

@@ -22,9 +22,7 @@ const options = { cwd, env: { ...env, NODE_PENDING_DEPRECATION: '1', DENO_NO_UPD
 
 function certificates() {
   const validity = { notBefore: new Date(Date.now() - 86_400_000), notAfter: new Date(Date.now() + 86_400_000) };
-  const [ours, other] = ['ours', 'other'].map((commonName) =>
-    selfSigned({ commonName, isAuthority: true, ...validity }),
-  );
+  const [ours, other] = ['ours', 'other'].map((commonName) => selfSigned({ commonName, isCa: true, ...validity }));
   const issuedBy = (authority) => {
     const { cert, key } = authority.issue({ commonName: 'a', hosts: ['127.0.0.1'], ...validity });
     return { cert, key, ca: ours.cert };

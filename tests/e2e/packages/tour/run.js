@@ -10,7 +10,7 @@ import { dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { connect } from '../../../../dist/client/index.js';
-import { authority, server } from '../../../../dist/net/fixtures/tls-files.js';
+import { server, testCa } from '../../../../dist/net/fixtures/tls-files.js';
 import { node, root } from '../../../../tools/run.js';
 import { runtimes } from '../tools.js';
 import { examplesOf, methodsOf, page } from './etcd3.js';
@@ -27,7 +27,7 @@ before(async () => {
   node('tools/pack.js');
   cpSync(join(import.meta.dirname, 'project'), project, { recursive: true });
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
-  writeFileSync(ca, authority.cert);
+  writeFileSync(ca, testCa.cert);
   const archives = ['quorate', 'quorate-client'].map((name) => join(root, 'dist', `${name}.tgz`));
   const { '@types/node': types } = read('package.json').devDependencies;
   const { etcd3 } = read('tests/e2e/clients/node/package.json').dependencies;

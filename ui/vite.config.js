@@ -17,7 +17,7 @@ const inBrowser = {
   enforce: 'pre',
   resolveId(source, importer = '') {
     const file = importer.includes('/src/cli/') && source.endsWith('/connect.js') ? 'connect' : undefined;
-    const own = source.startsWith('node:') ? 'around' : file;
+    const own = source.startsWith('node:') ? 'node-shims' : file;
     return own && join(import.meta.dirname, 'console', `${own}.ts`);
   },
 };

@@ -2,7 +2,7 @@
 import { Unservable } from '../base/unservable.js';
 import type { Work } from '../base/work.js';
 import { applyOldRequest, changesClientData } from '../cluster/old-store.js';
-import { writeRefusal } from '../v2/keeping.js';
+import { writeRefusal } from '../v2/marker-leases.js';
 import { isValidPath, permanent } from '../v2/node.js';
 import type { Answer, V2Store } from '../v2/store.js';
 import type { V2Request } from '../wire/messages/v2-request.js';

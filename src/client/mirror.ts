@@ -7,7 +7,7 @@ import { explainTimeout, type Limits, signalOf } from './time-limit.js';
 import type { Change } from './watch/change.js';
 import { WatchCompactedError } from './watch/compacted.js';
 import type { Step } from './watch/follow.js';
-import { RevisionGoals } from './watch/revision-goals.js';
+import { RevisionGoals } from './watch/revision-waiters.js';
 import type { Watch } from './watch/watch.js';
 
 /** A cluster that does not say by then how far the watch is may be old, or behind a proxy. */

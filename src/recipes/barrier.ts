@@ -8,7 +8,7 @@ import {
   signalOf,
   untilDeleted,
 } from '../client/index.js';
-import { explained } from './explained.js';
+import { explained } from './error-context.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 

@@ -1,7 +1,7 @@
 // Proves: a group begins together and ends together, round after round, also if one of them dies.
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { OvertakenChannel } from '../client/fixtures/overtaken-channel.js';
+import { OvertakenChannel } from '../client/fixtures/reordering-channel.js';
 import { Etcd } from '../client/index.js';
 import { startTestedClient } from '../host/fixtures/member.js';
 import { untilThere } from './fixtures/until-there.js';

@@ -15,7 +15,7 @@ import {
   WaitQueue,
   type WaitQueueEntry,
 } from '../client/index.js';
-import { explained } from './explained.js';
+import { explained } from './error-context.js';
 import { checkedName, childOf } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 

@@ -5,7 +5,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { type Limits, type LockOptions, type Namespace, type Pair, retry, signalOf } from '../client/index.js';
-import { explained } from './explained.js';
+import { explained } from './error-context.js';
 import { takeFirst } from './go-queue.js';
 import { checkedName, numbered } from './names.js';
 

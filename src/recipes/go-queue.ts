@@ -16,7 +16,7 @@ import {
   untilChanged,
   WaitQueue,
 } from '../client/index.js';
-import { explained } from './explained.js';
+import { explained } from './error-context.js';
 import { checkedName, childOf, firstOwn } from './names.js';
 
 export interface GoQueue {

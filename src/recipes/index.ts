@@ -24,7 +24,7 @@ export type { Presence, PresenceEvents, PresenceOptions } from './presence/prese
 export type { Roster, RosterEvents, RosterOptions } from './presence/roster.js';
 export type { Item, ReleaseOptions } from './queue/item.js';
 export { type AddOptions, type JsonQueueOptions, type Queue, type QueueOptions, queue } from './queue/queue.js';
-export type { StartCondition } from './queue/start.js';
+export type { StartCondition } from './queue/start-gate.js';
 export { type ReadWriteLock, readWriteLock } from './read-write-lock.js';
 export {
   type Schedule,

@@ -1,7 +1,7 @@
 /** Locks that many readers hold together, or one writer alone. */
 import { randomUUID } from 'node:crypto';
 import { LockHandle, type LockOptions, type Namespace, WaitQueue } from '../client/index.js';
-import { explained } from './explained.js';
+import { explained } from './error-context.js';
 import { checkedName, childOf } from './names.js';
 
 export interface ReadWriteLock {

@@ -17,7 +17,7 @@ import {
   WaitQueue,
   type WaitQueueEntry,
 } from '../client/index.js';
-import { explained } from './explained.js';
+import { explained } from './error-context.js';
 import { checkedName, childOf } from './names.js';
 
 export interface Semaphore {

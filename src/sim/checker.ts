@@ -6,7 +6,7 @@
  *     revisions                 an answer is no older than the state when the request was sent, and not from the future
  *     leases                    no lease ends before the time last promised for it
  *
- * The subclasses decide where the log comes from: `solo-judge.ts`, `cluster-judge.ts`.
+ * The subclasses decide where the log comes from: `solo-checker.ts`, `cluster-checker.ts`.
  */
 import type { InternalRaftRequest } from '../gen/etcdserverpb/raft_internal_pb.js';
 import type { Fact, NaiveRange } from '../server/fixtures/naive-store.js';

@@ -8,7 +8,7 @@
  *     nothing made up  every entry that a member recovers was written before
  *     in its window    a request's entry follows everything applied before the request was made, and occurs once
  *
- * `raft-judge.ts` adds election safety, log matching, leader completeness, and commits that a quorum has stored.
+ * `raft-checker.ts` adds election safety, log matching, leader completeness, and commits that a quorum has stored.
  */
 import { crc32c } from '../base/crc32c.js';
 import { type MemberId, noMember } from '../base/ids.js';

@@ -3,11 +3,11 @@
 import { Verdict } from './checker.js';
 import { SimCluster } from './cluster.js';
 import { type ClusterFault, clusterViolations, type TestedFault } from './cluster-faults.js';
-import { Damages, noDamageCounts } from './damages.js';
+import { Damages, noDamageCounts } from './damage-injector.js';
 import { firstSeedThatShows } from './detection.js';
 import { repairFaults } from './faults.js';
 import { seedsFrom } from './runs.js';
-import { Trouble } from './trouble.js';
+import { Trouble } from './fault-injector.js';
 import { usesV2 } from './v2/users.js';
 
 export const clusterRunMs = 60_000;

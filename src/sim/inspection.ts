@@ -26,7 +26,7 @@ import {
 import { checkIndex } from '../mvcc/fixtures/check-index.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { keyText } from '../server/fixtures/key-text.js';
-import { markBits } from '../v2/keeping.js';
+import { markBits } from '../v2/marker-leases.js';
 import { errors } from '../wire/errors.js';
 import { type Checker, rule, same } from './checker.js';
 import type { SimHost } from './host.js';

@@ -1,6 +1,6 @@
 /** A scenario: a script of the circumstances in which a bug once broke a promise, and the same mistake to plant. */
 import { firstSeedThatShows } from './detection.js';
-import { Stage, type StageFault, type StageOptions } from './stage.js';
+import { Stage, type StageFault, type StageOptions } from './scripted-cluster.js';
 
 export interface Scenario {
   /** The promise that was broken and that holds now. */

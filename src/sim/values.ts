@@ -16,7 +16,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import type { DiskFailure } from '../wire/wal/disk.js';
 import type { CrashMode, SimDisk } from './disk.js';
 import type { Fault } from './faults.js';
-import { KeptIndex } from './kept-index.js';
+import { KeptIndex } from './saved-index.js';
 
 type Change = (values: MemoryValues) => void;
 type Kind = 'value' | 'record' | 'lease' | 'all';

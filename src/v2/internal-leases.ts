@@ -1,5 +1,5 @@
 /**
- * Hides the leases of `keeping.ts` from clients, for whom they do not exist. Revoking one would delete the v2 store.
+ * Hides the leases of `marker-leases.ts` from clients, for whom they do not exist. Revoking one would delete the v2 store.
  *
  * Requests are checked before they are proposed, never when they are applied: a Go member applies every entry, and all
  * members must agree. Only the exact ids are reserved, because clients may choose any other id.
@@ -7,7 +7,7 @@
 import { type LeaseId, noLease } from '../base/ids.js';
 import type { MembershipStore } from '../cluster/store.js';
 import { type LeaseStore, ttlSecondsMax } from '../lease/store.js';
-import { keeperLease, storeLease } from './keeping.js';
+import { keeperLease, storeLease } from './marker-leases.js';
 import type { V2Store } from './store.js';
 
 export interface InternalLeases {

@@ -1,7 +1,7 @@
 /** Requests to the member that serves this page, and to no other host. */
 import { pageHeader } from '../../src/http/page-requests';
 import { mustLogIn, token, user, wantsLogin } from '../app/session';
-import { Refused } from './refused';
+import { Refused } from './errors';
 
 /** The page is at `.../ui/`, perhaps below the path of a proxy. The API is beside it. */
 const base = new URL('../', location.href.replace(/[?#].*/, ''));

@@ -6,7 +6,7 @@ import { mayBecomeSlow } from '../live/syncs';
 import { newestSecond, newSeconds, record } from '../live/time-series';
 import { ask } from './api';
 import { leaderAmong, viewsOf } from './membership';
-import { Refused } from './refused';
+import { Refused } from './errors';
 
 /** Its members are in the order of their names. */
 export const cluster = signal<Cluster | undefined>(undefined);

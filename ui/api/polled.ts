@@ -1,6 +1,6 @@
 /** Something that is read again and again, while somebody can see it. */
 import { useEffect, useState } from 'preact/hooks';
-import { reasonOf } from './refused';
+import { reasonOf } from './errors';
 
 const restMs = 3000;
 /** What is expensive for the member is asked for less often: the rest is this many times as long as the answer took. */

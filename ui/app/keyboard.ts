@@ -1,7 +1,7 @@
 /** Keys that work on every page. Letters do nothing while somebody types. */
-import { opened } from './find';
+import { opened } from './command-palette';
 import { pages } from './pages';
-import { go } from './place';
+import { go } from './route';
 import { areLettersOn, changeTheme, mustLogIn } from './session';
 
 /** `g` waits this long for its letter. */

@@ -3,7 +3,7 @@ import type { ComponentChildren } from 'preact';
 import { cluster, leader } from '../api/cluster';
 import { hasQuorum } from '../live/facts';
 import type { Page } from './pages';
-import { linkTo } from './place';
+import { linkTo } from './route';
 import { askForLogin } from './session';
 import { t } from './texts';
 

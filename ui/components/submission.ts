@@ -1,6 +1,6 @@
 /** A form that is sent to the member: whether it is under way, and why it was refused. */
 import { useState } from 'preact/hooks';
-import { reasonOf } from '../api/refused';
+import { reasonOf } from '../api/errors';
 
 /** `send` throws if it was refused. */
 export function useSubmission(send: (form: FormData) => Promise<unknown>) {

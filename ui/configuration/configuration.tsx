@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Setting, Told } from '../../src/http/ui-api/views';
 import { nameOf } from '../api/membership';
-import { useTold } from '../api/told';
+import { useTold } from '../api/member-reports';
 import { t } from '../app/texts';
 import { Refusal } from '../slow/slow';
 

@@ -1,5 +1,5 @@
 /** The commands of `quoratectl` that need no files and no other connections. They run in the browser. */
-import './around';
+import './node-shims';
 import { type Command, runCommand } from '../../src/cli/command-tree';
 import { roleCommand } from '../../src/cli/ctl/access/role';
 import { userCommand } from '../../src/cli/ctl/access/user';
@@ -14,7 +14,7 @@ import { getCommand } from '../../src/cli/ctl/kv/get';
 import { putCommand } from '../../src/cli/ctl/kv/put';
 import { leaseCommand } from '../../src/cli/ctl/lease/lease';
 import { helpCommand } from '../../src/cli/help-command';
-import { running } from './around';
+import { running } from './node-shims';
 import { ownEndpoint } from './connect';
 
 const commands: Command = {

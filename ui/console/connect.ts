@@ -12,8 +12,8 @@ import { grpcCode } from '../../src/wire/grpc/service';
 import { ask } from '../api/api';
 import { fromBase64, toBase64 } from '../api/bytes';
 import { canChange } from '../api/can-change';
-import { reasonOf } from '../api/refused';
-import { running } from './around';
+import { reasonOf } from '../api/errors';
+import { running } from './node-shims';
 
 const prefix = '/etcdserverpb.';
 /** Where the gateway has the methods that the commands use, and whether they change anything. */

@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { connection } from '../api/access';
-import { reasonOf } from '../api/refused';
+import { reasonOf } from '../api/errors';
 import { takeFocus } from '../app/focus';
 import { t } from '../app/texts';
 import { withoutConnection } from '../components/connection';

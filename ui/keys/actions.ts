@@ -3,7 +3,7 @@ import { ask } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
-import { type Asked, textIn } from '../components/question';
+import { type Asked, textIn } from '../components/confirmation';
 import { showNewest } from './open-key';
 import { keyArgument, quoted } from './quoted';
 import { attach, isDeletion, put, remove, type Version, type Written } from './store';

@@ -11,7 +11,7 @@ import { Command } from '../components/command';
 import { whole } from '../components/format';
 import { useSubmission } from '../components/submission';
 import { drafts, ofNewKey } from './drafts';
-import { Joining } from './joining';
+import { Joining } from './merge-notice';
 import { compact, faultOf, isJson, laidOut } from './json';
 import { isHidden } from './kubernetes';
 import { mergedLines } from './line-merge';

@@ -5,8 +5,8 @@
 import { computed, effect, signal } from '@preact/signals';
 import { ask } from '../api/api';
 import { fromBase64, percentEncoded, shownKey } from '../api/bytes';
-import { reasonOf } from '../api/refused';
-import { type Asked, asked, isSearch, queryFor } from './asked';
+import { reasonOf } from '../api/errors';
+import { type Asked, asked, isSearch, queryFor } from './filter';
 import { type Entry, type Folder, foldersAbove, rowsOf, top } from './tree-rows';
 
 interface Answer {

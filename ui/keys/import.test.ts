@@ -3,7 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { bytesOf, shownKey } from '../api/bytes';
-import { Refused } from '../api/refused';
+import { Refused } from '../api/errors';
 import { Import } from './import';
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);

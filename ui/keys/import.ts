@@ -1,10 +1,10 @@
 /** Puts the keys of a file into the cluster, in their order. However that ends, it says how far it has come. */
 import { batchesOf, type ReadPair } from '../../src/cli/ctl/data/pair-file';
 import { shownKey } from '../api/bytes';
-import { Refused, reasonOf } from '../api/refused';
+import { Refused, reasonOf } from '../api/errors';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
-import type { Running } from '../components/question';
+import type { Running } from '../components/confirmation';
 
 /** Enough to outlast an election. */
 const attemptsMax = 10;

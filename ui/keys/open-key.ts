@@ -1,6 +1,6 @@
 /** The key that is open: its versions as far as they were read, and which of them is shown. */
 import { signal } from '@preact/signals';
-import { reasonOf } from '../api/refused';
+import { reasonOf } from '../api/errors';
 import { get, type Past, pastOf, type Version } from './store';
 
 const readAtOnce = 8;

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { ownMember } from '../api/cluster';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
-import { asked, change, isSearch, type Mode } from './asked';
+import { asked, change, isSearch, type Mode } from './filter';
 import { shown } from './entries';
 
 /** A search looks at all keys, so it waits until the word is there. */

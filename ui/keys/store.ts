@@ -3,7 +3,7 @@ import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import type { KeyHistory } from '../../src/http/ui-api/views';
 import { ask } from '../api/api';
 import { fromBase64, percentEncoded, toBase64 } from '../api/bytes';
-import { reasonOf } from '../api/refused';
+import { reasonOf } from '../api/errors';
 import { hasQuorum } from '../live/facts';
 
 export interface Version {

@@ -7,7 +7,7 @@ import { usePolled } from '../api/polled';
 import { t } from '../app/texts';
 import { Command, CopyButton } from '../components/command';
 import { duration, size, whole } from '../components/format';
-import { askFirst } from '../components/question';
+import { askFirst } from '../components/confirmation';
 import { leaseOf, secondsLeft } from '../leases/store';
 import { hasQuorum } from '../live/facts';
 import { deletion, expiry, restoring } from './actions';

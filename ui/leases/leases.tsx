@@ -5,13 +5,13 @@ import { shownKey } from '../api/bytes';
 import { canChange } from '../api/can-change';
 import { decimalOf } from '../api/ids';
 import { usePolled } from '../api/polled';
-import { linkTo } from '../app/place';
+import { linkTo } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { whole } from '../components/format';
-import { askFirst } from '../components/question';
+import { askFirst } from '../components/confirmation';
 import { agoOf } from '../keys/value-text';
-import { type Line, type Place, readLines } from './lines';
+import { type Line, type Place, readLines } from './locks';
 import { type Found, type Lease, leasesMax, readLeases, secondsLeft } from './store';
 
 /** The other keys of a lease are only counted. */

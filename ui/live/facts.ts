@@ -2,7 +2,7 @@
 import { computed } from '@preact/signals';
 import { cluster, leader } from '../api/cluster';
 import { lastOf, newestSecond } from './time-series';
-import { lacksQuorum } from './troubles/quorum';
+import { lacksQuorum } from './findings/quorum';
 import { type Judgement, verdictOf } from './verdict';
 
 let ledAtMs = Date.now();

@@ -2,17 +2,17 @@
 import { useState } from 'preact/hooks';
 import { canManage } from '../api/access';
 import { cluster, leader } from '../api/cluster';
-import { Mark } from '../app/mark';
-import { linkTo } from '../app/place';
+import { Mark } from '../app/logo';
+import { linkTo } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
-import { PageOf } from '../components/page-of';
+import { PageOf } from '../components/member-link';
 import { type Check, checksOf } from './checks';
 import { verdict } from './facts';
-import { Picture } from './picture';
-import { Recorder } from './recorder';
+import { Picture } from './write-diagram';
+import { Recorder } from './metric-charts';
 import { Space } from './space';
-import type { Note, Remedy, Step, Verdict } from './troubles/trouble';
+import type { Note, Remedy, Step, Verdict } from './findings/presentation';
 
 export function Live() {
   const found = verdict.value;

@@ -13,7 +13,7 @@ import {
 import { leaderAmong } from '../api/membership';
 import { language } from '../app/texts';
 import { newestSecond, record, secondsShown } from './time-series';
-import type { Verdict } from './troubles/trouble';
+import type { Verdict } from './findings/presentation';
 import { verdictOf } from './verdict';
 
 type Reported = Partial<View> & { readonly rows?: Partial<Record<Figure, Row>> };

@@ -10,12 +10,12 @@ import { nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
 import { stateOf } from './state';
-import { advisedVerdict, noteOf } from './troubles/advised';
-import { corrupt, parted } from './troubles/data';
-import { noLeader, noQuorum, silentMember } from './troubles/quorum';
-import { filling, nearlyFull, noSpace } from './troubles/space';
-import { lagging, slowDisk } from './troubles/speed';
-import type { Facts, Note, Verdict } from './troubles/trouble';
+import { advisedVerdict, noteOf } from './findings/advised';
+import { corrupt, parted } from './findings/data';
+import { noLeader, noQuorum, silentMember } from './findings/quorum';
+import { filling, nearlyFull, noSpace } from './findings/space';
+import { lagging, slowDisk } from './findings/speed';
+import type { Facts, Note, Verdict } from './findings/presentation';
 
 /** All others come after these. */
 const byCost: readonly Finding['kind'][] = [

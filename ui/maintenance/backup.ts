@@ -4,7 +4,7 @@ import { fromBase64 } from '../api/bytes';
 import { t } from '../app/texts';
 import { download } from '../components/download';
 import { size } from '../components/format';
-import type { Asked, Running } from '../components/question';
+import type { Asked, Running } from '../components/confirmation';
 
 /** The database has whole pages, and its SHA-256 follows in the last message. */
 const sectorBytes = 512;

@@ -8,7 +8,7 @@ import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { size, whole } from '../components/format';
-import { type Asked, askFirst } from '../components/question';
+import { type Asked, askFirst } from '../components/confirmation';
 import { hasQuorum } from '../live/facts';
 import { backup } from './backup';
 

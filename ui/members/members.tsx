@@ -9,14 +9,14 @@ import { nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { size, whole, withMs } from '../components/format';
-import { PageOf } from '../components/page-of';
-import { type Asked, askFirst } from '../components/question';
+import { PageOf } from '../components/member-link';
+import { type Asked, askFirst } from '../components/confirmation';
 import { useSubmission } from '../components/submission';
 import { Events } from '../events/events';
 import { quoted } from '../keys/quoted';
 import { lastOf } from '../live/time-series';
-import { behindOf } from '../live/troubles/speed';
-import { isSilent } from '../live/troubles/trouble';
+import { behindOf } from '../live/findings/speed';
+import { isSilent } from '../live/findings/presentation';
 
 type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
 

@@ -1,7 +1,7 @@
 /** The last requests that took long, on all members, and what they waited for. */
 import type { SlowRequest } from '../../src/http/ui-api/views';
 import { nameOf } from '../api/membership';
-import { useTold } from '../api/told';
+import { useTold } from '../api/member-reports';
 import { t } from '../app/texts';
 import { clock, ms, withMs } from '../components/format';
 

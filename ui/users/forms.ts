@@ -5,7 +5,7 @@ import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import { ask } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';
-import { type Asked, textIn } from '../components/question';
+import { type Asked, textIn } from '../components/confirmation';
 import { quoted, quotedKey } from '../keys/quoted';
 import { type Accounts, type Permission, shownRange, typedRange, wireRange } from './store';
 

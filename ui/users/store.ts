@@ -4,7 +4,7 @@ import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import { ask } from '../api/api';
 import { bytesOf, fromBase64, lettersOf, shownKey, toBase64, typedKey } from '../api/bytes';
-import { reasonOf } from '../api/refused';
+import { reasonOf } from '../api/errors';
 
 export interface Permission {
   readonly type: 'READ' | 'WRITE' | 'READWRITE';

@@ -5,7 +5,7 @@ import { canManage } from '../api/access';
 import { cluster } from '../api/cluster';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
-import { askFirst } from '../components/question';
+import { askFirst } from '../components/confirmation';
 import { quoted } from '../keys/quoted';
 import { type Form, roleForms, switchForm, userForms } from './forms';
 import { type Accounts, readAccounts, refusal, roleThatLets, shownRange, store } from './store';

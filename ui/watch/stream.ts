@@ -4,7 +4,7 @@ import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import { resultsIn, send } from '../api/api';
 import { fromBase64, shownKey, toBase64 } from '../api/bytes';
-import { Refused } from '../api/refused';
+import { Refused } from '../api/errors';
 
 export interface Change {
   readonly kind: 'PUT' | 'DEL';

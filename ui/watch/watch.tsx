@@ -3,7 +3,7 @@ import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { equalBytes } from '../../src/base/bytes';
 import { textOf, typedKey } from '../api/bytes';
-import { linkTo } from '../app/place';
+import { linkTo } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { clock, rate, whole } from '../components/format';

@@ -8,7 +8,7 @@ import { listenForAbort } from '../listen-for-abort.js';
 import { explainTimeout } from '../time-limit.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
-import type { Traits } from './traits.js';
+import type { Traits } from './method-traits.js';
 
 export interface Terms {
   readonly traits: Traits;

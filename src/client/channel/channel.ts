@@ -30,7 +30,7 @@ import { type ClientChannelOptions, channelDefaults, checkTimes } from './option
 import { SrvSource } from './srv-source.js';
 import { StreamCall } from './stream-call.js';
 import { TlsSource } from './tls-source.js';
-import { needsLeader, type Traits, traitsOf } from './traits.js';
+import { needsLeader, type Traits, traitsOf } from './method-traits.js';
 import { UnaryCall } from './unary-call.js';
 
 const keepaliveMsMin = 10_000;

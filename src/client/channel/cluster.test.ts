@@ -8,7 +8,7 @@ import { type EmbeddedMember, startMember } from '../../index.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
 import { NameServer } from '../../net/fixtures/name-server.js';
 import { Relay } from '../../testing/relay.js';
-import { calmClock } from '../fixtures/calm-clock.js';
+import { calmClock } from '../fixtures/process-clock.js';
 import { failure, refusal } from '../fixtures/failure.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';

@@ -25,10 +25,10 @@ import type { Link } from './link.js';
 import type { Links } from './links.js';
 import { Login } from './login.js';
 import type { Monitor } from './monitor.js';
-import type { Repeat } from './repeats.js';
+import type { Repeat } from './retry-policy.js';
 import type { RequestCall } from './request-call.js';
 import { StallDetector } from './stall-detector.js';
-import { traitsOf } from './traits.js';
+import { traitsOf } from './method-traits.js';
 import { type Answered, UnaryCall } from './unary-call.js';
 
 /** The check for a restore holds other calls back, so it gives up soon, and is repeated later. */

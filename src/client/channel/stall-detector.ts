@@ -8,7 +8,7 @@
 import type { Call } from './call.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
-import { isQuestion } from './repeats.js';
+import { isQuestion } from './retry-policy.js';
 import { RequestCall } from './request-call.js';
 import { StreamCall } from './stream-call.js';
 

@@ -12,7 +12,7 @@ import { EtcdError } from '../errors.js';
 import { Call, type Terms } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
-import { isTokenMissed, isTokenRefused } from './repeats.js';
+import { isTokenMissed, isTokenRefused } from './retry-policy.js';
 import type { Answered } from './unary-call.js';
 
 export class StreamCall<Request, Response> extends Call implements Stream<Request> {

@@ -10,7 +10,7 @@ import type { ErrorContext, EtcdError } from '../errors.js';
 import type { Terms } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
-import { isChange, isDoubtful, repeatOf } from './repeats.js';
+import { isChange, isDoubtful, repeatOf } from './retry-policy.js';
 import { RequestCall } from './request-call.js';
 
 /** Small, because an application that keeps one value of a response keeps the slab. */

@@ -6,7 +6,7 @@ import { retry } from '../retry.js';
 import { type Limits, signalOf } from '../time-limit.js';
 import { untilLeft } from '../until-left.js';
 import { untilChanged } from '../watch/until-changed.js';
-import { isEntry, leasedKey, queueKeysOf } from './leased.js';
+import { isEntry, leasedKey, queueKeysOf } from './queue-keys.js';
 import { LockHandle } from './lock-handle.js';
 import { type LockOptions, type WaitOptions, WaitQueue } from './wait-queue.js';
 

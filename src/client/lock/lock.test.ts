@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
 import { Relay } from '../../testing/relay.js';
-import { OvertakenChannel } from '../fixtures/overtaken-channel.js';
+import { OvertakenChannel } from '../fixtures/reordering-channel.js';
 import { connect, Etcd, LockEndedError } from '../index.js';
 import { disposalMsMax } from '../lease/lease.js';
 

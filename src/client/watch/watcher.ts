@@ -12,7 +12,7 @@ import { HistoryResetError } from '../history-reset-error.js';
 import type { Span } from '../kv/keys.js';
 import type { Reported } from './change.js';
 import { Position } from './position.js';
-import { RevisionGoals } from './revision-goals.js';
+import { RevisionGoals } from './revision-waiters.js';
 
 export interface WatcherHost {
   /** Makes the server send events to this watcher. */

@@ -4,7 +4,7 @@
  */
 
 import type { Guard } from '../../auth/guard.js';
-import { LastingPermission } from '../../auth/lasting-permission.js';
+import { LastingPermission } from '../../auth/call-permission.js';
 import type { Bytes } from '../../base/bytes.js';
 import { errors } from '../../wire/errors.js';
 import { bodiless, type Receiver, type Serve } from '../exchange.js';

@@ -10,7 +10,7 @@ import { errorResponse, type Handler, type HttpRequest, type Respond } from '../
 import { certifiedName } from '../page-requests.js';
 import { credentialsOf } from '../root-refusal.js';
 import { onlyGet } from '../router.js';
-import { foreignPage } from './browsers.js';
+import { foreignPage } from './origin-check.js';
 import type { Access, Setting } from './views.js';
 
 interface Admitted {

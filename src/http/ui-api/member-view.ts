@@ -5,7 +5,7 @@ import { productVersion } from '../../base/version.js';
 import { keptVersion } from '../../cluster/version.js';
 import { repairIn } from '../../diagnosis/repair.js';
 import type { Assembled } from '../../member/assembly.js';
-import { keeperLease, storeLease } from '../../v2/keeping.js';
+import { keeperLease, storeLease } from '../../v2/marker-leases.js';
 import type { Instruments } from './cluster-view.js';
 import { minutesKept, type Recorder, secondsKept } from './recorder.js';
 import type { SampleSeries } from './samples.js';

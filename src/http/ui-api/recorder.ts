@@ -8,7 +8,7 @@ import type { MemberId } from '../../base/ids.js';
 import type { TimesTaken } from '../../base/recent-times.js';
 import type { Assembled } from '../../member/assembly.js';
 import { EventList } from './event-list.js';
-import { LongSamples } from './long-samples.js';
+import { LongSamples } from './downsampler.js';
 import { Samples } from './samples.js';
 import { longPeriods, recorded } from './views.js';
 

@@ -8,7 +8,7 @@ import type { MemberOptions } from '../../member/options.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
 import { askV2, serveV2, type V2Answer } from '../../server/fixtures/v2-member.js';
-import { keeperLease, storeLease } from '../../v2/keeping.js';
+import { keeperLease, storeLease } from '../../v2/marker-leases.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 

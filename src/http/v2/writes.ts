@@ -9,7 +9,7 @@ import { v2Cost } from '../../apply/v2-requests.js';
 import type { Caller } from '../../auth/caller.js';
 import { type ProposalWaiter, requestField } from '../../member/front.js';
 import type { Fault } from '../../v2/errors.js';
-import { writeRefusal } from '../../v2/keeping.js';
+import { writeRefusal } from '../../v2/marker-leases.js';
 import type { Answer } from '../../v2/store.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type V2Request, writeV2Request } from '../../wire/messages/v2-request.js';

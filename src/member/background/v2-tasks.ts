@@ -12,7 +12,7 @@ import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { type LeaseStore, ttlSecondsMax } from '../../lease/store.js';
-import { keeperLease, storeLease, withoutStore } from '../../v2/keeping.js';
+import { keeperLease, storeLease, withoutStore } from '../../v2/marker-leases.js';
 import type { V2Store } from '../../v2/store.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';

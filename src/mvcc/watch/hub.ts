@@ -22,9 +22,9 @@ import { check } from '../../base/check.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
 import type { EventBatch } from './event-batch.js';
-import { Gathering } from './gathering.js';
+import { Gathering } from './event-collector.js';
 import { Ranges } from './ranges.js';
-import { Stretch, type StretchLimits, type Subscribers } from './stretch.js';
+import { Stretch, type StretchLimits, type Subscribers } from './history-scan.js';
 import { type Spot, variantBit, Watcher, type WatcherList, type WatchSink, WatchStream } from './watcher.js';
 
 /** Limits for the work of one call. */

@@ -10,7 +10,7 @@ import { Slab } from '../../base/slab.js';
 import type { Terms } from '../../client/channel/call.js';
 import type { Dispatcher } from '../../client/channel/dispatcher.js';
 import type { Link } from '../../client/channel/link.js';
-import { repeatOf } from '../../client/channel/repeats.js';
+import { repeatOf } from '../../client/channel/retry-policy.js';
 import { RequestCall } from '../../client/channel/request-call.js';
 import type { EtcdError } from '../../client/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';

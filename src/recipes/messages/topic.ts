@@ -23,7 +23,7 @@ import { Bookmark } from './bookmark.js';
 import { Cursor } from './cursor.js';
 import { newMessageKey } from './message-key.js';
 import { type Message, messagesOf, type Reading, watchFor } from './messages.js';
-import { PassingLease } from './passing-lease.js';
+import { PassingLease } from './rotating-lease.js';
 
 export interface TopicOptions {
   /** How long messages are kept for subscribers that are not there, or far behind. Default: an hour. */

@@ -1,7 +1,7 @@
 // Proves: items come out in their order, each once while all workers live, and again when a worker dies.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { OvertakenChannel } from '../../client/fixtures/overtaken-channel.js';
+import { OvertakenChannel } from '../../client/fixtures/reordering-channel.js';
 import { Collection, Etcd, LockEndedError } from '../../client/index.js';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { untilThere } from '../fixtures/until-there.js';

@@ -14,14 +14,14 @@ import {
   signalOf,
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
-import { explained } from '../explained.js';
+import { explained } from '../error-context.js';
 import { checkAddOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
 import type { Item } from './item.js';
 import { fitting, priorityMax, priorityMin, QueueLayout } from './layout.js';
 import { QueueMonitor } from './monitor.js';
-import { Start, type StartCondition } from './start.js';
+import { Start, type StartCondition } from './start-gate.js';
 import { Worker, type Workplace } from './worker.js';
 
 export interface AddOptions extends Limits {

@@ -15,8 +15,8 @@ import { childOf } from '../names.js';
 import { Item, type Taken } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';
-import { Shift } from './shift.js';
-import type { Start } from './start.js';
+import { Shift } from './worker-lease.js';
+import type { Start } from './start-gate.js';
 
 /** What a worker needs to know of its queue. */
 export interface Workplace<Value> {

@@ -1,8 +1,8 @@
 /** A task that somebody has submitted. */
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
-import type { PassingLease } from '../messages/passing-lease.js';
+import type { PassingLease } from '../messages/rotating-lease.js';
 import { limitOf } from '../time-limit.js';
-import { endForAll } from './end-for-all.js';
+import { endForAll } from './end-tasks.js';
 import { failure, type Outcome, taskSpots } from './task-keys.js';
 
 /** The work has thrown, or the task was cancelled or given up. */

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
-import { PassingLease } from '../messages/passing-lease.js';
+import { PassingLease } from '../messages/rotating-lease.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';

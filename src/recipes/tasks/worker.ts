@@ -11,10 +11,10 @@ import {
   retry,
   signalOf,
 } from '../../client/index.js';
-import type { PassingLease } from '../messages/passing-lease.js';
+import type { PassingLease } from '../messages/rotating-lease.js';
 import type { Presence } from '../presence/presence.js';
 import { limitOf } from '../time-limit.js';
-import { endForAll } from './end-for-all.js';
+import { endForAll } from './end-tasks.js';
 import { endTask, failure, inputOf, type Outcome, taskSpots } from './task-keys.js';
 
 /** A task, as whoever works on it has it. */

@@ -13,7 +13,7 @@ import { rule } from '../checker.js';
 import type { SimHost } from '../host.js';
 import { op } from '../random-client.js';
 import type { EtcdIssue } from '../scenario.js';
-import type { Stage } from '../stage.js';
+import type { Stage } from '../scripted-cluster.js';
 
 /** Removes the deletions at the compacted revision, which a compaction must keep. */
 function dropDeletions({ values, compactedRevision }: Store): void {

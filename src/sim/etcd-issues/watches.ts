@@ -5,7 +5,7 @@ import { rule } from '../checker.js';
 import type { SimHost } from '../host.js';
 import { op } from '../random-client.js';
 import type { EtcdIssue } from '../scenario.js';
-import type { Stage } from '../stage.js';
+import type { Stage } from '../scripted-cluster.js';
 import { WatchClient } from '../watch-client.js';
 
 const everyKey = { key: '', end: '' };

@@ -14,7 +14,7 @@ import { type Request, RequestSchema } from '../../gen/etcdserverpb/etcdserver_p
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import { memberDefaults } from '../../member/options.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
-import { keeperLease, storeLease } from '../../v2/keeping.js';
+import { keeperLease, storeLease } from '../../v2/marker-leases.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { changed, nodeText, type PlainEvent, type PlainNodes, type PlainWrite, removed } from './plain-nodes.js';
 

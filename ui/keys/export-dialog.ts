@@ -3,7 +3,7 @@ import { typedKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { download } from '../components/download';
 import { whole } from '../components/format';
-import { type Asked, textIn } from '../components/question';
+import { type Asked, textIn } from '../components/confirmation';
 import { pairLine } from './key-file';
 import { keyArgument } from './quoted';
 import { rangeOf } from './store';

@@ -2,9 +2,9 @@
 import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import { Dialog } from '../components/dialog';
-import { change } from '../keys/asked';
+import { change } from '../keys/filter';
 import { pages } from './pages';
-import { go } from './place';
+import { go } from './route';
 import { areLettersOn, changeTheme, turnLetters } from './session';
 import { t } from './texts';
 

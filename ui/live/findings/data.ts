@@ -3,7 +3,7 @@ import { type MemberState, namesOf } from '../../../src/diagnosis/state';
 import { t } from '../../app/texts';
 import { whole } from '../../components/format';
 import { quoted } from '../../keys/quoted';
-import type { Remedy, Trouble } from './trouble';
+import type { Remedy, Trouble } from './presentation';
 
 const comparing = 'quoratectl endpoint hashkv --cluster';
 

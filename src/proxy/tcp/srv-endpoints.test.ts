@@ -5,7 +5,7 @@ import { Resolver } from 'node:dns/promises';
 import { test } from 'node:test';
 import { NameServer } from '../../net/fixtures/name-server.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
-import { SrvPlaces } from './srv-places.js';
+import { SrvPlaces } from './srv-endpoints.js';
 
 const record = (name: string, priority = 0): SrvRecord => ({ name, port: 2379, priority, weight: 3 });
 

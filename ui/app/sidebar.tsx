@@ -1,10 +1,10 @@
 /** At the left of every page: how the cluster is, where to go, and who is asking. */
 import { cluster, ownMember } from '../api/cluster';
 import { verdict } from '../live/facts';
-import { opened } from './find';
-import { Mark } from './mark';
+import { opened } from './command-palette';
+import { Mark } from './logo';
 import { pages } from './pages';
-import { linkTo, place } from './place';
+import { linkTo, place } from './route';
 import { askForLogin, changeTheme, logOut, token } from './session';
 import { language, t } from './texts';
 

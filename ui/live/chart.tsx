@@ -4,7 +4,7 @@ import uPlot from 'uplot';
 import type { Row } from '../../src/http/ui-api/views';
 import { isLight } from '../app/session';
 import { t } from '../app/texts';
-import { type Happening, happenings, niceTop } from './channels';
+import { type Happening, happenings, niceTop } from './chart-data';
 import { heldAt } from './held';
 import { secondsShown } from './time-series';
 

@@ -7,7 +7,7 @@ import { kvService, leaseService, type RequestOp, TxnRequest } from '../../gen/a
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
-import { isQuestion, repeatOf } from './repeats.js';
+import { isQuestion, repeatOf } from './retry-policy.js';
 
 const lost = { code: grpcCode.unavailable, text: 'connection lost', isUntouched: false };
 const { put, range, txn } = kvService;

@@ -5,10 +5,10 @@ import type { Row } from '../../src/http/ui-api/views';
 import { cluster, leader } from '../api/cluster';
 import { t } from '../app/texts';
 import { clock, rate, withMs } from '../components/format';
-import { highest, median, total } from './channels';
+import { highest, median, total } from './chart-data';
 import { heldAt } from './held';
-import { drawnEnd, drawnRowOf, type Period, period, readLong, show } from './long';
-import { type Line, Strip, type Tone } from './strip';
+import { drawnEnd, drawnRowOf, type Period, period, readLong, show } from './time-range';
+import { type Line, Strip, type Tone } from './chart';
 import { secondsShown } from './time-series';
 
 /** How often the last hour or day is read again. */

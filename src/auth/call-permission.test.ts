@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { ErrorName } from '../wire/errors.js';
 import { Caller } from './caller.js';
 import { type Guard, openGuard } from './guard.js';
-import { LastingPermission } from './lasting-permission.js';
+import { LastingPermission } from './call-permission.js';
 
 test('a call loses its permission with the change that takes it, and may get it back', () => {
   const now = { isOpen: false, revision: 1, loginEnded: false };

@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { ownMember } from '../api/cluster';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
-import { asked, change } from './asked';
+import { asked, change } from './filter';
 import type { Version } from './store';
 import { agoOf } from './value-text';
 

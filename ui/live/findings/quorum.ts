@@ -4,7 +4,7 @@ import { namesOf } from '../../../src/diagnosis/state';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
 import { nameOf, quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
-import { type Facts, isSilent, listed, reaching, starting, type Trouble, type Verdict } from './trouble';
+import { type Facts, isSilent, listed, reaching, starting, type Trouble, type Verdict } from './presentation';
 
 /** The page of a member that was cut off sees the same as one whose members are all down, so it says both. */
 function cutOff({ members, seenFrom }: Cluster): Verdict | undefined {

@@ -1,7 +1,7 @@
 /** The dialog that imports a file of keys. */
 
 import { t } from '../app/texts';
-import type { Asked } from '../components/question';
+import type { Asked } from '../components/confirmation';
 import { refresh } from './entries';
 import { Import } from './import';
 import { pairsIn } from './key-file';

@@ -6,7 +6,7 @@ import { quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
 import { ms, whole } from '../../components/format';
 import { quoted } from '../../keys/quoted';
-import { isSilent, type Trouble } from './trouble';
+import { isSilent, type Trouble } from './presentation';
 
 export const slowDisk: Trouble<'slowDisk'> = ({ members }, { cluster, leader }) => {
   const member = members.find(({ id }) => id === leader?.id) ?? members[0];

@@ -6,7 +6,7 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { cluster, leader } from '../api/cluster';
 import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
-import { type Lane, type Scene, sceneOf } from './scene';
+import { type Lane, type Scene, sceneOf } from './write-timeline';
 
 /** These two are also in `base.css`, since the recorder has the same columns. */
 const namesWide = 144;

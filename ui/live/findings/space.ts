@@ -3,7 +3,7 @@
 import { fullestOf } from '../../api/membership';
 import { t } from '../../app/texts';
 import { duration, size, sizeParts } from '../../components/format';
-import type { Remedy, Step, Trouble, Verdict } from './trouble';
+import type { Remedy, Step, Trouble, Verdict } from './presentation';
 
 export const noSpace: Trouble<'noSpace'> = ({ revision }, { cluster }) => {
   const fullest = fullestOf(cluster.members);

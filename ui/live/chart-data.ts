@@ -1,7 +1,7 @@
 /** The rows that the recorder draws: those of one member, or of all together. */
 import type { Figure, Row } from '../../src/http/ui-api/views';
 import { cluster } from '../api/cluster';
-import { drawnRowOf } from './long';
+import { drawnRowOf } from './time-range';
 import { secondsShown } from './time-series';
 
 const rowsOf = (figure: Figure): readonly Row[] =>

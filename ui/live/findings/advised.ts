@@ -11,7 +11,7 @@ import {
 import type { Advised } from '../../../src/diagnosis/finding';
 import { type Text, t } from '../../app/texts';
 import { duration, size } from '../../components/format';
-import type { Note, Verdict } from './trouble';
+import type { Note, Verdict } from './presentation';
 
 const shown = ({ values }: Advised): Values => shownValues(values, { size, duration });
 

@@ -22,7 +22,7 @@ import { SimNetwork } from './network.js';
 import type { PeerProcess } from './peer-process.js';
 import { Schedule } from './schedule.js';
 import { founder } from './site.js';
-import { StageClient } from './stage-client.js';
+import { StageClient } from './scripted-client.js';
 import { SimWorld } from './world.js';
 
 const timeoutMs = 60_000;

@@ -9,7 +9,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { History } from '../changes.js';
 import type { ValueVisitor } from '../value-store.js';
 import { keyOfValue } from './event-batch.js';
-import { Gathering } from './gathering.js';
+import { Gathering } from './event-collector.js';
 import type { Ranges } from './ranges.js';
 import type { Spot } from './watcher.js';
 

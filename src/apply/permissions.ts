@@ -15,7 +15,7 @@ import type { LeaseSlot, LeaseStore } from '../lease/store.js';
 import type { DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 
-export interface Question {
+export interface PermissionQuery {
   readonly guard: Guard;
   readonly caller: Identity;
   readonly leases: LeaseStore;
@@ -27,7 +27,7 @@ export function plainPutRefusal(guard: Guard, caller: Identity, { key, prevKv }:
   return guard.write(caller, key, noBytes) ?? (prevKv ? guard.read(caller, key, noBytes) : undefined);
 }
 
-export function* putRefusal(question: Question, put: PutRequest): Work<Refusal> {
+export function* putRefusal(question: PermissionQuery, put: PutRequest): Work<Refusal> {
   const { guard, caller, leases } = question;
   const slot = put.hasLease ? leases.slotOf(put.lease) : -1;
   if (slot < 0) return plainPutRefusal(guard, caller, put);
@@ -38,13 +38,13 @@ export function* putRefusal(question: Question, put: PutRequest): Work<Refusal> 
   return ofLease ?? (put.prevKv ? guard.read(caller, put.key, noBytes) : undefined);
 }
 
-export function deleteRangeRefusal({ guard, caller }: Question, deletion: DeleteRangeRequest): Refusal {
+export function deleteRangeRefusal({ guard, caller }: PermissionQuery, deletion: DeleteRangeRequest): Refusal {
   const { key, rangeEnd, prevKv } = deletion;
   return guard.write(caller, key, rangeEnd) ?? (prevKv ? guard.read(caller, key, rangeEnd) : undefined);
 }
 
 /** Checks both branches, whichever will be chosen. */
-export function* txnRefusal(question: Question, { compare, success, failure }: TxnRequest): Work<Refusal> {
+export function* txnRefusal(question: PermissionQuery, { compare, success, failure }: TxnRequest): Work<Refusal> {
   const { guard, caller } = question;
   for (const { key, rangeEnd } of compare) {
     const refusal = guard.read(caller, key, rangeEnd);
@@ -53,7 +53,7 @@ export function* txnRefusal(question: Question, { compare, success, failure }: T
   return (yield* opsRefusal(question, success)) ?? (yield* opsRefusal(question, failure));
 }
 
-function* opsRefusal(question: Question, ops: readonly RequestOp[]): Work<Refusal> {
+function* opsRefusal(question: PermissionQuery, ops: readonly RequestOp[]): Work<Refusal> {
   const { budget } = question;
   for (const op of ops) {
     const refusal = yield* opRefusal(question, op);
@@ -64,7 +64,7 @@ function* opsRefusal(question: Question, ops: readonly RequestOp[]): Work<Refusa
   return undefined;
 }
 
-function* opRefusal(question: Question, op: RequestOp): Work<Refusal> {
+function* opRefusal(question: PermissionQuery, op: RequestOp): Work<Refusal> {
   const { guard, caller } = question;
   switch (op.kind) {
     case 'range':
@@ -80,13 +80,13 @@ function* opRefusal(question: Question, op: RequestOp): Work<Refusal> {
   }
 }
 
-export function* leaseRevokeRefusal(question: Question, { ID }: LeaseRevokeRequest): Work<Refusal> {
+export function* leaseRevokeRefusal(question: PermissionQuery, { ID }: LeaseRevokeRequest): Work<Refusal> {
   const slot = question.leases.slotOf(ID as LeaseId);
   return slot < 0 ? undefined : yield* leaseRefusal(question, slot, 'write');
 }
 
 /** Why the caller may not read, or write, all keys that are attached to the lease; undefined if it may. */
-export function* leaseRefusal(question: Question, slot: LeaseSlot, access: 'read' | 'write'): Work<Refusal> {
+export function* leaseRefusal(question: PermissionQuery, slot: LeaseSlot, access: 'read' | 'write'): Work<Refusal> {
   const { guard, caller, leases, budget } = question;
   if (guard.root(caller) === undefined) return undefined;
   const check = {

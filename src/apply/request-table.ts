@@ -75,7 +75,7 @@ import {
 import { checkpointLeases, grantLease, revokeLease } from './lease-requests.js';
 import type { MachineParts } from './machine-parts.js';
 import type { Outcome } from './outcome.js';
-import { deleteRangeRefusal, leaseRevokeRefusal, putRefusal, type Question, txnRefusal } from './permissions.js';
+import { deleteRangeRefusal, leaseRevokeRefusal, type PermissionQuery, putRefusal, txnRefusal } from './permissions.js';
 import { leaseGrantCost, putCost, txnCost } from './quota.js';
 import { applyV2, v2Cost } from './v2-requests.js';
 
@@ -94,7 +94,7 @@ export interface RequestKind<Request = unknown> {
    * Why the caller may not do this; undefined if it may. Without this function, every caller may, because the request
    * was checked before it was proposed.
    */
-  refusal?(question: Question, request: Request): Refusal | Work<Refusal>;
+  refusal?(question: PermissionQuery, request: Request): Refusal | Work<Refusal>;
   /** Whether it is applied whatever the alarms and the users are. */
   isUnconditional?(request: Request): boolean;
   /** The text of the request in log messages. If left out, they show only the name. */
@@ -264,7 +264,7 @@ function managing<const Field extends number, Schema extends DescMessage>(
   schema: Schema,
   apply: (request: MessageShape<Schema>, parts: MachineParts) => Outcome,
 ) {
-  const refusal = ({ guard, caller }: Question) => guard.root(caller);
+  const refusal = ({ guard, caller }: PermissionQuery) => guard.root(caller);
   return kind({ field, name, decode: generated(schema), refusal, apply });
 }
 

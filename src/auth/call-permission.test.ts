@@ -1,11 +1,11 @@
-// Proves: the permission of a call that goes on is judged once per change of users, roles or permissions, for the
+// Proves: the permission of a call that goes on is checked once per change of users, roles or permissions, for the
 // caller as it is then.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ErrorName } from '../wire/errors.js';
+import { CallPermission } from './call-permission.js';
 import { Caller } from './caller.js';
 import { type Guard, openGuard } from './guard.js';
-import { LastingPermission } from './call-permission.js';
 
 test('a call loses its permission with the change that takes it, and may get it back', () => {
   const now = { isOpen: false, revision: 1, loginEnded: false };
@@ -19,10 +19,10 @@ test('a call loses its permission with the change that takes it, and may get it 
     },
     present: ({ from, username }) => (now.loginEnded ? 'invalidAuthToken' : new Caller(from, username, now.revision)),
   };
-  const judged: string[] = [];
+  const checked: string[] = [];
   let refusal: ErrorName | undefined;
-  const permission = new LastingPermission(guard, new Caller('x', 'ada', 1), ({ username, authRevision }) => {
-    judged.push(`${username}@${authRevision}`);
+  const permission = new CallPermission(guard, new Caller('x', 'ada', 1), ({ username, authRevision }) => {
+    checked.push(`${username}@${authRevision}`);
     return refusal;
   });
   equal(permission.refusal, undefined);
@@ -41,5 +41,5 @@ test('a call loses its permission with the change that takes it, and may get it 
   now.loginEnded = true;
   now.revision = 4;
   equal(permission.refusal, 'invalidAuthToken');
-  deepEqual(judged, ['ada@1', 'ada@2', 'ada@3']);
+  deepEqual(checked, ['ada@1', 'ada@2', 'ada@3']);
 });

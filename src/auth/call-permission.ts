@@ -1,23 +1,23 @@
 /**
- * The permission of a call that goes on for many turns, such as a stream or a large read. It is judged again after every
+ * The permission of a call that goes on for many turns, such as a stream or a large read. It is checked again after every
  * change of users, roles or permissions, so the call loses what its user lost.
  */
 import type { Caller } from './caller.js';
 import type { Guard, Refusal } from './guard.js';
 
-export class LastingPermission {
+export class CallPermission {
   readonly #guard: Guard;
   readonly #caller: Caller;
-  readonly #judge: (caller: Caller) => Refusal;
+  readonly #authorize: (caller: Caller) => Refusal;
   #checkedRevision: number;
   #refusal: Refusal;
 
-  /** `judge` asks the guard what the call needs. `checkedRevision` is the auth revision for which it has agreed. */
-  constructor(guard: Guard, caller: Caller, judge: (caller: Caller) => Refusal, checkedRevision = -1) {
+  /** `authorize` asks the guard what the call needs. `checkedRevision` is the auth revision for which it has agreed. */
+  constructor(guard: Guard, caller: Caller, authorize: (caller: Caller) => Refusal, checkedRevision = -1) {
     this.#guard = guard;
     this.#caller = caller;
-    this.#judge = judge;
-    // Enabling auth does not change the revision, and an open guard has judged nothing.
+    this.#authorize = authorize;
+    // Enabling auth does not change the revision, and an open guard has checked nothing.
     this.#checkedRevision = guard.isOpen ? -1 : checkedRevision;
   }
 
@@ -28,7 +28,7 @@ export class LastingPermission {
     if (revision !== this.#checkedRevision) {
       this.#checkedRevision = revision;
       const caller = this.#guard.present(this.#caller);
-      this.#refusal = typeof caller === 'string' ? caller : this.#judge(caller);
+      this.#refusal = typeof caller === 'string' ? caller : this.#authorize(caller);
     }
     return this.#refusal;
   }

@@ -1,3 +1,6 @@
+import { anyOf } from '../base/any-of.js';
+import { isClientClosed } from './errors.js';
+
 /**
  * An async generator that its reader can leave at any time. A plain one that waits for something would go on waiting.
  *
@@ -63,3 +66,12 @@ export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, 
 }
 
 const over = { value: undefined, done: true } as const;
+
+/** Makes an async generator end as soon as its reader leaves, or the client is closed. */
+export function abortableGenerator<Item>(
+  generate: (signal: AbortSignal) => AsyncGenerator<Item, void, undefined>,
+  signal?: AbortSignal,
+): AsyncIterableIterator<Item, undefined> {
+  const left = new AbortController();
+  return new AbortableIterator(left, generate(anyOf(left.signal, signal)), isClientClosed);
+}

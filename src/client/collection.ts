@@ -1,5 +1,6 @@
 /** Keys and values of one kind. The whole of etcd is one, and so is each namespace. */
 import { kvService } from '../gen/api.js';
+import { abortableGenerator } from './abortable-iterator.js';
 import type { CallOptions } from './caller.js';
 import { expiringPut } from './kv/expiring-put.js';
 import { isOneKey, type Key, type KeyRange, type Keys } from './kv/keys.js';
@@ -30,7 +31,6 @@ import { Txn } from './kv/txn.js';
 import { Mirror } from './mirror.js';
 import type { ClientParts } from './parts.js';
 import { type Limits, sharedLimit } from './time-limit.js';
-import { untilLeft } from './until-left.js';
 import { follow, type Step } from './watch/follow.js';
 import { Watch, type WatchOptions } from './watch/watch.js';
 
@@ -179,7 +179,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
       return watch;
     };
     const followed = { caller: parts.caller, space, keys, watch, lastReset: () => parts.watches.lastReset };
-    return untilLeft((signal) => follow(followed, signal, timeoutMs), signal);
+    return abortableGenerator((signal) => follow(followed, signal, timeoutMs), signal);
   }
 
   /**

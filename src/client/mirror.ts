@@ -7,14 +7,14 @@ import { explainTimeout, type Limits, signalOf } from './time-limit.js';
 import type { Change } from './watch/change.js';
 import { WatchCompactedError } from './watch/compacted.js';
 import type { Step } from './watch/follow.js';
-import { RevisionGoals } from './watch/revision-waiters.js';
+import { RevisionWaiters } from './watch/revision-waiters.js';
 import type { Watch } from './watch/watch.js';
 
 /** A cluster that does not say by then how far the watch is may be old, or behind a proxy. */
 const progressMsMax = 2_000;
 
 /** Yields the steps of `follow`, and tells of each watch that they come from. */
-export type Following<Value> = (begun: (watch: Watch<Value>) => void) => AsyncIterator<Step<Value>, undefined>;
+export type StepSource<Value> = (begun: (watch: Watch<Value>) => void) => AsyncIterator<Step<Value>, undefined>;
 
 export interface MirrorEvents<Value> {
   /**
@@ -55,14 +55,14 @@ export class Mirror<Value = Uint8Array>
   /** The changes of a transaction, until all have come. */
   #incoming: Change<Value>[] = [];
   #watch: Watch<Value> | undefined;
-  readonly #goals = new RevisionGoals();
+  readonly #goals = new RevisionWaiters();
   /** The last revision for which the keys were listed again, because the cluster did not say how far the watch was. */
   #listedFor = 0;
   /** Its user has closed it, and not the whole client. */
   #isClosed = false;
 
   /** An abort of `signal` ends the steps, as the caller wants it. */
-  constructor(following: Following<Value>, signal?: AbortSignal, lastError?: () => unknown) {
+  constructor(following: StepSource<Value>, signal?: AbortSignal, lastError?: () => unknown) {
     super();
     this.#lastError = lastError;
     this.#signal = signal;

@@ -34,7 +34,7 @@ const passing = new Set<number>([unavailable, deadlineExceeded, resourceExhauste
 const lasting = ['noPasswordUser', 'passwordTooLong'] as const;
 
 /** Whether the same call may succeed later. */
-export function isPassing(cause: unknown): boolean {
+export function isTransient(cause: unknown): boolean {
   if (!(cause instanceof EtcdError) || cause.is(...lasting)) return false;
   // A message that is too large has the code of a server that is too busy.
   return passing.has(cause.code) && !cause.text.includes('larger than max');
@@ -63,7 +63,7 @@ export async function retry<Result>(
         return await (given.timeoutMs ? abortable(call(signal), signal) : call(signal));
       } catch (cause) {
         signal?.throwIfAborted();
-        if (!isPassing(cause)) throw cause;
+        if (!isTransient(cause)) throw cause;
         if (last === undefined && signal !== undefined) listenForAbort(signal, explain);
         last = cause;
         await backoff.pause(signal);

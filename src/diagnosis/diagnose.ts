@@ -9,8 +9,7 @@ import { dataFindings, integrityFindings } from './data.js';
 import type { Finding } from './finding.js';
 import { clustersOf, majorityOf } from './groups.js';
 import { absence, leaderFindings, quorumAmong, quorumFindings, versionFindings } from './membership.js';
-import { resourceFindings } from './resources.js';
-import { spaceFindings } from './space.js';
+import { resourceFindings, spaceFindings } from './space.js';
 import { speedFindings } from './speed.js';
 import type { ClusterState } from './state.js';
 

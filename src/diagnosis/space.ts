@@ -1,4 +1,4 @@
-/** Rules about space: the quota, the disk, and old revisions that nobody drops. */
+/** Rules about resources: the quota, the disk, uncompacted revisions, memory and file descriptors. */
 import { shellWord } from '../base/shell-word.js';
 import { broken, type Finding, risky } from './finding.js';
 import { type ClusterState, type Database, type MemberState, type Members, revisionOf } from './state.js';
@@ -121,3 +121,20 @@ function missingCompaction({ members, now }: ClusterState, revision: number): Fi
     ? []
     : [risky('noCompaction', { n, revision: String(revision) })];
 }
+
+/** Rules about the limits of a member's process. */
+export function resourceFindings({ name, vitals = {} }: MemberState): Finding[] {
+  const { residentBytes = 0, memoryLimitBytes = 0, heapUsedBytes = 0, heapLimitBytes = 0 } = vitals;
+  const { openFds = 0, maxFds = 0 } = vitals;
+  const findings: Finding[] = [];
+  if (reaches(residentBytes, memoryLimitBytes, thresholds.memoryShare))
+    findings.push(risky('memoryHigh', { name, usedBytes: residentBytes, limitBytes: memoryLimitBytes }));
+  if (reaches(heapUsedBytes, heapLimitBytes, thresholds.heapShare))
+    findings.push(risky('heapHigh', { name, usedBytes: heapUsedBytes, limitBytes: heapLimitBytes }));
+  if (reaches(openFds, maxFds, thresholds.descriptorShare))
+    findings.push(risky('descriptorsHigh', { name, n: openFds, limit: maxFds }));
+  return findings;
+}
+
+/** A limit of 0 is none. */
+const reaches = (used: number, limit: number, share: number): boolean => limit > 0 && used >= share * limit;

@@ -4,10 +4,11 @@
  */
 import { type ClusterId, idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
+import { checkYourselfPath, type HashCheck } from '../member/background/hash-check.js';
 import type { KvHashing } from '../member/background/kv-hashing.js';
 import { hashKvRefusals } from '../member/background/peer-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../wire/messages/hash-kv-json.js';
-import { errorResponse, type Handler } from './message.js';
+import { errorResponse, type Handler, okEmpty } from './message.js';
 import { onlyGet } from './router.js';
 
 export interface HashKvPeerParts {
@@ -38,4 +39,13 @@ export function hashKvHandler({ clusterId, hashing, log }: HashKvPeerParts): Han
       respond({ status: 200, headers: answered, body: encodeHashKvResponse(shown) });
     });
   });
+}
+
+/** The route on the peer port by which a member tells another one that its data differs from that of a majority. */
+export function checkYourselfRoute(check: Pick<HashCheck, 'requested'>): readonly [string, Handler] {
+  const handler: Handler = ({ method }, respond) => {
+    if (method !== 'POST') respond(errorResponse(405, 'Method Not Allowed', { Allow: 'POST' }));
+    else respond(check.requested() ? okEmpty : errorResponse(409, 'this member does not repair itself'));
+  };
+  return [checkYourselfPath, handler];
 }

@@ -23,7 +23,7 @@ import { varintSize, Writer } from '../wire/proto/writer.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
 import type { Pinned } from './pins.js';
 import { RangeEntries } from './range-entries.js';
-import { made, RangeQuery } from './range-query.js';
+import { RangeQuery, valueSource } from './range-query.js';
 import { RangeSelection, spareEntries } from './range-selection.js';
 import type { Store } from './store.js';
 
@@ -254,7 +254,7 @@ export class RangeCursor implements Pinned {
     }
     const length = this.#lengthOf(key, state);
     this.#window.add(state, length, 0);
-    if (this.#query.made === made.fromIndex) {
+    if (this.#query.valueSource === valueSource.fromIndex) {
       writeRangeKvPrefix(this.#ready, length);
       this.#kv.write(this.#ready);
     }
@@ -263,7 +263,7 @@ export class RangeCursor implements Pinned {
 
   /** Length of the `KeyValue` as it will be returned. If it is made from the index, `#kv` holds it afterwards. */
   #lengthOf(key: Bytes, state: KeyState): number {
-    if (this.#query.made === made.stored) return state.storedBytes;
+    if (this.#query.valueSource === valueSource.stored) return state.storedBytes;
     const kv = this.#kv;
     kv.setKey(key, 0, key.length);
     kv.setValue(key, 0, 0);
@@ -300,7 +300,7 @@ export class RangeCursor implements Pinned {
     const { mains, subs } = this.#entries;
     const entry = this.#entryAt(place);
     const stored = this.#store.stored(mains[entry] as number, subs[entry] as number);
-    if (this.#query.made === made.stored) return stored;
+    if (this.#query.valueSource === valueSource.stored) return stored;
     const kv = this.#kv;
     kv.decode(stored, 0, stored.length);
     kv.setValue(stored, 0, 0);
@@ -371,7 +371,7 @@ export class RangeCursor implements Pinned {
   /** Prepares the next piece. Returns false when there is none. */
   #prepare(): boolean {
     const count = this.#isSelected ? this.returned : this.#window.count;
-    if (this.#entry < count && this.#query.made !== made.fromIndex) {
+    if (this.#entry < count && this.#query.valueSource !== valueSource.fromIndex) {
       writeRangeKvPrefix(this.#ready, this.#entries.lengths[this.#entryAt(this.#entry)] as number);
       this.#prefixed = true;
       return true;

@@ -11,7 +11,7 @@ import { type RangeRequest, sortOrder, sortTarget } from '../wire/messages/kv-re
 import type { KeyState } from './key-index.js';
 
 /** What the returned key-values are made from. */
-export const made = {
+export const valueSource = {
   /** The stored bytes, unchanged. */
   stored: 0,
   /** Only the index. */
@@ -19,7 +19,7 @@ export const made = {
   /** The stored bytes without the value. */
   trimmed: 2,
 } as const;
-export type Made = (typeof made)[keyof typeof made];
+export type ValueSource = (typeof valueSource)[keyof typeof valueSource];
 
 export class RangeQuery {
   countOnly = false;
@@ -27,7 +27,7 @@ export class RangeQuery {
   limit = 0;
   /** Number of matching keys after which the walk may end. 0 when it has to see all keys. */
   walkLimit = 0;
-  made: Made = made.stored;
+  valueSource: ValueSource = valueSource.stored;
   keepsLease = false;
   /** True when all matching keys have to be collected before the first one is written. */
   collected = false;
@@ -58,8 +58,8 @@ export class RangeQuery {
     const endsAtLimit = !this.#filtered && (request.sortOrder === sortOrder.none || !this.sorted);
     this.walkLimit = endsAtLimit ? this.limit : 0;
     this.keepsLease = this.byValue;
-    if (!request.keysOnly) this.made = made.stored;
-    else this.made = this.collected ? made.trimmed : made.fromIndex;
+    if (!request.keysOnly) this.valueSource = valueSource.stored;
+    else this.valueSource = this.collected ? valueSource.trimmed : valueSource.fromIndex;
   }
 
   passes(state: KeyState): boolean {

@@ -8,7 +8,7 @@ import {
   signalOf,
   untilDeleted,
 } from '../client/index.js';
-import { explained } from './error-context.js';
+import { withErrorContext } from './error-context.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -47,15 +47,15 @@ export function barrier(etcd: Namespace, name: string): Barrier {
   };
   return {
     async hold({ lease, ...options } = {}) {
-      const spot = etcd.at(name);
-      const txn = etcd.txn().if(spot.version.equals(0)).then(spot.put('', { lease }));
+      const ref = etcd.at(name);
+      const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put('', { lease }));
       const signal = signalOf(options);
       const commit = () => txn.commit({ ...options, signal, timeoutMs: undefined });
-      await explained(what, retry(commit, signal));
+      await withErrorContext(what, retry(commit, signal));
     },
     async release(options) {
-      await explained(what, etcd.delete(name, options));
+      await withErrorContext(what, etcd.delete(name, options));
     },
-    wait: (limits = {}) => explained(what, wait(signalOf(limits))),
+    wait: (limits = {}) => withErrorContext(what, wait(signalOf(limits))),
   };
 }

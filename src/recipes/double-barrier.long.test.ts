@@ -1,7 +1,7 @@
 // Proves: a group begins together and ends together, round after round, also if one of them dies.
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { OvertakenChannel } from '../client/fixtures/reordering-channel.js';
+import { ReorderingChannel } from '../client/fixtures/reordering-channel.js';
 import { Etcd } from '../client/index.js';
 import { startTestedClient } from '../host/fixtures/member.js';
 import { untilThere } from './fixtures/until-there.js';
@@ -51,7 +51,7 @@ test('nobody waits for the dead', async () => {
 });
 
 test('whoever gives up and comes again at once does not make a group with itself', async () => {
-  const channel = new OvertakenChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  const channel = new ReorderingChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
   await using client = new Etcd(channel);
   await using lease = await client.lease(60);
   const pair = doubleBarrier(client, 'alone', 2);

@@ -15,7 +15,7 @@ import {
   WaitQueue,
   type WaitQueueEntry,
 } from '../client/index.js';
-import { explained } from './error-context.js';
+import { withErrorContext } from './error-context.js';
 import { checkedName, childOf } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -44,7 +44,7 @@ export class BarrierEntry extends LockHandle {
   async leave(limits: Limits = {}): Promise<void> {
     const restored = this.#restore.signal;
     restored.throwIfAborted();
-    await explained(this.#group.what, this.#leave(anyOf(restored, signalOf(limits))));
+    await withErrorContext(this.#group.what, this.#leave(anyOf(restored, signalOf(limits))));
   }
 
   /** Leaves without waiting for the others. */
@@ -150,7 +150,7 @@ export function doubleBarrier(etcd: Namespace, name: string, size: number): Doub
       const group = new Group(etcd, name, size);
       const line = new WaitQueue(etcd, name, { key: `${name}/waiters/${randomUUID()}` });
       const gathered = line.wait('', options, (entry, signal) => group.gather(entry, signal));
-      return new BarrierEntry(await explained(group.what, gathered), group);
+      return new BarrierEntry(await withErrorContext(group.what, gathered), group);
     },
   };
 }

@@ -1,7 +1,7 @@
 import { EtcdError, HistoryResetError } from '../client/index.js';
 
 /** Says in the errors of the cluster which recipe has met them. `what` is, for example, `semaphore 'crawlers'`. */
-export async function explained<Result>(what: string, call: Promise<Result>): Promise<Result> {
+export async function withErrorContext<Result>(what: string, call: Promise<Result>): Promise<Result> {
   try {
     return await call;
   } catch (cause) {

@@ -5,7 +5,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { type Limits, type LockOptions, type Namespace, type Pair, retry, signalOf } from '../client/index.js';
-import { explained } from './error-context.js';
+import { withErrorContext } from './error-context.js';
 import { takeFirst } from './go-queue.js';
 import { checkedName, numbered } from './names.js';
 
@@ -31,9 +31,9 @@ export function goPriorityQueue(etcd: Namespace, name: string): GoPriorityQueue 
       if (!Number.isInteger(priority) || priority < 0 || priority > priorityMax)
         throw new RangeError(`${what}: the priority must be a whole number from 0 to ${priorityMax}, not ${priority}`);
       const items = `${name}/${String(priority).padStart(5, '0')}`;
-      await explained(what, addLast(etcd, items, value, signalOf(limits)));
+      await withErrorContext(what, addLast(etcd, items, value, signalOf(limits)));
     },
-    take: (options = {}) => explained(what, takeFirst(etcd, name, options)),
+    take: (options = {}) => withErrorContext(what, takeFirst(etcd, name, options)),
   };
 }
 

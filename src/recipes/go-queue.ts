@@ -16,7 +16,7 @@ import {
   untilChanged,
   WaitQueue,
 } from '../client/index.js';
-import { explained } from './error-context.js';
+import { withErrorContext } from './error-context.js';
 import { checkedName, childOf, firstOwn } from './names.js';
 
 export interface GoQueue {
@@ -43,14 +43,14 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
   return {
     async add(value, limits = {}) {
       const signal = signalOf(limits);
-      const spot = etcd.at(`${name}/${nanoseconds()}-${randomUUID()}`);
-      const txn = etcd.txn().if(spot.version.equals(0)).then(spot.put(value));
-      await explained(
+      const ref = etcd.at(`${name}/${nanoseconds()}-${randomUUID()}`);
+      const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put(value));
+      await withErrorContext(
         what,
         retry(() => txn.commit({ signal }), signal),
       );
     },
-    take: (options = {}) => explained(what, takeFirst(etcd, name, options)),
+    take: (options = {}) => withErrorContext(what, takeFirst(etcd, name, options)),
   };
 }
 

@@ -35,7 +35,7 @@ const limits = { timeoutMs: 60_000 };
 test('queues', async () => {
   const etcd = client.namespace('queues:');
   const layout = ['ready', 'later', 'taken', 'worker', 'idle', 'attempts', 'started', 'retry'];
-  const names = namesWith(...layout, ...layout.map((shelf) => `${shelf}/1`));
+  const names = namesWith(...layout, ...layout.map((section) => `${section}/1`));
   for (const name of names) {
     await recipes.queue(etcd, name).addAll([name, name]);
     await recipes.queue(etcd, name).add(name, { delayMs: 1, priority: 1 });

@@ -1,7 +1,7 @@
 /** Locks that many readers hold together, or one writer alone. */
 import { randomUUID } from 'node:crypto';
 import { LockHandle, type LockOptions, type Namespace, WaitQueue } from '../client/index.js';
-import { explained } from './error-context.js';
+import { withErrorContext } from './error-context.js';
 import { checkedName, childOf } from './names.js';
 
 export interface ReadWriteLock {
@@ -26,7 +26,7 @@ export function readWriteLock(etcd: Namespace, name: string): ReadWriteLock {
   const filter = (key: string) => isReader(key) || isWriter(key) || isPlain(key);
   const take = async (kind: 'read' | 'write', prefix: string, options: LockOptions = {}) => {
     const line = new WaitQueue(etcd, name, { key: `${name}/${kind}/${randomUUID()}`, prefix, filter });
-    return new LockHandle(await explained(`read-write lock '${name}'`, line.wait('', options)));
+    return new LockHandle(await withErrorContext(`read-write lock '${name}'`, line.wait('', options)));
   };
   return {
     read: (options) => take('read', `${name}/write/`, options),

@@ -17,7 +17,7 @@ import {
   WaitQueue,
   type WaitQueueEntry,
 } from '../client/index.js';
-import { explained } from './error-context.js';
+import { withErrorContext } from './error-context.js';
 import { checkedName, childOf } from './names.js';
 
 export interface Semaphore {
@@ -38,7 +38,7 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
     async acquire(options = {}) {
       const line = new WaitQueue(etcd, name, { key: `${name}/${randomUUID()}` });
       const comeIn = (entry: WaitQueueEntry, signal: AbortSignal) => untilIn(etcd, { name, size, entry }, signal);
-      return new LockHandle(await explained(`semaphore '${name}'`, line.wait('waits', options, comeIn)));
+      return new LockHandle(await withErrorContext(`semaphore '${name}'`, line.wait('waits', options, comeIn)));
     },
   };
 }

@@ -24,7 +24,7 @@ export interface SimCall {
 export type Metadata = Readonly<Record<string, string>>;
 
 /** Runs something in a process that comes from outside, such as a request. */
-export type Reach = (host: SimHost, act: () => void) => void;
+export type RunInProcess = (host: SimHost, act: () => void) => void;
 
 const none: readonly Bytes[] = [];
 
@@ -33,7 +33,7 @@ export class DirectCall implements SimCall {
   #call: RecordingCall | undefined;
   readonly #act: (act: (call: RecordingCall) => void) => void;
 
-  constructor(host: SimHost, reach: Reach, path: string, metadata: Metadata) {
+  constructor(host: SimHost, reach: RunInProcess, path: string, metadata: Metadata) {
     this.#act = (act) => reach(host, () => this.#call !== undefined && act(this.#call));
     reach(host, () => {
       this.#call = host.call(path, metadata);
@@ -64,7 +64,7 @@ export class DirectCall implements SimCall {
 export interface WireParts {
   readonly schedule: Schedule;
   readonly random: Random;
-  readonly reach: Reach;
+  readonly reach: RunInProcess;
   /** Called when the client has received something. */
   readonly heard: (host: SimHost) => void;
 }

@@ -14,12 +14,12 @@ import type { SimHost } from './host.js';
 import { inWhole, Model, rangeLine } from './model.js';
 
 /** A broken rule. */
-export class Verdict extends Error {
+export class Violation extends Error {
   override readonly name = 'Verdict';
 }
 
 export function rule(holds: boolean, broken: () => string): void {
-  if (!holds) throw new Verdict(broken());
+  if (!holds) throw new Violation(broken());
 }
 
 export function same(what: string, found: string, wanted: string): void {

@@ -20,8 +20,8 @@ import { type Entry, entryType, type Message, messageType } from '../wire/raftpb
 import { Checker, rule, same } from './checker.js';
 import type { SimHost } from './host.js';
 import { decodeRequest } from './model.js';
-import { Checker as RaftChecker, type Witness as RaftWitness } from './raft-checker.js';
-import type { Witness } from './world.js';
+import { Checker as RaftChecker, type ObservedNode as RaftObserved } from './raft-checker.js';
+import type { LogObserver } from './world.js';
 
 /** How far the fastest clock advances while the world's clock advances by 1. */
 export const clockRateMax = 1.03;
@@ -37,7 +37,7 @@ const keyOf = ({ term, index }: Pick<Entry, 'term' | 'index'>): string => `${ter
 const textOf = ({ type, data }: Entry): string => `${type} ${data.length} ${crc32c(data)}`;
 
 /** One member as the judge sees it. */
-export class View implements Witness {
+export class View implements LogObserver {
   /** By index: the last entry written there. */
   written: (Entry | undefined)[] = [];
   applied = 0;
@@ -112,7 +112,7 @@ export class View implements Witness {
 export class ClusterChecker extends Checker {
   readonly raft = new RaftChecker(0, 0);
   readonly #views = new Map<MemberId, View>();
-  readonly #witnesses = new Map<MemberId, RaftWitness>();
+  readonly #witnesses = new Map<MemberId, RaftObserved>();
   /** Entry i + 1 at position i: the entries that any member has applied. */
   readonly #log: Entry[] = [];
   /** By index: a digest of what the entry changed. */
@@ -122,7 +122,7 @@ export class ClusterChecker extends Checker {
   /** The indexes of membership changes, and the configuration after each of them. */
   readonly #changes: number[] = [];
   readonly #configurations = new Map<number, string>();
-  #all: readonly RaftWitness[] = [];
+  #all: readonly RaftObserved[] = [];
   #looks = 0;
   #term = 0;
   /** The number of states that came from a leader's snapshot. */
@@ -208,7 +208,7 @@ export class ClusterChecker extends Checker {
   }
 
   /** Checks that a member has all committed entries again that it had before its log was damaged. */
-  #hasRegained({ id, node }: RaftWitness): void {
+  #hasRegained({ id, node }: RaftObserved): void {
     const { log } = node.raft;
     for (const lost of this.viewOf(id).lost) {
       let index = Math.min(lost.lastIndex(), this.#log.length);

@@ -1,13 +1,13 @@
 /** Runs whole clusters: trouble for a minute, then recovery, with the judge watching all the time. */
 
-import { Verdict } from './checker.js';
+import { Violation } from './checker.js';
 import { SimCluster } from './cluster.js';
 import { type ClusterFault, clusterViolations, type TestedFault } from './cluster-faults.js';
-import { Damages, noDamageCounts } from './damage-injector.js';
+import { DamageInjector, noDamageCounts } from './damage-injector.js';
 import { firstSeedThatShows } from './detection.js';
+import { FaultInjector } from './fault-injector.js';
 import { repairFaults } from './faults.js';
 import { seedsFrom } from './runs.js';
-import { Trouble } from './fault-injector.js';
 import { usesV2 } from './v2/users.js';
 
 export const clusterRunMs = 60_000;
@@ -67,7 +67,7 @@ export function simulateCluster(
   ms = clusterRunMs,
 ): void {
   const cluster = new SimCluster(seed, fault);
-  new Trouble(cluster);
+  new FaultInjector(cluster);
   cluster.run(ms);
   cluster.heal();
   add(cluster, totals);
@@ -90,13 +90,13 @@ export function simulateDamage(
   ms = clusterRunMs,
 ): void {
   const cluster = new SimCluster(seed, fault, true);
-  new Trouble(cluster);
-  const damages = new Damages(cluster);
+  new FaultInjector(cluster);
+  const damages = new DamageInjector(cluster);
   cluster.run(ms);
   try {
     cluster.heal();
   } catch (cause) {
-    if (!(cause instanceof Verdict && cause.message.startsWith('timed out') && damages.isTooMuch)) throw cause;
+    if (!(cause instanceof Violation && cause.message.startsWith('timed out') && damages.isTooMuch)) throw cause;
     totals.beyondRepair++;
   }
   add(cluster, totals);

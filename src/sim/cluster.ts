@@ -15,7 +15,7 @@ import { encodeConfChange } from '../raft/conf-change-codec.js';
 import { storeLease } from '../v2/marker-leases.js';
 import { confChangeType, type Entry } from '../wire/raftpb/types.js';
 import { Administrator, storeText } from './administrator.js';
-import { ClientWire, DirectCall, type Metadata, type Reach, type SimCall } from './calls.js';
+import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from './calls.js';
 import { rule, same } from './checker.js';
 import { Clients } from './clients.js';
 import { ClusterChecker, clockRateMax } from './cluster-checker.js';
@@ -172,7 +172,7 @@ export class SimCluster {
     const { network, clients, checker } = this;
     this.healing = true;
     network.openAll();
-    Object.assign(network.weather, { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 });
+    Object.assign(network.quality, { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 });
     for (const machine of this.machines) {
       machine.world.disk.fails = () => undefined;
       machine.world.disk.crashAtCall = Number.POSITIVE_INFINITY;
@@ -281,7 +281,7 @@ export class SimCluster {
   /** Some calls use connections, others go directly into the services. */
   #open(host: SimHost, path: string, metadata: Metadata): SimCall {
     const { random, schedule } = this;
-    const reach: Reach = (to, act) => this.reach(to, act);
+    const reach: RunInProcess = (to, act) => this.reach(to, act);
     if (random.oneIn(2)) return new DirectCall(host, reach, path, metadata);
     const wires = (this.#wires.get(host) ?? []).filter((wire) => !wire.isCut);
     this.#wires.set(host, wires);

@@ -36,7 +36,7 @@ export const noDamageCounts = () => ({
   damagedSurvivor: 0,
 });
 
-export class Damages {
+export class DamageInjector {
   readonly counts = noDamageCounts();
   readonly #cluster: SimCluster;
   readonly #random: Random;

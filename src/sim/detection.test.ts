@@ -2,7 +2,7 @@
 import { equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokenInvariant } from '../base/check.js';
-import { Verdict } from './checker.js';
+import { Violation } from './checker.js';
 import { firstSeedThatShows } from './detection.js';
 import { seedsFrom } from './runs.js';
 
@@ -14,16 +14,16 @@ function search(error: Error, from: number): number | undefined {
 }
 
 test('the expected violation counts, from the judge or from a check', () => {
-  equal(search(new Verdict('an entry is lost'), 3), 3);
+  equal(search(new Violation('an entry is lost'), 3), 3);
   equal(search(new BrokenInvariant('no entry is lost'), 5), 5);
 });
 
 test('a fault that breaks no rule is not detected', () => {
-  equal(search(new Verdict('an entry is lost'), 6), undefined);
+  equal(search(new Violation('an entry is lost'), 6), undefined);
 });
 
 test('a violation of another rule fails the search', () => {
-  throws(() => search(new Verdict('a lease ends early'), 2), /seed 2: .* but got Verdict: a lease ends early/);
+  throws(() => search(new Violation('a lease ends early'), 2), /seed 2: .* but got Verdict: a lease ends early/);
 });
 
 test('any other exception fails the search, even with the expected text', () => {

@@ -1,12 +1,12 @@
 /**
  * Decides whether a planted fault was detected.
  *
- * A fault counts as detected only if a rule that it is expected to break is reported, by the judge (`Verdict`) or by a
+ * A fault counts as detected only if a rule that it is expected to break is reported, by the judge (`Violation`) or by a
  * `check` (`BrokenInvariant`). Any other exception is a bug in the plant, the simulator or the member, and says nothing
  * about that rule.
  */
 import { BrokenInvariant } from '../base/check.js';
-import { Verdict } from './checker.js';
+import { Violation } from './checker.js';
 
 /**
  * Returns the first seed whose run reports an `expected` violation, or undefined if every run passes. Throws if a run
@@ -21,7 +21,7 @@ export function firstSeedThatShows(
     try {
       run(seed);
     } catch (cause) {
-      const isViolation = cause instanceof Verdict || cause instanceof BrokenInvariant;
+      const isViolation = cause instanceof Violation || cause instanceof BrokenInvariant;
       if (isViolation && expected.some((violation) => violation.test(cause.message))) return seed;
       throw new Error(`seed ${seed}: expected ${expected.join(' or ')}, but got ${cause}`, { cause });
     }

@@ -39,14 +39,14 @@ export interface ExchangeParts {
   readonly callsMax: number;
 }
 
-export interface Asking {
+export interface AskOptions {
   /** The number that identifies a write. */
   readonly number?: number;
   /** The process to ask. Any serving process if undefined. */
   readonly host?: SimHost | undefined;
 }
 
-interface Asked {
+interface PendingCall {
   readonly host: SimHost;
   readonly call: SimCall;
   readonly answered: (call: SimCall) => void;
@@ -64,7 +64,7 @@ export class Exchange {
   hosts: readonly SimHost[] = [];
   readonly #parts: ExchangeParts;
   readonly #open: OpenCall;
-  #asked: Asked[] = [];
+  #asked: PendingCall[] = [];
 
   constructor(parts: ExchangeParts) {
     this.#parts = parts;
@@ -100,7 +100,7 @@ export class Exchange {
     }
   }
 
-  #isSettled({ call, stream, untilMs }: Asked): boolean {
+  #isSettled({ call, stream, untilMs }: PendingCall): boolean {
     return call.ended || (stream && call.sent.length > 0) || this.#parts.nowMs() >= untilMs;
   }
 
@@ -130,7 +130,12 @@ export class Exchange {
     this.ask(name, toBinary(schema, create(schema, request)), answered, { number });
   }
 
-  ask(name: string, request: Uint8Array, answered: (call: SimCall) => void, { number = 0, host }: Asking = {}): void {
+  ask(
+    name: string,
+    request: Uint8Array,
+    answered: (call: SimCall) => void,
+    { number = 0, host }: AskOptions = {},
+  ): void {
     if (this.hosts.length === 0) return;
     const { random, nowMs, callsMax } = this.#parts;
     const asked = host ?? random.pick(this.hosts);

@@ -15,7 +15,7 @@ import type { Machine } from './machine.js';
 const modes: readonly CrashMode[] = ['drop', 'keep', 'tear', 'tear', 'tear'];
 
 type Kind =
-  | 'weather'
+  | 'quality'
   | 'oneWay'
   | 'isolate'
   | 'split'
@@ -34,7 +34,7 @@ type Kind =
   | 'moveLeader';
 
 const kinds: readonly Kind[] = [
-  'weather',
+  'quality',
   'oneWay',
   'isolate',
   'split',
@@ -52,7 +52,7 @@ const kinds: readonly Kind[] = [
   'moveLeader',
 ];
 
-export class Trouble {
+export class FaultInjector {
   readonly #cluster: SimCluster;
   readonly #random: Random;
   /** The faults of this run. One that is listed more often is more likely. */
@@ -66,7 +66,7 @@ export class Trouble {
     const random = this.#random;
     // Each run has only a few kinds of faults, so that every kind has some runs in which the others do not mask it.
     const chosen = random.shuffle([...kinds]).slice(0, 2 + random.below(kinds.length - 2));
-    this.#bag = [...chosen, ...chosen.slice(0, 3), 'weather', ...(random.oneIn(3) ? (['allPowerFails'] as const) : [])];
+    this.#bag = [...chosen, ...chosen.slice(0, 3), 'quality', ...(random.oneIn(3) ? (['allPowerFails'] as const) : [])];
     this.#everyMs = random.pick([300, 800, 2000, 5000]);
     this.#later();
   }
@@ -86,8 +86,8 @@ export class Trouble {
     const victim = this.#victim();
     if (victim === undefined) return;
     switch (kind) {
-      case 'weather':
-        return this.#weather();
+      case 'quality':
+        return this.#quality();
       case 'oneWay':
         return this.#cut([[victim.id, this.#other(victim)]]);
       case 'isolate':
@@ -139,12 +139,12 @@ export class Trouble {
     return others.length > 0 ? this.#random.pick(others).id : than.id;
   }
 
-  #weather(): void {
+  #quality(): void {
     const random = this.#random;
-    const { weather } = this.#cluster.network;
-    weather.latencyMs = random.pick([0.3, 0.3, 1, 1, 5, 30]);
-    weather.lossOneIn = random.pick([0, 0, 0, 1000, 200, 30]);
-    weather.doubleOneIn = random.pick([0, 0, 5]);
+    const { quality } = this.#cluster.network;
+    quality.latencyMs = random.pick([0.3, 0.3, 1, 1, 5, 30]);
+    quality.lossOneIn = random.pick([0, 0, 0, 1000, 200, 30]);
+    quality.doubleOneIn = random.pick([0, 0, 5]);
   }
 
   /** Blocks the given directions for a while, or until the run heals. */

@@ -28,7 +28,7 @@ import { answerPeer, type PeerProcess } from './peer-process.js';
 import type { ReceivedDatabases } from './received.js';
 import { SimStorage } from './storage.js';
 import type { SimValues } from './values.js';
-import type { SimWorld, Witness } from './world.js';
+import type { LogObserver, SimWorld } from './world.js';
 
 const indexOptions = { chunkPagesLog2: 6, chunkRecordsLog2: 10 };
 /** The time of day at which a simulation begins. */
@@ -53,7 +53,7 @@ export class SimHost implements PeerProcess {
   /** `assembled` is called with the host before the member does anything. */
   constructor(
     world: SimWorld,
-    witness: Witness,
+    witness: LogObserver,
     assembled: (host: SimHost) => void = () => {},
     directory?: RepairDirectory,
   ) {

@@ -40,7 +40,7 @@ const keysReadMax = 8000;
 const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 /** How time passes while the inspection waits for an answer. */
-export interface Drive {
+export interface InspectionDriver {
   /** If more revisions than this are left, only a selection is read. */
   readonly revisionsMax?: number;
   until(holds: () => boolean, what: string): void;
@@ -51,12 +51,12 @@ export interface Drive {
 
 export class Inspection {
   readonly #host: SimHost;
-  readonly #drive: Drive;
+  readonly #drive: InspectionDriver;
   readonly #checker: Checker;
   readonly #random: Random;
   readonly #revisionsMax: number;
 
-  constructor(host: SimHost, checker: Checker, random: Random, drive: Drive = host) {
+  constructor(host: SimHost, checker: Checker, random: Random, drive: InspectionDriver = host) {
     this.#revisionsMax = drive.revisionsMax ?? revisionsMax;
     this.#host = host;
     this.#drive = drive;

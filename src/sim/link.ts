@@ -165,7 +165,7 @@ export class Post {
 
   send(message: Message): void {
     const link = this.#link;
-    const { random, weather } = link.network;
+    const { random, quality } = link.network;
     if (this.#underWay === postsMax || link.to.life === 0) return link.failed();
     const writer = new Writer(messageSize(message));
     writeMessage(writer, message);
@@ -173,7 +173,7 @@ export class Post {
     this.#underWay++;
     this.#carry(bytes, true);
     // Proposals never arrive twice, because a sender does not retry a post that may have arrived.
-    const doubles = weather.doubleOneIn > 0 && random.oneIn(weather.doubleOneIn);
+    const doubles = quality.doubleOneIn > 0 && random.oneIn(quality.doubleOneIn);
     if (doubles && message.type !== messageType.prop) this.#carry(bytes.slice(), false);
   }
 

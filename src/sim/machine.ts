@@ -17,7 +17,7 @@ import { rule } from './checker.js';
 import type { ClusterChecker } from './cluster-checker.js';
 import { type CrashMode, SimCrash } from './disk.js';
 import { SimHost } from './host.js';
-import type { SimNetwork, Station } from './network.js';
+import type { NetworkHost, SimNetwork } from './network.js';
 import type { PeerProcess } from './peer-process.js';
 import { logFolder, repairDirectoryOf, SimDamage, SimRebuild } from './repairs.js';
 import type { Schedule } from './schedule.js';
@@ -37,16 +37,16 @@ export interface MachineParts {
   readonly looked: (host: SimHost) => void;
   readonly begun: (host: SimHost) => void;
   /** Called when a process has ended. `host` is undefined if the process failed to start. */
-  readonly ended: (machine: Machine, host: SimHost | undefined, how: Ending) => void;
+  readonly ended: (machine: Machine, host: SimHost | undefined, how: ExitReason) => void;
 }
 
-interface Held {
+interface DeferredAction {
   readonly act: () => void;
   readonly ofClient: boolean;
 }
 
 /** `halted` and `repaired` end only a step of a repair. A real process goes on, so the next one starts at once. */
-export type Ending =
+export type ExitReason =
   | 'power failed'
   | 'killed'
   | 'disk failed'
@@ -56,7 +56,7 @@ export type Ending =
   | 'repaired'
   | 'refused';
 
-export class Machine implements Station {
+export class Machine implements NetworkHost {
   host: SimHost | undefined;
   life = 0;
   asleep = false;
@@ -68,7 +68,7 @@ export class Machine implements Station {
   readonly #parts: MachineParts;
   #rebuild: SimRebuild | undefined;
   #lives = 0;
-  #held: Held[] = [];
+  #held: DeferredAction[] = [];
   #tickDue = false;
   #turnDue = false;
   #restedAtMs = Number.POSITIVE_INFINITY;
@@ -183,7 +183,7 @@ export class Machine implements Station {
       this.#tickDue = false;
     };
     if (random.oneIn(2)) ticks();
-    const doAll = (some: readonly Held[]) => {
+    const doAll = (some: readonly DeferredAction[]) => {
       for (const { act } of some) if (this.life === life) act();
     };
     // Each connection keeps its own order, but the order between connections is random.
@@ -237,7 +237,7 @@ export class Machine implements Station {
     this.kill();
   }
 
-  #end(how: Ending, then: () => void): void {
+  #end(how: ExitReason, then: () => void): void {
     const { host } = this;
     if (this.life === 0) return;
     this.life = 0;

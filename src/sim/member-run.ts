@@ -46,7 +46,7 @@ export function noTotals(): Totals {
 }
 
 /** The result of a life: a process that still runs, or a crash. */
-type Life = { readonly host: SimHost } | 'crashed';
+type ProcessResult = { readonly host: SimHost } | 'crashed';
 
 class Run {
   readonly random: Random;
@@ -65,7 +65,7 @@ class Run {
   }
 
   /** Starts a process and works for some turns, unless the power fails at the disk call `crashAt`, counted from now. */
-  live(turns: number, crashAt: number, inspect: boolean): Life {
+  live(turns: number, crashAt: number, inspect: boolean): ProcessResult {
     const { world, clients } = this;
     let host: SimHost | undefined;
     world.disk.crashAtCall = world.disk.calls + crashAt;
@@ -189,7 +189,7 @@ function stop(run: Run, host: SimHost): void {
   }
 }
 
-export interface Place {
+export interface CrashPoint {
   readonly call: number;
   readonly mode: CrashMode;
 }
@@ -198,7 +198,7 @@ export interface Place {
  * Repeats the workload with a power failure at every call of the disk, in every mode. `only` selects one of these runs,
  * to reproduce a failure.
  */
-export function crashEverywhere(seed: number, totals: Totals, fault: Fault = 'none', only?: Place): void {
+export function crashEverywhere(seed: number, totals: Totals, fault: Fault = 'none', only?: CrashPoint): void {
   for (const mode of modes)
     for (let call = 1, crashed = true; crashed; call++) {
       if (only !== undefined && (only.call !== call || only.mode !== mode)) {
@@ -215,7 +215,7 @@ export function crashEverywhere(seed: number, totals: Totals, fault: Fault = 'no
 }
 
 /** Returns false if the workload makes fewer calls. */
-function crashAt(seed: number, { call, mode }: Place, totals: Totals, fault: Fault): boolean {
+function crashAt(seed: number, { call, mode }: CrashPoint, totals: Totals, fault: Fault): boolean {
   const run = new Run(seed, fault);
   const crashed = run.live(40, call, false) === 'crashed';
   run.crash(mode);

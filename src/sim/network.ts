@@ -6,7 +6,7 @@
  *     stream   in order and complete up to the point where it breaks; a blocked link delays its data until it opens
  *     post     independent of each other: delayed, reordered, duplicated or lost
  *
- * A link has one direction. `Weather` decides how much is lost or delayed.
+ * A link has one direction. `LinkQuality` decides how much is lost or delayed.
  */
 import { concatBytes } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
@@ -25,7 +25,7 @@ import type { Schedule } from './schedule.js';
 import type { SimPort } from './site.js';
 
 /** A machine as the network sees it. */
-export interface Station {
+export interface NetworkHost {
   readonly id: MemberId;
   /** Changes with every process; 0 while none is running. */
   readonly life: number;
@@ -36,7 +36,7 @@ export interface Station {
 }
 
 /** The present quality of all links. */
-export interface Weather {
+export interface LinkQuality {
   latencyMs: number;
   /** On average, one in this many chunks breaks its stream, and one in this many posts is lost. 0: none. */
   lossOneIn: number;
@@ -51,13 +51,13 @@ export interface Tampering {
 }
 
 export class SimNetwork {
-  readonly weather: Weather = { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 };
+  readonly quality: LinkQuality = { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 };
   tampering: Tampering = {};
   /** Called for each message when it is sent. */
   onSend: (from: MemberId, message: Message) => void = () => {};
   messages = 0;
   snapshots = 0;
-  readonly #stations = new Map<MemberId, Station>();
+  readonly #stations = new Map<MemberId, NetworkHost>();
   readonly #links = new Map<string, Link>();
   readonly #blocked = new Set<string>();
 
@@ -66,12 +66,12 @@ export class SimNetwork {
     readonly random: Random,
   ) {}
 
-  attach(station: Station): SimPort {
+  attach(station: NetworkHost): SimPort {
     this.#stations.set(station.id, station);
     return { begin: (host) => this.#begin(station, host) };
   }
 
-  station(id: MemberId): Station | undefined {
+  station(id: MemberId): NetworkHost | undefined {
     return this.#stations.get(id);
   }
 
@@ -97,7 +97,7 @@ export class SimNetwork {
     for (const link of this.#links.values()) if (link.from.id === id || link.to.id === id) link.cut();
   }
 
-  link(from: Station, to: Station): Link {
+  link(from: NetworkHost, to: NetworkHost): Link {
     const key = keyOf(from.id, to.id);
     const known = this.#links.get(key);
     if (known !== undefined) return known;
@@ -106,7 +106,7 @@ export class SimNetwork {
     return made;
   }
 
-  #begin(station: Station, host: PeerProcess): ReturnType<SimPort['begin']> {
+  #begin(station: NetworkHost, host: PeerProcess): ReturnType<SimPort['begin']> {
     const peers = new SimPeers(this, station, host);
     const send = (to: MemberId, message: Message) => {
       const other = this.#stations.get(to);
@@ -139,7 +139,7 @@ class SimPeers implements Peers {
 
   constructor(
     readonly network: SimNetwork,
-    readonly own: Station,
+    readonly own: NetworkHost,
     readonly host: PeerProcess,
   ) {}
 
@@ -208,8 +208,8 @@ class Link {
 
   constructor(
     readonly network: SimNetwork,
-    readonly from: Station,
-    readonly to: Station,
+    readonly from: NetworkHost,
+    readonly to: NetworkHost,
   ) {
     const make = () => ({ encoder: new AppendEncoder(), decoder: new AppendDecoder(to.id, from.id) });
     this.#appends = new Stream(this, make);
@@ -227,14 +227,14 @@ class Link {
 
   /** Draws the delay of a message. */
   latencyMs(): number {
-    const { random, weather } = this.network;
-    const ms = weather.latencyMs * (0.2 + random.below(1000) / 600);
+    const { random, quality } = this.network;
+    const ms = quality.latencyMs * (0.2 + random.below(1000) / 600);
     return random.oneIn(50) ? ms * 10 : ms;
   }
 
   get lost(): boolean {
-    const { random, weather } = this.network;
-    return weather.lossOneIn > 0 && random.oneIn(weather.lossOneIn);
+    const { random, quality } = this.network;
+    return quality.lossOneIn > 0 && random.oneIn(quality.lossOneIn);
   }
 
   send(message: Message): void {

@@ -29,7 +29,7 @@ const removalOverMs = 15_000;
 /** In some runs the membership never changes. */
 const never = 0;
 
-interface Asked {
+interface PendingChange {
   readonly host: SimHost;
   readonly call: RecordingCall;
   readonly done: () => void;
@@ -42,7 +42,7 @@ export class Operator {
   readonly #cluster: SimCluster;
   readonly #random: Random;
   readonly #everyMs: number;
-  #calls: Asked[] = [];
+  #calls: PendingChange[] = [];
   #names: number;
   /** When a removal was last requested. */
   #removalMs = Number.NEGATIVE_INFINITY;

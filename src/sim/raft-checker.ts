@@ -15,7 +15,7 @@ import type { MemoryStorage, RawNode } from '../raft/index.js';
 import { type Entry, type Message, messageType } from '../wire/raftpb/types.js';
 
 /** The parts of a node that the judge may inspect. */
-export interface Witness {
+export interface ObservedNode {
   readonly id: MemberId;
   readonly node: RawNode;
   /** The state that has reached the disk. */
@@ -66,7 +66,7 @@ export class Checker {
   }
 
   /** Checks a node. Must be called after each of its steps. */
-  look(witness: Witness, all: readonly Witness[], thoroughly = true): void {
+  look(witness: ObservedNode, all: readonly ObservedNode[], thoroughly = true): void {
     const { raft } = witness.node;
     const { id } = witness;
     check(raft.term >= (this.#lastTerm.get(id) ?? 0), `node ${id}: the term never falls`);
@@ -99,7 +99,7 @@ export class Checker {
   }
 
   /** Checks election safety and leader completeness. */
-  #leads({ id, node }: Witness): void {
+  #leads({ id, node }: ObservedNode): void {
     const { raft } = node;
     const before = this.#leaders.get(raft.term);
     check(before === undefined || before === id, `nodes ${before} and ${id} both lead term ${raft.term}`);
@@ -118,7 +118,7 @@ export class Checker {
   }
 
   /** Checks state-machine safety, and that a quorum has stored what is committed. */
-  #commits({ id, node }: Witness, before: number, all: readonly Witness[]): void {
+  #commits({ id, node }: ObservedNode, before: number, all: readonly ObservedNode[]): void {
     const { log } = node.raft;
     const from = Math.max(before + 1, log.firstIndex());
     const entries = from > log.committed ? [] : log.slice(from, log.committed + 1, Number.POSITIVE_INFINITY);
@@ -169,7 +169,7 @@ export class Checker {
   }
 
   /** Checks that the promise in a message has reached the disk. */
-  sends({ id, storage }: Witness, message: Message): void {
+  sends({ id, storage }: ObservedNode, message: Message): void {
     if (message.reject) return;
     if (message.type === messageType.appResp && message.index > 0) {
       this.counts.promises++;

@@ -33,7 +33,7 @@ import {
   messageType,
   type Snapshot,
 } from '../wire/raftpb/types.js';
-import { Checker, type Witness } from './raft-checker.js';
+import { Checker, type ObservedNode } from './raft-checker.js';
 import { type FaultlessCluster, Liveness } from './raft-liveness.js';
 
 /**
@@ -55,7 +55,7 @@ class Disk extends MemoryStorage {
   }
 }
 
-interface Member extends Witness {
+interface Member extends ObservedNode {
   node: RawNode;
   readonly storage: Disk;
   readonly config: Config;
@@ -79,7 +79,7 @@ export class RaftCluster {
   #network: Message[] = [];
   /** `from * 100 + to` of each broken link. */
   readonly #broken = new Set<number>();
-  #weather: 'calm' | 'rough' | 'storm' = 'calm';
+  #quality: 'calm' | 'rough' | 'storm' = 'calm';
   readonly #safeReads: boolean;
   /** This member is never removed or demoted, so at least one voter is left. */
   readonly #keeper: MemberId;
@@ -140,13 +140,13 @@ export class RaftCluster {
 
   step(): void {
     const random = this.#random;
-    if (random.oneIn(400)) this.#weather = random.pick(['calm', 'rough', 'storm']);
+    if (random.oneIn(400)) this.#quality = random.pick(['calm', 'rough', 'storm']);
     const member = random.pick(this.#members);
     const kind = random.below(1000);
     if (kind < 20) this.#trouble(member);
     else if (member.paused) return;
     else if (kind < 80) member.node.tick();
-    else if (kind < 520) this.#deliver(this.#weather !== 'calm');
+    else if (kind < 520) this.#deliver(this.#quality !== 'calm');
     else if (kind < 740) this.#ready(member);
     else if (kind < 860) this.#append(member);
     else if (kind < 930) this.#apply(member);
@@ -164,12 +164,12 @@ export class RaftCluster {
   /** Faults of nodes and links. */
   #trouble(member: Member): void {
     const random = this.#random;
-    if (this.#weather === 'calm') {
+    if (this.#quality === 'calm') {
       this.#broken.clear();
       for (const one of this.#members) one.paused = false;
       return;
     }
-    const kind = random.below(this.#weather === 'storm' ? 40 : 120);
+    const kind = random.below(this.#quality === 'storm' ? 40 : 120);
     const link = () => {
       const from = random.pick(this.#members).id;
       return Number(from) * 100 + Number(random.pick(this.#members).id);

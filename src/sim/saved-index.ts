@@ -7,7 +7,7 @@ import { fits, readSavedIndex, type SavedIndex, writeSavedIndex } from '../mvcc/
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 
-export class KeptIndex {
+export class SimSavedIndex {
   /** How many starts have used the saved index. */
   loaded = 0;
   #file: Bytes | undefined;

@@ -1,14 +1,14 @@
 /** A scenario: a script of the circumstances in which a bug once broke a promise, and the same mistake to plant. */
 import { firstSeedThatShows } from './detection.js';
-import { Stage, type StageFault, type StageOptions } from './scripted-cluster.js';
+import { ScriptedCluster, type ScriptedClusterOptions, type ScriptedFault } from './scripted-cluster.js';
 
 export interface Scenario {
   /** The promise that was broken and that holds now. */
   readonly holds: string;
-  readonly stage?: StageOptions;
-  play(stage: Stage): void;
+  readonly cluster?: ScriptedClusterOptions;
+  play(cluster: ScriptedCluster): void;
   /** The planted mistake. A scenario that does not fail with it proves nothing. */
-  readonly fault: StageFault;
+  readonly fault: ScriptedFault;
   /** The violation that is reported when the mistake is planted. */
   readonly seen: RegExp;
 }
@@ -32,8 +32,8 @@ export function detectsMistake(scenario: Scenario): boolean {
   return firstSeedThatShows([scenario.seen], seeds, (seed) => run(scenario, seed, scenario.fault)) !== undefined;
 }
 
-function run({ stage: options = {}, play }: Scenario, seed: number, fault: StageFault): void {
-  const stage = new Stage(seed, options, fault);
-  play(stage);
-  stage.end();
+function run({ cluster: options = {}, play }: Scenario, seed: number, fault: ScriptedFault): void {
+  const cluster = new ScriptedCluster(seed, options, fault);
+  play(cluster);
+  cluster.end();
 }

@@ -4,7 +4,7 @@
  */
 import { utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
-import { DirectCall, type Reach } from './calls.js';
+import { DirectCall, type RunInProcess } from './calls.js';
 import type { Checker } from './checker.js';
 import { Exchange } from './exchange.js';
 import type { SimHost } from './host.js';
@@ -17,21 +17,21 @@ const allBehind = Uint8Array.of(0);
 const callsMax = 10_000;
 
 /** The clients of random runs sometimes give up early. Those of a script never do. */
-class Patience extends Random {
+class NeverGiveUp extends Random {
   override oneIn(): boolean {
     return false;
   }
 }
 
-export interface StageClientParts {
+export interface ScriptedClientParts {
   readonly checker: Checker;
   readonly nowMs: () => number;
-  readonly reach: Reach;
+  readonly reach: RunInProcess;
   /** Number of its first request. Clients use separate ranges. */
   readonly firstNumber: number;
 }
 
-export class StageClient {
+export class ScriptedClient {
   readonly kv: KvClient;
   readonly leases: LeaseClient;
   readonly #checker: Checker;
@@ -40,8 +40,8 @@ export class StageClient {
   /** Opening a watch makes the process act, which calls `join` or `listen` again. This flag prevents the recursion. */
   #opening = false;
 
-  constructor({ checker, nowMs, reach, firstNumber }: StageClientParts) {
-    const random = new Patience(1);
+  constructor({ checker, nowMs, reach, firstNumber }: ScriptedClientParts) {
+    const random = new NeverGiveUp(1);
     const open = (host: SimHost, path: string) => new DirectCall(host, reach, path, {});
     this.#checker = checker;
     this.#exchange = new Exchange({ random, checker, nowMs, callsMax, open });

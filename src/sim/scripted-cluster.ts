@@ -2,9 +2,9 @@
  * A small cluster of production members that follows a script instead of a random run. The usual judge of clusters
  * checks it.
  *
- *     stage = new Stage(...)    the cluster is founded, has a leader, and every member serves
+ *     cluster = new ScriptedCluster(...)    the cluster is founded, has a leader, and every member serves
  *     ...                       the script: requests, partitions, crashes
- *     stage.end()               all faults end, and the complete state of every member is checked
+ *     cluster.end()               all faults end, and the complete state of every member is checked
  */
 import { noMember } from '../base/ids.js';
 import { Random } from '../base/random.js';
@@ -21,14 +21,14 @@ import { Machine } from './machine.js';
 import { SimNetwork } from './network.js';
 import type { PeerProcess } from './peer-process.js';
 import { Schedule } from './schedule.js';
+import { ScriptedClient } from './scripted-client.js';
 import { founder } from './site.js';
-import { StageClient } from './scripted-client.js';
 import { SimWorld } from './world.js';
 
 const timeoutMs = 60_000;
 const numbersPerClient = 1_000_000;
 
-export interface StageOptions {
+export interface ScriptedClusterOptions {
   readonly size?: number;
   readonly snapshotCount?: number;
   readonly snapshotsMax?: number;
@@ -37,19 +37,19 @@ export interface StageOptions {
 }
 
 /** Called for each process when it starts, before the member does anything. */
-export type Plant = (host: SimHost, stage: Stage) => void;
-export type StageFault = Plant | Fault;
+export type Plant = (host: SimHost, cluster: ScriptedCluster) => void;
+export type ScriptedFault = Plant | Fault;
 
-export class Stage {
+export class ScriptedCluster {
   readonly schedule = new Schedule();
   readonly random: Random;
   readonly network: SimNetwork;
   readonly checker: ClusterChecker;
   readonly machines: readonly Machine[];
-  readonly #clients = new Map<Machine, StageClient>();
-  readonly #fault: StageFault;
+  readonly #clients = new Map<Machine, ScriptedClient>();
+  readonly #fault: ScriptedFault;
 
-  constructor(seed: number, { size = 3, ...options }: StageOptions, fault: StageFault = 'none') {
+  constructor(seed: number, { size = 3, ...options }: ScriptedClusterOptions, fault: ScriptedFault = 'none') {
     this.random = new Random(seed);
     this.#fault = fault;
     this.network = new SimNetwork(this.schedule, this.random.fork());
@@ -83,10 +83,10 @@ export class Stage {
     return host;
   }
 
-  clientOf(machine: Machine): StageClient {
+  clientOf(machine: Machine): ScriptedClient {
     const known = this.#clients.get(machine);
     if (known !== undefined) return known;
-    const client = new StageClient({
+    const client = new ScriptedClient({
       checker: this.checker,
       nowMs: () => this.schedule.nowMs,
       reach: (host, act) => this.reach(host, act),
@@ -196,7 +196,11 @@ export class Stage {
     );
   }
 
-  #machineOf(own: ReturnType<typeof founder>, founders: readonly (typeof own)[], options: StageOptions): Machine {
+  #machineOf(
+    own: ReturnType<typeof founder>,
+    founders: readonly (typeof own)[],
+    options: ScriptedClusterOptions,
+  ): Machine {
     const { random, schedule, network, checker } = this;
     // The network port is needed before the machine exists, so it is resolved later.
     const port = { begin: (host: PeerProcess) => attached.begin(host) };
@@ -228,7 +232,7 @@ export class Stage {
   }
 }
 
-function worldOptions(options: StageOptions, fault: StageFault) {
+function worldOptions(options: ScriptedClusterOptions, fault: ScriptedFault) {
   const { snapshotCount = 20, snapshotsMax = 2, compactionBatchLimit = 1000, member } = options;
   return {
     fault: typeof fault === 'function' ? ('none' as const) : fault,

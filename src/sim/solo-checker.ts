@@ -12,9 +12,9 @@ import type { Entry } from '../wire/raftpb/types.js';
 import { Checker, rule, same } from './checker.js';
 import type { SimHost } from './host.js';
 import { decodeRequest } from './model.js';
-import type { Witness } from './world.js';
+import type { LogObserver } from './world.js';
 
-export class SoloChecker extends Checker implements Witness {
+export class SoloChecker extends Checker implements LogObserver {
   /** Entry i + 1 at position i: all entries written to the log and not found missing later. */
   readonly #entries: Entry[] = [];
   #lastNumber = 0;

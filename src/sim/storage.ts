@@ -20,7 +20,7 @@ import { metadataBytes } from '../wire/wal/records.js';
 import type { StartPosition } from '../wire/wal/replay.js';
 import { SnapDirectory } from '../wire/wal/snap-directory.js';
 import { WalWriter } from '../wire/wal/writer.js';
-import { Verdict } from './checker.js';
+import { Violation } from './checker.js';
 import type { Fault } from './faults.js';
 import { ReceivedDatabases } from './received.js';
 import { SimDamage } from './repairs.js';
@@ -159,7 +159,7 @@ function open(
   if (!walExists(disk, directory)) return createWal({ ...place, disk }, metadataBytes(identity));
   const opening = openWalAt({ ...place, disk, untilDamage: fault === 'damagedLogCut' }, newest);
   if (!opening.ok && isDamaged) throw new SimDamage({ cause: 'log', path: directory, error: opening.refusal.text });
-  if (!opening.ok) throw new Verdict(`the log cannot be opened: ${opening.refusal.text}`);
+  if (!opening.ok) throw new Violation(`the log cannot be opened: ${opening.refusal.text}`);
   const { wal } = opening;
   if (fault !== 'tornEndKept' || wal.repaired === undefined) return wal;
   return { ...wal, tail: { ...wal.tail, offset: Math.ceil(wal.repaired.writtenTo / 8) * 8 } };

@@ -16,7 +16,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import type { DiskFailure } from '../wire/wal/disk.js';
 import type { CrashMode, SimDisk } from './disk.js';
 import type { Fault } from './faults.js';
-import { KeptIndex } from './saved-index.js';
+import { SimSavedIndex } from './saved-index.js';
 
 type Change = (values: MemoryValues) => void;
 type Kind = 'value' | 'record' | 'lease' | 'all';
@@ -31,7 +31,7 @@ export class ValuesImage {
   durable: Change[] = [];
   /** Changes handed to the disk. A crash may keep or lose them. */
   underWay: readonly Made[] = [];
-  readonly index = new KeptIndex();
+  readonly index = new SimSavedIndex();
   /** A start finds this. */
   isDamaged = false;
 

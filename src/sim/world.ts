@@ -33,7 +33,7 @@ export interface WorldOptions {
 }
 
 /** Observes what is written to the log and what is recovered from it. */
-export interface Witness {
+export interface LogObserver {
   appended(batch: WalBatch): void;
   /** `abstains`: the member knows that the log may lack entries. */
   recovered(log: RecoveredLog, abstains?: boolean): void;

@@ -7,7 +7,7 @@
 import { type LeaseId, noLease } from '../base/ids.js';
 import type { MembershipStore } from '../cluster/store.js';
 import { type LeaseStore, ttlSecondsMax } from '../lease/store.js';
-import { keeperLease, storeLease } from './marker-leases.js';
+import { memberMarker, storeLease } from './marker-leases.js';
 import type { V2Store } from './store.js';
 
 export interface InternalLeases {
@@ -37,10 +37,10 @@ const lastMarked = storeLease + (1n << 48n) - 1n;
 const isMarked = (id: LeaseId): boolean => id >= storeLease && id <= lastMarked;
 
 export function internalLeases({ members, leases, v2 }: Stores): InternalLeases {
-  const isNamed = (id: LeaseId) => id === storeLease || members.list().some((each) => keeperLease(each.id) === id);
+  const isNamed = (id: LeaseId) => id === storeLease || members.list().some((each) => memberMarker(each.id) === id);
   // The lease of a removed member stays. Only its mark and its lifetime tell what it is.
   const isEndless = (id: LeaseId) => leases.has(id) && leases.ttlSecondsOf(leases.slotOf(id)) === ttlSecondsMax;
-  const isKept = () => members.list().some(({ id }) => leases.has(keeperLease(id)));
+  const isKept = () => members.list().some(({ id }) => leases.has(memberMarker(id)));
   const has = (id: LeaseId) => isMarked(id) && (isNamed(id) || isEndless(id));
   return {
     has,

@@ -17,30 +17,30 @@ const mark = BigInt(markBits) << 48n;
 
 /** The lease that says that the cluster has a v2 store. */
 export const storeLease = mark as LeaseId;
-const keeperLeases = new Map<MemberId, LeaseId>();
+const memberMarkers = new Map<MemberId, LeaseId>();
 
 /** The lease of a member that keeps the store. */
-export function keeperLease(id: MemberId): LeaseId {
-  let lease = keeperLeases.get(id);
+export function memberMarker(id: MemberId): LeaseId {
+  let lease = memberMarkers.get(id);
   if (lease === undefined) {
     lease = (mark | BigInt.asUintN(48, id)) as LeaseId;
-    keeperLeases.set(id, lease);
+    memberMarkers.set(id, lease);
   }
   return lease;
 }
 
 const nobody: readonly MemberId[] = [];
 
-export interface KeepingStores {
+export interface MarkerStores {
   readonly members: Pick<MembershipStore, 'list'>;
   readonly leases: Pick<LeaseStore, 'has'>;
 }
 
 /** The members that have started and do not keep the store. */
-export function withoutStore({ members, leases }: KeepingStores): readonly MemberId[] {
+export function withoutStore({ members, leases }: MarkerStores): readonly MemberId[] {
   let without: MemberId[] | undefined;
   for (const { id, name } of members.list()) {
-    if (name === '' || leases.has(keeperLease(id))) continue;
+    if (name === '' || leases.has(memberMarker(id))) continue;
     without ??= [];
     without.push(id);
   }
@@ -48,7 +48,7 @@ export function withoutStore({ members, leases }: KeepingStores): readonly Membe
 }
 
 /** Why nothing may be written to the store now; undefined if it may. */
-export function writeRefusal(stores: KeepingStores): string | undefined {
+export function writeRefusal(stores: MarkerStores): string | undefined {
   const without = withoutStore(stores);
   if (without.length > 0) return `etcdserver: not all members keep the v2 store: ${without.map(idToHex).join(', ')}`;
   return stores.leases.has(storeLease) ? undefined : 'etcdserver: the v2 store is not open yet';

@@ -1,12 +1,12 @@
 /** Requests to the member that serves this page, and to no other host. */
 import { pageHeader } from '../../src/http/page-requests';
 import { mustLogIn, token, user, wantsLogin } from '../app/session';
-import { Refused } from './errors';
+import { ApiError } from './errors';
 
 /** The page is at `.../ui/`, perhaps below the path of a proxy. The API is beside it. */
 const base = new URL('../', location.href.replace(/[?#].*/, ''));
 
-export async function ask<Answer>(path: string, body?: unknown, signal?: AbortSignal): Promise<Answer> {
+export async function fetchJson<Answer>(path: string, body?: unknown, signal?: AbortSignal): Promise<Answer> {
   const response = await send(path, body, signal);
   return (await response.json()) as Answer;
 }
@@ -32,7 +32,7 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   // A login without a quorum is refused for most things, and has not ended because of that.
   const isLimited = sent.startsWith('local-') && !path.startsWith('quorate/cluster');
   if (!isOld && (isStranger || (isEnded && !isLimited))) mustLogIn.value = true;
-  throw new Refused(reason);
+  throw new ApiError(reason);
 }
 
 /** The messages of a stream, which has one on each line. */
@@ -46,7 +46,7 @@ export async function* resultsIn<Result>(response: Response): AsyncGenerator<Res
     rest = lines.pop() ?? '';
     for (const line of lines.filter((each) => each !== '')) {
       const { result } = JSON.parse(line) as { result?: Result };
-      if (result === undefined) throw new Refused(reasonIn(line));
+      if (result === undefined) throw new ApiError(reasonIn(line));
       yield result;
     }
   }
@@ -69,7 +69,7 @@ const withoutQuorum = /no leader|timed out|deadline exceeded|leader changed|not 
 /** A login is an entry of the log. If the cluster cannot write one, the member checks the password by itself. */
 async function tokenFor(account: { readonly name: string; readonly password: string }): Promise<string> {
   const response = await send('v3/auth/authenticate', account, undefined, usualLogin).catch((cause) => {
-    if (cause instanceof Refused && withoutQuorum.test(cause.message))
+    if (cause instanceof ApiError && withoutQuorum.test(cause.message))
       return send('v3/auth/authenticate-locally', account);
     throw cause;
   });

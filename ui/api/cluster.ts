@@ -4,14 +4,14 @@ import type { Cluster, Member } from '../../src/http/ui-api/views';
 import { mustLogIn } from '../app/session';
 import { mayBecomeSlow } from '../live/syncs';
 import { newestSecond, newSeconds, record } from '../live/time-series';
-import { ask } from './api';
+import { fetchJson } from './api';
+import { ApiError } from './errors';
 import { leaderAmong, viewsOf } from './membership';
-import { Refused } from './errors';
 
 /** Its members are in the order of their names. */
 export const cluster = signal<Cluster | undefined>(undefined);
 /** Why there was no answer, and since when. The last figures stay, but they are old. */
-export const lost = signal<{ readonly sinceMs: number; readonly reason: string } | undefined>(undefined);
+export const connectionLoss = signal<{ readonly sinceMs: number; readonly reason: string } | undefined>(undefined);
 
 export const leader = computed(() => leaderAmong(cluster.value?.members ?? []));
 
@@ -29,7 +29,7 @@ const missesMax = 2;
 const misses = new Map<string, number>();
 
 /** The member, or what is known of it while it may only be busy. */
-function patiently(member: Member): Member {
+function withGracePeriod(member: Member): Member {
   const missed = member.state === 'silent' ? (misses.get(member.id) ?? 0) + 1 : 0;
   misses.set(member.id, missed);
   const known = cluster.value?.members.find(({ id }) => id === member.id);
@@ -40,39 +40,42 @@ function patiently(member: Member): Member {
 const secondsUsual = 10;
 
 /** Asks for the last seconds, and for everything only if a member has more that is new. */
-async function askCluster(): Promise<Cluster> {
-  const found = await ask<Cluster>(`quorate/cluster?seconds=${secondsUsual}&minutes=2`);
+async function fetchCluster(): Promise<Cluster> {
+  const found = await fetchJson<Cluster>(`quorate/cluster?seconds=${secondsUsual}&minutes=2`);
   const isAll = found.members.every(({ id, view }) => view === null || newSeconds(id, view) <= secondsUsual);
-  return isAll ? found : ask<Cluster>('quorate/cluster');
+  return isAll ? found : fetchJson<Cluster>('quorate/cluster');
 }
 
-async function look(): Promise<void> {
+async function poll(): Promise<void> {
   try {
-    const found = await askCluster();
+    const found = await fetchCluster();
     for (const { id, view } of found.members) if (view !== null) record(id, view);
     newestSecond.value = commonEnd(found);
-    cluster.value = { ...found, members: found.members.map(patiently).toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
-    lost.value = undefined;
+    cluster.value = {
+      ...found,
+      members: found.members.map(withGracePeriod).toSorted((a, b) => (a.name < b.name ? -1 : 1)),
+    };
+    connectionLoss.value = undefined;
   } catch (cause) {
     if (mustLogIn.value) return;
-    const reason = cause instanceof Refused ? cause.message : '';
-    lost.value = { sinceMs: lost.value?.sinceMs ?? Date.now(), reason };
+    const reason = cause instanceof ApiError ? cause.message : '';
+    connectionLoss.value = { sinceMs: connectionLoss.value?.sinceMs ?? Date.now(), reason };
   }
 }
 
-const lookMs = 1000;
+const pollMs = 1000;
 /** The next look comes sooner if a member has missed a question or had a slow write, so that trouble is seen within 3 s. */
-const doubtMs = 200;
-const isInDoubt = () =>
-  lost.value === undefined &&
+const quickPollMs = 200;
+const needsQuickPoll = () =>
+  connectionLoss.value === undefined &&
   [...misses].some(([id, missed]) => (missed > 0 && missed < missesMax) || mayBecomeSlow(id));
 
 /** Looks once a second, while somebody can see the page. */
-export async function follow(): Promise<void> {
+export async function startPolling(): Promise<void> {
   for (;;) {
     const began = performance.now();
-    if (!document.hidden && !mustLogIn.value) await look();
-    const restMs = isInDoubt() ? 0 : lookMs - (performance.now() - began);
-    await new Promise((resolve) => setTimeout(resolve, Math.max(doubtMs, restMs)));
+    if (!document.hidden && !mustLogIn.value) await poll();
+    const restMs = needsQuickPoll() ? 0 : pollMs - (performance.now() - began);
+    await new Promise((resolve) => setTimeout(resolve, Math.max(quickPollMs, restMs)));
   }
 }

@@ -1,7 +1,7 @@
-/** Why a request failed. Any error other than `Refused` means that the member's answer did not arrive. */
+/** Why a request failed. Any error other than `ApiError` means that the member's answer did not arrive. */
 
 /** The member refused, with its own text. */
-export class Refused extends Error {}
+export class ApiError extends Error {}
 
 /** Why something failed, as text to show. */
-export const reasonOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
+export const errorMessage = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));

@@ -1,34 +1,34 @@
 /** Something that is read again and again, while somebody can see it. */
 import { useEffect, useState } from 'preact/hooks';
-import { reasonOf } from './errors';
+import { errorMessage } from './errors';
 
-const restMs = 3000;
+const pauseMs = 3000;
 /** What is expensive for the member is asked for less often: the rest is this many times as long as the answer took. */
-const restFactor = 10;
-const restMsMax = 20_000;
+const pauseFactor = 10;
+const pauseMsMax = 20_000;
 
-/** `read` is taken anew whenever `subject` changes. `again` reads at once. */
+/** `read` is taken anew whenever `subject` changes. `refresh` reads at once. */
 export function usePolled<T>(read: () => Promise<T>, subject = '') {
-  const [found, setFound] = useState<T | undefined>(undefined);
-  const [refusal, setRefusal] = useState('');
+  const [data, setData] = useState<T | undefined>(undefined);
+  const [error, setError] = useState('');
   const [round, setRound] = useState(0);
   useEffect(() => {
     let isOver = false;
     const take = (answer: T) => {
       if (isOver) return;
-      setFound(answer);
-      setRefusal('');
+      setData(answer);
+      setError('');
     };
-    const look = async () => {
+    const poll = async () => {
       if (isOver) return;
       const beganMs = performance.now();
-      if (!document.hidden) await read().then(take, (cause) => setRefusal(reasonOf(cause)));
-      setTimeout(look, Math.min(restMsMax, restMs + restFactor * (performance.now() - beganMs)));
+      if (!document.hidden) await read().then(take, (cause) => setError(errorMessage(cause)));
+      setTimeout(poll, Math.min(pauseMsMax, pauseMs + pauseFactor * (performance.now() - beganMs)));
     };
-    void look();
+    void poll();
     return () => {
       isOver = true;
     };
   }, [subject, round]);
-  return { found, refusal, again: () => setRound((last) => last + 1) };
+  return { data, error, refresh: () => setRound((last) => last + 1) };
 }

@@ -2,48 +2,48 @@
 import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import { Dialog } from '../components/dialog';
-import { change } from '../keys/filter';
+import { updateFilter } from '../keys/filter';
 import { pages } from './pages';
-import { go } from './route';
+import { navigate } from './route';
 import { areLettersOn, changeTheme, turnLetters } from './session';
 import { t } from './texts';
 
-export const opened = signal<'find' | 'shortcuts' | undefined>(undefined);
+export const overlay = signal<'find' | 'shortcuts' | undefined>(undefined);
 const close = () => {
-  opened.value = undefined;
+  overlay.value = undefined;
 };
 
-export function Opened() {
-  if (opened.value === 'find') return <Find />;
-  return opened.value === 'shortcuts' ? <Shortcuts /> : null;
+export function Overlay() {
+  if (overlay.value === 'find') return <CommandPalette />;
+  return overlay.value === 'shortcuts' ? <Shortcuts /> : null;
 }
 
-interface Found {
+interface PaletteItem {
   readonly name: string;
   readonly about: string;
   run(): void;
 }
 
-function foundFor(text: string): readonly Found[] {
+function itemsFor(text: string): readonly PaletteItem[] {
   const wanted = text.toLowerCase();
-  const actions: readonly Found[] = [
-    ...pages.map(({ id, letter, name }) => ({ name: name(), about: `g ${letter}`, run: () => go(id) })),
+  const actions: readonly PaletteItem[] = [
+    ...pages.map(({ id, letter, name }) => ({ name: name(), about: `g ${letter}`, run: () => navigate(id) })),
     { name: t('Dark or light'), about: 'Shift D', run: changeTheme },
   ];
   const matching = actions.filter(({ name }) => name.toLowerCase().includes(wanted));
   if (text === '') return matching;
   const search = () => {
-    change({ mode: 'begins', text });
-    go('keys');
+    updateFilter({ mode: 'begins', text });
+    navigate('keys');
   };
   return [...matching, { name: text, about: t('keys that begin so'), run: search }];
 }
 
-function Find() {
+function CommandPalette() {
   const [text, setText] = useState('');
   const [at, setAt] = useState(0);
-  const found = foundFor(text);
-  const choose = (one: Found | undefined) => {
+  const found = itemsFor(text);
+  const choose = (one: PaletteItem | undefined) => {
     close();
     one?.run();
   };
@@ -72,14 +72,14 @@ function Find() {
         onKeyDown={onKeyDown}
       />
       <div id="found" role="listbox" tabIndex={-1}>
-        {found.map((one, place) => (
+        {found.map((one, index) => (
           <button
             type="button"
             tabIndex={-1}
             role="option"
-            id={`found-${place}`}
+            id={`found-${index}`}
             key={`${one.about}${one.name}`}
-            aria-selected={place === at}
+            aria-selected={index === at}
             onClick={() => choose(one)}
           >
             <span class="cut">{one.name}</span>

@@ -1,7 +1,7 @@
 /** Keys that work on every page. Letters do nothing while somebody types. */
-import { opened } from './command-palette';
+import { overlay } from './command-palette';
 import { pages } from './pages';
-import { go } from './route';
+import { navigate } from './route';
 import { areLettersOn, changeTheme, mustLogIn } from './session';
 
 /** `g` waits this long for its letter. */
@@ -10,7 +10,7 @@ let goingSinceMs = Number.NEGATIVE_INFINITY;
 
 export function onKeyDown(event: KeyboardEvent): void {
   if ((event.ctrlKey || event.metaKey) && event.key.toLowerCase() === 'k') {
-    opened.value = 'find';
+    overlay.value = 'find';
     return event.preventDefault();
   }
   const { target } = event;
@@ -26,8 +26,8 @@ export function onKeyDown(event: KeyboardEvent): void {
   )
     return;
   const page = pages.find(({ letter }) => letter === event.key);
-  if (page !== undefined && event.timeStamp - goingSinceMs < letterMs) go(page.id);
-  else if (event.key === '?') opened.value = 'shortcuts';
+  if (page !== undefined && event.timeStamp - goingSinceMs < letterMs) navigate(page.id);
+  else if (event.key === '?') overlay.value = 'shortcuts';
   else if (event.key === 'D') changeTheme();
   else if (event.key === '/') {
     document.querySelector<HTMLInputElement>('main input[type=search]')?.focus();

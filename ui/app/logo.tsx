@@ -3,7 +3,7 @@ import { cluster, leader } from '../api/cluster';
 
 const membersMax = 7;
 
-export function Mark({ size, isPlain = false }: { size: number; isPlain?: boolean }) {
+export function Logo({ size, isPlain = false }: { size: number; isPlain?: boolean }) {
   const members = (cluster.value?.members ?? []).slice(0, membersMax);
   const count = Math.max(members.length, 1);
   const pitch = 22 / count;

@@ -1,21 +1,20 @@
-import { render } from 'preact';
+import { options, render } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { visibleText } from '../../src/base/visible-text';
-import { escapeRenderedText } from './visible';
 import 'uplot/dist/uPlot.min.css';
 import '../style/index.css';
-import { cluster, follow, lost } from '../api/cluster';
+import { visibleText } from '../../src/base/visible-text';
+import { cluster, connectionLoss, startPolling } from '../api/cluster';
+import { ConfirmationDialog } from '../components/confirmation';
 import { clock } from '../components/format';
-import { Question } from '../components/confirmation';
 import { verdict } from '../live/facts';
-import { Opened } from './command-palette';
+import { Overlay } from './command-palette';
 import { keepFocus } from './focus';
 import { onKeyDown } from './keyboard';
 import { Login } from './login';
 import { pages } from './pages';
-import { linkTo, place } from './route';
+import { linkTo, route } from './route';
 import { mustLogIn, wantsLogin } from './session';
-import { Side } from './sidebar';
+import { Sidebar } from './sidebar';
 import { t } from './texts';
 import { IfAvailable } from './unavailable';
 
@@ -26,16 +25,16 @@ function App() {
   // A login that has expired must not cost anybody the text in an editor, so the page stays behind the question.
   const isAsked = mustLogIn.value || wantsLogin.value;
   if (isAsked && cluster.value === undefined) return <Login />;
-  const page = pages.find(({ id }) => id === place.value.page) ?? pages[0];
+  const page = pages.find(({ id }) => id === route.value.page) ?? pages[0];
   return (
     <>
       <a class="skip" href={location.hash || '#/live'} onClick={() => document.querySelector('main')?.focus()}>
         {t('Skip to the page')}
       </a>
       <div class="side" inert={isAsked}>
-        <Side />
+        <Sidebar />
       </div>
-      <main tabIndex={-1} inert={isAsked} data-old={lost.value !== undefined}>
+      <main tabIndex={-1} inert={isAsked} data-old={connectionLoss.value !== undefined}>
         <Notice isLive={page?.id === 'live'} />
         {page !== undefined && (
           <IfAvailable page={page}>
@@ -43,8 +42,8 @@ function App() {
           </IfAvailable>
         )}
       </main>
-      <Opened />
-      <Question />
+      <Overlay />
+      <ConfirmationDialog />
       {isAsked && <Login />}
     </>
   );
@@ -52,19 +51,19 @@ function App() {
 
 /** What is wrong, above every page. The first one says it at length. */
 function Notice({ isLive }: { isLive: boolean }) {
-  if (lost.value !== undefined) {
-    const { sinceMs, reason } = lost.value;
+  if (connectionLoss.value !== undefined) {
+    const { sinceMs, reason } = connectionLoss.value;
     return (
-      <div class="notice" data-mood="bad" role="alert">
+      <div class="notice" data-severity="bad" role="alert">
         <b>{t('This member has not answered since {time}.', { time: clock(sinceMs / 1000) })}</b>
         <span>{reason === '' ? t('All figures are from before. The page goes on asking.') : reason}</span>
       </div>
     );
   }
   const found = verdict.value;
-  if (isLive || found === undefined || found.mood === 'ok') return null;
+  if (isLive || found === undefined || found.severity === 'ok') return null;
   return (
-    <div class="notice" data-mood={found.mood} role="status">
+    <div class="notice" data-severity={found.severity} role="status">
       <b>{found.title}</b>
       <a href={linkTo('live')}>{t('What to do')}</a>
     </div>
@@ -75,4 +74,19 @@ addEventListener('keydown', onKeyDown);
 keepFocus();
 escapeRenderedText();
 render(<App />, document.body);
-void follow();
+void startPolling();
+
+/** In a page, line breaks and tabs do no harm. */
+function visibleChildren(children: unknown): unknown {
+  if (typeof children === 'string') return children.replace(/[^ -~\t\r\n]+/g, visibleText);
+  return Array.isArray(children) ? children.map(visibleChildren) : children;
+}
+
+function escapeRenderedText(): void {
+  const { vnode: next } = options;
+  options.vnode = (vnode) => {
+    const props: { children?: unknown } = vnode.props;
+    if (vnode.type !== 'textarea' && props?.children !== undefined) props.children = visibleChildren(props.children);
+    next?.(vnode);
+  };
+}

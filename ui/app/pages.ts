@@ -25,7 +25,7 @@ export interface Page {
 }
 
 const counted = (value: number | undefined): string => (value === undefined ? '' : short(value));
-const ofOwn = (figure: 'keys' | 'leases') => counted(ownMember.value?.view?.[figure]);
+const ofOwn = (metric: 'keys' | 'leases') => counted(ownMember.value?.view?.[metric]);
 
 export const pages: readonly Page[] = [
   { id: 'live', letter: 'l', Content: Live, name: () => t('Live') },

@@ -1,29 +1,29 @@
 /** Which page is shown: the part of the address after `#/`. It works below any path, and the server needs to know nothing of it. */
 import { signal } from '@preact/signals';
 
-export interface Place {
+export interface Route {
   readonly page: string;
   /** For example the key that is open. */
-  readonly about: string;
+  readonly param: string;
 }
 
-export const place = signal(placeIn(location.hash));
+export const route = signal(parseRoute(location.hash));
 addEventListener('hashchange', () => {
-  place.value = placeIn(location.hash);
+  route.value = parseRoute(location.hash);
 });
 
-export const linkTo = (page: string, about = ''): string =>
-  about === '' ? `#/${page}` : `#/${page}/${encodeURIComponent(about)}`;
+export const linkTo = (page: string, param = ''): string =>
+  param === '' ? `#/${page}` : `#/${page}/${encodeURIComponent(param)}`;
 
-export function go(page: string, about = ''): void {
-  location.hash = linkTo(page, about);
+export function navigate(page: string, param = ''): void {
+  location.hash = linkTo(page, param);
 }
 
-function placeIn(hash: string): Place {
-  const [, page = 'live', about = ''] = /^#\/([a-z]+)(?:\/(.*))?$/.exec(hash) ?? [];
+function parseRoute(hash: string): Route {
+  const [, page = 'live', param = ''] = /^#\/([a-z]+)(?:\/(.*))?$/.exec(hash) ?? [];
   try {
-    return { page, about: decodeURIComponent(about) };
+    return { page, param: decodeURIComponent(param) };
   } catch {
-    return { page, about: '' };
+    return { page, param: '' };
   }
 }

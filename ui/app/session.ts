@@ -3,7 +3,7 @@ import { effect, signal } from '@preact/signals';
 import { language } from './texts';
 
 /** Storage may be forbidden, for example in a private window. The page then forgets. */
-function kept(storage: () => Storage, name: string) {
+function storedSignal(storage: () => Storage, name: string) {
   const read = () => {
     try {
       return storage().getItem(name) ?? '';
@@ -24,8 +24,8 @@ function kept(storage: () => Storage, name: string) {
 }
 
 // Another tab must log in by itself, and a closed one has forgotten the token.
-export const token = kept(() => sessionStorage, 'quorate.token');
-export const user = kept(() => sessionStorage, 'quorate.user');
+export const token = storedSignal(() => sessionStorage, 'quorate.token');
+export const user = storedSignal(() => sessionStorage, 'quorate.user');
 /** True when the cluster wants to know who this is. */
 export const mustLogIn = signal(false);
 
@@ -35,7 +35,7 @@ export function askForLogin(): void {
   wantsLogin.value = true;
 }
 
-const theme = kept(() => localStorage, 'quorate.theme');
+const theme = storedSignal(() => localStorage, 'quorate.theme');
 const systemIsLight = matchMedia('(prefers-color-scheme: light)');
 export const isLight = signal(false);
 const decide = () => {
@@ -51,7 +51,7 @@ export function changeTheme(): void {
   theme.value = isLight.value ? 'dark' : 'light';
 }
 
-const storedLanguage = kept(() => localStorage, 'quorate.language');
+const storedLanguage = storedSignal(() => localStorage, 'quorate.language');
 language.value = storedLanguage.value || (navigator.language.startsWith('zh') ? 'zh' : 'en');
 effect(() => {
   storedLanguage.value = language.value;
@@ -66,7 +66,7 @@ export function logOut(): void {
 }
 
 /** Whether single letters are shortcuts. Some ways to speak or type to a browser press them by mistake. */
-const letters = kept(() => localStorage, 'quorate.letters');
+const letters = storedSignal(() => localStorage, 'quorate.letters');
 export const areLettersOn = (): boolean => letters.value !== 'off';
 export function turnLetters(isOn: boolean): void {
   letters.value = isOn ? '' : 'off';

@@ -1,36 +1,36 @@
 /** At the left of every page: how the cluster is, where to go, and who is asking. */
 import { cluster, ownMember } from '../api/cluster';
 import { verdict } from '../live/facts';
-import { opened } from './command-palette';
-import { Mark } from './logo';
+import { overlay } from './command-palette';
+import { Logo } from './logo';
 import { pages } from './pages';
-import { linkTo, place } from './route';
+import { linkTo, route } from './route';
 import { askForLogin, changeTheme, logOut, token } from './session';
 import { language, t } from './texts';
 
-export function Side() {
+export function Sidebar() {
   const { user = '', login } = cluster.value?.access ?? {};
   return (
     <>
       <a class="brand" href={linkTo('live')}>
-        <Mark size={24} />
+        <Logo size={24} />
         <span>
           Quorate
-          <small data-mood={verdict.value?.mood}>{verdict.value?.short ?? t('waiting')}</small>
+          <small data-severity={verdict.value?.severity}>{verdict.value?.short ?? t('waiting')}</small>
         </span>
       </a>
       <button
         type="button"
         class="find"
         onClick={() => {
-          opened.value = 'find';
+          overlay.value = 'find';
         }}
       >
         {t('Find')} <kbd>Ctrl K</kbd>
       </button>
       <nav aria-label={t('Pages')}>
         {pages.map(({ id, name, count }) => (
-          <a key={id} href={linkTo(id)} aria-current={place.value.page === id ? 'page' : undefined}>
+          <a key={id} href={linkTo(id)} aria-current={route.value.page === id ? 'page' : undefined}>
             {name()} <span>{count?.()}</span>
           </a>
         ))}
@@ -47,7 +47,7 @@ export function Side() {
           <button
             type="button"
             onClick={() => {
-              opened.value = 'shortcuts';
+              overlay.value = 'shortcuts';
             }}
           >
             {t('Shortcuts')}

@@ -3,7 +3,7 @@ import { connection } from '../api/access';
 import { t } from '../app/texts';
 import { completed } from './connection';
 
-const thanksMs = 1500;
+const copiedMs = 1500;
 
 /** Without TLS, browsers let a page copy only on localhost. There is no button then, and the text can be selected. */
 export function CopyButton({ text, kind = '' }: { text: string; kind?: string }) {
@@ -13,7 +13,7 @@ export function CopyButton({ text, kind = '' }: { text: string; kind?: string })
     navigator.clipboard.writeText(text).then(
       () => {
         setIsCopied(true);
-        setTimeout(() => setIsCopied(false), thanksMs);
+        setTimeout(() => setIsCopied(false), copiedMs);
       },
       () => setIsCopied(false),
     );

@@ -17,48 +17,48 @@ export interface Field {
   readonly options?: readonly (readonly [value: string, shown: string])[];
 }
 
-export interface Asked {
+export interface Confirmation {
   readonly title: string;
   /** What is lost, for whom, whether it can be taken back. */
-  readonly cost: string;
+  readonly consequence: string;
   /** A function gets what is filled in so far. */
   readonly command: string | ((form: FormData) => string);
-  /** The deed and its object: "Remove m3". */
+  /** The action and its object: "Remove m3". */
   readonly label: string;
   readonly isDanger?: boolean;
   /** To fill in. */
   readonly fields?: readonly Field[];
   /** Throws if it was refused. A text that it returns is shown. */
-  run(form: FormData, running: Running): Promise<unknown>;
+  run(form: FormData, running: Operation): Promise<unknown>;
 }
 
-export interface Running {
+export interface Operation {
   /** Somebody has pressed Stop, or has closed the question. */
   readonly stopped: AbortSignal;
   /** Shows how far it has come. From then on, it can be stopped. */
-  tell(progress: string): void;
+  setProgress(progress: string): void;
 }
 
 export const textIn = (form: FormData, name: string): string => String(form.get(name) ?? '');
 
-const asked = signal<Asked | undefined>(undefined);
+const current = signal<Confirmation | undefined>(undefined);
 const close = () => {
-  asked.value = undefined;
+  current.value = undefined;
 };
 // The question belongs to the page that asked it.
 addEventListener('hashchange', close);
 
 /** Shows the question above the page. */
-export function askFirst(question: Asked): void {
-  asked.value = question;
+export function showConfirmation(confirmation: Confirmation): void {
+  current.value = confirmation;
 }
 
-export const Question = () => asked.value && <Shown {...asked.value} />;
+export const ConfirmationDialog = () => current.value && <ConfirmationForm {...current.value} />;
 
-/** The deed of a question: how far it is, and how it has ended. */
-function useAction(run: Asked['run']) {
+/** The action of a question: how far it is, and how it has ended. */
+function useAction(run: Confirmation['run']) {
   const [done, setDone] = useState('');
-  const [progress, tell] = useState('');
+  const [progress, setProgress] = useState('');
   const stopping = useRef<AbortController | undefined>(undefined);
   const stop = () => stopping.current?.abort();
   useEffect(() => stop, []);
@@ -67,32 +67,32 @@ function useAction(run: Asked['run']) {
     stopping.current = new AbortController();
     const stopped = stopping.current.signal;
     try {
-      const told = await run(form, { stopped, tell });
-      if (typeof told === 'string') setDone(told);
+      const message = await run(form, { stopped, setProgress });
+      if (typeof message === 'string') setDone(message);
       else if (!stopped.aborted) close();
     } catch (cause) {
       if (!(cause instanceof DOMException && stopped.aborted)) throw cause;
       setDone(t('Stopped.'));
     } finally {
-      tell('');
+      setProgress('');
     }
   });
   return { ...submission, done, progress, stop };
 }
 
-function Shown({ title, cost, command, label, isDanger = false, fields = [], run }: Asked) {
+function ConfirmationForm({ title, consequence, command, label, isDanger = false, fields = [], run }: Confirmation) {
   const { refusal, isSending, submit, done, progress, stop } = useAction(run);
   const form = useRef<HTMLFormElement>(null);
   const [filled, setFilled] = useState(new FormData());
-  const look = () => setFilled(new FormData(form.current ?? undefined));
-  useLayoutEffect(look, []);
+  const readForm = () => setFilled(new FormData(form.current ?? undefined));
+  useLayoutEffect(readForm, []);
   return (
     <Dialog name={title} onClose={close}>
-      <form class="inside" ref={form} onSubmit={submit} onInput={look}>
+      <form class="inside" ref={form} onSubmit={submit} onInput={readForm}>
         <h2>{title}</h2>
-        <p data-danger={isDanger}>{cost}</p>
+        <p data-danger={isDanger}>{consequence}</p>
         {fields.map((field) => (
-          <Filling key={field.name} field={field} />
+          <FormField key={field.name} field={field} />
         ))}
         <Command text={typeof command === 'string' ? command : command(filled)} />
         {refusal !== '' && (
@@ -118,7 +118,7 @@ function Shown({ title, cost, command, label, isDanger = false, fields = [], run
   );
 }
 
-function Filling({ field }: { field: Field }) {
+function FormField({ field }: { field: Field }) {
   const { name, label, isSecret = false, isFile = false, isOptional = false, value, placeholder, options } = field;
   const id = `field-${name}`;
   return (

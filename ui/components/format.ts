@@ -26,10 +26,10 @@ export const withMs = (value: number | null): string => (value === null ? none :
 
 const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'] as const;
 
-export function sizeParts(value: number): readonly [figure: string, unit: string] {
+export function sizeParts(value: number): readonly [amount: string, unit: string] {
   const power = Math.min(units.length - 1, Math.max(0, Math.floor(Math.log2(Math.max(1, value)) / 10)));
-  const figure = value / 1024 ** power;
-  return [power === 0 || figure >= 100 ? whole(figure) : figure.toFixed(1), units[power] ?? 'B'];
+  const amount = value / 1024 ** power;
+  return [power === 0 || amount >= 100 ? whole(amount) : amount.toFixed(1), units[power] ?? 'B'];
 }
 
 export const size = (value: number): string => sizeParts(value).join(' ');

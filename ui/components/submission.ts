@@ -1,6 +1,6 @@
 /** A form that is sent to the member: whether it is under way, and why it was refused. */
 import { useState } from 'preact/hooks';
-import { reasonOf } from '../api/errors';
+import { errorMessage } from '../api/errors';
 
 /** `send` throws if it was refused. */
 export function useSubmission(send: (form: FormData) => Promise<unknown>) {
@@ -15,7 +15,7 @@ export function useSubmission(send: (form: FormData) => Promise<unknown>) {
     try {
       await send(new FormData(event.currentTarget as HTMLFormElement));
     } catch (cause) {
-      setRefusal(reasonOf(cause));
+      setRefusal(errorMessage(cause));
     }
     setIsSending(false);
   };

@@ -1,8 +1,8 @@
 /** The options that the members run with, side by side, and what set each of them. */
 import { useState } from 'preact/hooks';
-import type { Setting, Told } from '../../src/http/ui-api/views';
+import type { MemberReports, Setting } from '../../src/http/ui-api/views';
+import { useMemberReports } from '../api/member-reports';
 import { nameOf } from '../api/membership';
-import { useTold } from '../api/member-reports';
 import { t } from '../app/texts';
 import { Refusal } from '../slow/slow';
 
@@ -10,11 +10,11 @@ import { Refusal } from '../slow/slow';
 const own = /^(name|data-dir|wal-dir|.*-urls|.*(cert|key|ca)-file|initial-cluster-state)$/;
 
 export function Configuration() {
-  const { members = [], refusal } = useTold<Setting>('configuration');
+  const { members = [], refusal } = useMemberReports<Setting>('configuration');
   const [text, setText] = useState('');
   const [isAll, setIsAll] = useState(false);
-  const telling = members.filter(({ told }) => told !== null && told.length > 0);
-  const rows = rowsOf(telling).filter(
+  const reporting = members.filter(({ told }) => told !== null && told.length > 0);
+  const rows = rowsOf(reporting).filter(
     ({ flag, about, settings, differs }) =>
       (flag.includes(text) || about.toLowerCase().includes(text.toLowerCase())) &&
       (isAll || text !== '' || differs || settings.some((each) => each?.origin !== 'default')),
@@ -41,13 +41,13 @@ export function Configuration() {
         <span class="quiet">{t('Options are set when a member starts.')}</span>
       </header>
       {refusal !== '' && <Refusal reason={refusal} />}
-      {telling.length > 0 && (
+      {reporting.length > 0 && (
         <div class="scroll">
           <table class="sheet settings">
             <thead>
               <tr>
                 <td />
-                {telling.map((member) => (
+                {reporting.map((member) => (
                   <th key={member.id} scope="col">
                     {nameOf(member)}
                   </th>
@@ -63,7 +63,7 @@ export function Configuration() {
                     {differs && <small class="warn">▲ {t('The members differ.')}</small>}
                   </th>
                   {settings.map((setting, at) => (
-                    <td key={telling[at]?.id}>
+                    <td key={reporting[at]?.id}>
                       <code>{plain(setting?.value ?? '')}</code>
                       <small>{setting?.origin}</small>
                     </td>
@@ -81,7 +81,7 @@ export function Configuration() {
 /** The value as in a flag, not as in a file. */
 const plain = (value: string): string => value.replace(/^"(.*)"$/, '$1') || '–';
 
-function rowsOf(members: Told<Setting>['members']) {
+function rowsOf(members: MemberReports<Setting>['members']) {
   const [first] = members;
   return (first?.told ?? []).map(({ flag, about }) => {
     const settings = members.map(({ told }) => told?.find((each) => each.flag === flag));

@@ -14,8 +14,8 @@ import { getCommand } from '../../src/cli/ctl/kv/get';
 import { putCommand } from '../../src/cli/ctl/kv/put';
 import { leaseCommand } from '../../src/cli/ctl/lease/lease';
 import { helpCommand } from '../../src/cli/help-command';
-import { running } from './node-shims';
 import { ownEndpoint } from './connect';
+import { running } from './node-shims';
 
 const commands: Command = {
   use: 'quoratectl',

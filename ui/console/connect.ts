@@ -9,10 +9,10 @@ import type { Caller } from '../../src/client/caller';
 import { EtcdError } from '../../src/client/errors';
 import { AlarmRequestAlarmAction } from '../../src/gen/api';
 import { grpcCode } from '../../src/wire/grpc/service';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { fromBase64, toBase64 } from '../api/bytes';
 import { canChange } from '../api/can-change';
-import { reasonOf } from '../api/errors';
+import { errorMessage } from '../api/errors';
 import { running } from './node-shims';
 
 const prefix = '/etcdserverpb.';
@@ -62,11 +62,11 @@ class GatewayCaller implements Caller {
     try {
       return messageIn(
         method.response,
-        await ask<Json>(`v3/${path}`, jsonOf(method.request, request), running.stopped),
+        await fetchJson<Json>(`v3/${path}`, jsonOf(method.request, request), running.stopped),
       );
     } catch (cause) {
       running.stopped.throwIfAborted();
-      throw new EtcdError(grpcCode.unknown, reasonOf(cause));
+      throw new EtcdError(grpcCode.unknown, errorMessage(cause));
     }
   }
 

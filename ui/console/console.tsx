@@ -2,7 +2,7 @@
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { connection } from '../api/access';
-import { reasonOf } from '../api/errors';
+import { errorMessage } from '../api/errors';
 import { takeFocus } from '../app/focus';
 import { t } from '../app/texts';
 import { withoutConnection } from '../components/connection';
@@ -56,7 +56,7 @@ async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
 async function start(typed: string): Promise<void> {
   stopping.value = new AbortController();
   const stopped = stopping.value.signal;
-  await runAll(typed, stopped).catch((cause) => print(`${stopped.aborted ? t('Stopped.') : reasonOf(cause)}\n`));
+  await runAll(typed, stopped).catch((cause) => print(`${stopped.aborted ? t('Stopped.') : errorMessage(cause)}\n`));
   stopping.value = undefined;
 }
 

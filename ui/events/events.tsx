@@ -1,6 +1,6 @@
 /** What has happened to the cluster, as this member saw it. */
 import type { ClusterEvent } from '../../src/http/ui-api/views';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { usePolled } from '../api/polled';
 import { type Text, t } from '../app/texts';
 import { duration } from '../components/format';
@@ -19,7 +19,7 @@ const sentences: Readonly<Record<ClusterEvent['kind'], Text>> = {
 };
 
 export function Events() {
-  const { events = [] } = usePolled(() => ask<{ events: readonly ClusterEvent[] }>('quorate/events')).found ?? {};
+  const { events = [] } = usePolled(() => fetchJson<{ events: readonly ClusterEvent[] }>('quorate/events')).data ?? {};
   if (events.length === 0) return null;
   return (
     <section>

@@ -1,18 +1,20 @@
-/** What can be done with a key without an editor. Each deed happens only if the key is still as it is shown. */
-import { ask } from '../api/api';
+/** What can be done with a key without an editor. Each action happens only if the key is still as it is shown. */
+import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';
+import { type Confirmation, textIn } from '../components/confirmation';
 import { whole } from '../components/format';
-import { type Asked, textIn } from '../components/confirmation';
 import { showNewest } from './open-key';
 import { keyArgument, quoted } from './quoted';
 import { attach, isDeletion, put, remove, type Version, type Written } from './store';
 
-export function deletion({ key, revision }: Version, onGone: () => void): Asked {
+export function deletion({ key, revision }: Version, onGone: () => void): Confirmation {
   const name = shownKey(key);
   return {
     title: t('Delete {name}?', { name }),
-    cost: t('Programs that read it find nothing from then on. Its old values stay readable until the next compaction.'),
+    consequence: t(
+      'Programs that read it find nothing from then on. Its old values stay readable until the next compaction.',
+    ),
     command: `quoratectl del ${keyArgument(name)}`,
     label: t('Delete key'),
     isDanger: true,
@@ -24,12 +26,12 @@ export function deletion({ key, revision }: Version, onGone: () => void): Asked 
   };
 }
 
-export function restoring(old: Version, now: Version): Asked {
+export function restoring(old: Version, now: Version): Confirmation {
   const name = keyArgument(shownKey(now.key));
   const value = `quoratectl get --rev=${old.revision} -w json ${name} | jq -j '.kvs[0].value // ""' | base64 -d`;
   return {
     title: t('Put back the value of revision {n}?', { n: whole(old.revision) }),
-    cost: isDeletion(now)
+    consequence: isDeletion(now)
       ? t('The key is created again, without a lease.')
       : t('It becomes a new version, to the byte. The present value stays in the history.'),
     command: `${value} | quoratectl put${now.lease === '0' ? '' : ' --ignore-lease'} ${name}`,
@@ -38,7 +40,7 @@ export function restoring(old: Version, now: Version): Asked {
   };
 }
 
-export function expiry(now: Version): Asked {
+export function expiry(now: Version): Confirmation {
   const name = shownKey(now.key);
   const secondsIn = (form: FormData) =>
     textIn(form, 'seconds')
@@ -46,7 +48,7 @@ export function expiry(now: Version): Asked {
       .replace(/^0+(?=\d)/, '');
   return {
     title: t('When shall {name} be deleted?', { name }),
-    cost: t(
+    consequence: t(
       'It gets a lease of its own that nobody renews, and leaves the one that it has. Without a time, it stays for good.',
     ),
     command(form) {
@@ -58,9 +60,9 @@ export function expiry(now: Version): Asked {
     async run(form) {
       const TTL = secondsIn(form);
       if (!/^([1-9]\d*)?$/.test(TTL)) throw new Error(t('{text} is not a number of seconds.', { text: TTL }));
-      const { ID } = TTL === '' ? { ID: '0' } : await ask<{ ID: string }>('v3/lease/grant', { TTL });
+      const { ID } = TTL === '' ? { ID: '0' } : await fetchJson<{ ID: string }>('v3/lease/grant', { TTL });
       const done = await attach(now.key, ID, now.revision);
-      if (!done.ok && ID !== '0') await ask('v3/lease/revoke', { ID });
+      if (!done.ok && ID !== '0') await fetchJson('v3/lease/revoke', { ID });
       await show(done);
     },
   };

@@ -11,11 +11,11 @@ import { Command } from '../components/command';
 import { whole } from '../components/format';
 import { useSubmission } from '../components/submission';
 import { drafts, ofNewKey } from './drafts';
-import { Joining } from './merge-notice';
 import { compact, faultOf, isJson, laidOut } from './json';
 import { isHidden } from './kubernetes';
 import { mergedLines } from './line-merge';
 import { type Merge, merged } from './merge';
+import { MergeNotice } from './merge-notice';
 import { RevealButton } from './object';
 import { keyArgument } from './quoted';
 import { put, type Version } from './store';
@@ -102,7 +102,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         </label>
       )}
       {merge !== undefined && (
-        <Joining
+        <MergeNotice
           key={theirs?.revision}
           merge={merge}
           revision={theirs?.revision ?? 0}

@@ -3,10 +3,10 @@
  * it scrolls into view, so the tree stands at once however many keys there are.
  */
 import { computed, effect, signal } from '@preact/signals';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { fromBase64, percentEncoded, shownKey } from '../api/bytes';
-import { reasonOf } from '../api/errors';
-import { type Asked, asked, isSearch, queryFor } from './filter';
+import { errorMessage } from '../api/errors';
+import { isSearch, type KeyFilter, keyFilter, queryFor } from './filter';
 import { type Entry, type Folder, foldersAbove, rowsOf, top } from './tree-rows';
 
 interface Answer {
@@ -26,16 +26,16 @@ let loading = new Set<string>();
 
 // What was read for another question does not answer this one.
 effect(() => {
-  asked.value;
+  keyFilter.value;
   folders.value = new Map();
   refusal.value = '';
   loading = new Set();
 });
 
-async function read(about: Asked, name: string, from: Uint8Array | undefined, limit: number): Promise<Folder> {
+async function read(about: KeyFilter, name: string, from: Uint8Array | undefined, limit: number): Promise<Folder> {
   const start = from === undefined ? '' : `&from=${percentEncoded(from)}`;
   const query = queryFor(about, name === top ? undefined : open.value.get(name));
-  const answer = await ask<Answer>(`quorate/keys?${query}&limit=${limit}${start}`);
+  const answer = await fetchJson<Answer>(`quorate/keys?${query}&limit=${limit}${start}`);
   const entries = answer.entries.map(({ key, ...facts }) => {
     const own = fromBase64(key);
     return { bytes: own, key: shownKey(own), ...facts };
@@ -45,20 +45,20 @@ async function read(about: Asked, name: string, from: Uint8Array | undefined, li
 
 /** Reads the next page of a folder, or the first. */
 export async function loadMore(name = top): Promise<void> {
-  const [about, under] = [asked.value, loading];
+  const [about, under] = [keyFilter.value, loading];
   const known = folders.value.get(name);
   if (under.has(name) || (known !== undefined && known.next === undefined)) return;
   under.add(name);
   try {
     const page = await read(about, name, known?.next, known === undefined ? pageEntries : entriesMax);
-    if (asked.value !== about) return;
+    if (keyFilter.value !== about) return;
     folders.value = new Map(folders.value).set(name, {
       ...page,
       entries: [...(known?.entries ?? []), ...page.entries],
     });
     refusal.value = '';
   } catch (cause) {
-    if (asked.value === about) refusal.value = reasonOf(cause);
+    if (keyFilter.value === about) refusal.value = errorMessage(cause);
   } finally {
     under.delete(name);
   }
@@ -78,7 +78,7 @@ export function reveal(bytes: Uint8Array): void {
 
 /** Reads again what is shown. Long folders, searches and what was long ago stay as they are. */
 export async function refresh(): Promise<void> {
-  const about = asked.value;
+  const about = keyFilter.value;
   if (isSearch(about) || about.revision !== 0) return;
   for (const [name, { entries }] of folders.value) {
     if (entries.length > entriesMax || loading.has(name) || (name !== top && !open.value.has(name))) continue;

@@ -1,17 +1,17 @@
 /** Takes keys out of the cluster as lines of JSON, as `quoratectl export` does. */
 import { typedKey } from '../api/bytes';
 import { t } from '../app/texts';
+import { type Confirmation, textIn } from '../components/confirmation';
 import { download } from '../components/download';
 import { whole } from '../components/format';
-import { type Asked, textIn } from '../components/confirmation';
 import { pairLine } from './key-file';
 import { keyArgument } from './quoted';
 import { rangeOf } from './store';
 
-export function exporting(folder: string, revision: number): Asked {
+export function exportDialog(folder: string, revision: number): Confirmation {
   return {
     title: revision === 0 ? t('Export keys') : t('Export keys as of revision {n}', { n: whole(revision) }),
-    cost: t('All keys that begin so, with their values, as lines of JSON. They are from one moment.'),
+    consequence: t('All keys that begin so, with their values, as lines of JSON. They are from one moment.'),
     command(form) {
       const prefix = keyArgument(textIn(form, 'prefix'));
       if (revision === 0) return `quoratectl export ${prefix} > keys.jsonl`;
@@ -19,14 +19,14 @@ export function exporting(folder: string, revision: number): Asked {
     },
     label: t('Export'),
     fields: [{ name: 'prefix', label: t('Beginning of the keys'), value: folder, isOptional: true }],
-    async run(form, { stopped, tell }) {
+    async run(form, { stopped, setProgress }) {
       const parts: Blob[] = [];
       let keys = 0;
       for await (const page of rangeOf(typedKey(textIn(form, 'prefix')), revision)) {
         stopped.throwIfAborted();
         parts.push(new Blob([page.map(pairLine).join('')]));
         keys += page.length;
-        tell(t('{n} keys', { n: whole(keys) }));
+        setProgress(t('{n} keys', { n: whole(keys) }));
       }
       download(parts, 'keys.jsonl');
     },

@@ -1,18 +1,18 @@
 /** The dialog that imports a file of keys. */
 
 import { t } from '../app/texts';
-import type { Asked } from '../components/confirmation';
+import type { Confirmation } from '../components/confirmation';
 import { refresh } from './entries';
 import { Import } from './import';
 import { pairsIn } from './key-file';
 import { putAll } from './store';
 
-export function importing(): Asked {
-  const isCareful = (form: FormData) => form.get('existing') !== 'replaced';
+export function importDialog(): Confirmation {
+  const keepsExisting = (form: FormData) => form.get('existing') !== 'replaced';
   return {
     title: t('Import keys'),
-    cost: t('Puts the keys of an export, or of "etcdctl get -w json". Those that had a lease are left out.'),
-    command: (form) => `quoratectl import ${isCareful(form) ? '--keep-existing ' : ''}keys.jsonl`,
+    consequence: t('Puts the keys of an export, or of "etcdctl get -w json". Those that had a lease are left out.'),
+    command: (form) => `quoratectl import ${keepsExisting(form) ? '--keep-existing ' : ''}keys.jsonl`,
     label: t('Import'),
     fields: [
       { name: 'file', label: t('File'), isFile: true },
@@ -27,7 +27,7 @@ export function importing(): Asked {
     ],
     async run(form, running) {
       const pairs = pairsIn(new Uint8Array(await (form.get('file') as File).arrayBuffer()));
-      return new Import(pairs, (batch) => putAll(batch, isCareful(form)), running).run().finally(refresh);
+      return new Import(pairs, (batch) => putAll(batch, keepsExisting(form)), running).run().finally(refresh);
     },
   };
 }

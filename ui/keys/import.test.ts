@@ -3,7 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { bytesOf, shownKey } from '../api/bytes';
-import { Refused } from '../api/errors';
+import { ApiError } from '../api/errors';
 import { Import } from './import';
 
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
@@ -22,7 +22,7 @@ function importOf(keys: readonly string[], before: (batch: readonly string[]) =>
       for (const key of batch) stored.add(key);
       return stored.size - size;
     },
-    { stopped: stop.signal, tell: (text) => progress.push(text) },
+    { stopped: stop.signal, setProgress: (text) => progress.push(text) },
   );
   return { run: () => job.run(), stop: () => stop.abort(), stored: () => [...stored].slice(1), batches, progress };
 }
@@ -65,7 +65,7 @@ test('a stopped import sends no further transaction', async () => {
 test('the key that is refused is named, and all before it are put', async () => {
   for (const at of [0, 1, 126, 127, 199]) {
     const job = importOf(numbered(200), (batch) => {
-      if (batch.includes(`k${at}`)) throw new Refused('etcdserver: permission denied');
+      if (batch.includes(`k${at}`)) throw new ApiError('etcdserver: permission denied');
     });
     await rejects(job.run(), new RegExp(`^Error: k${at}: etcdserver: permission denied. ${at} of 200 keys were put.`));
     deepEqual(job.stored(), numbered(at));
@@ -73,7 +73,7 @@ test('the key that is refused is named, and all before it are put', async () => 
 });
 
 test('an election and a lost connection are outlasted', async (t) => {
-  const failures = [new Refused('etcdserver: request timed out'), new TypeError('Failed to fetch')];
+  const failures = [new ApiError('etcdserver: request timed out'), new TypeError('Failed to fetch')];
   const job = importOf(['a', 'b'], () => {
     if (failures.length > 0) throw failures.shift();
   });
@@ -87,7 +87,7 @@ for (const [reason, attempts] of [
 ] as const)
   test(`"${reason}" ends the import at attempt ${attempts}`, async (t) => {
     const job = importOf(['a', 'b'], () => {
-      throw new Refused(`etcdserver: ${reason}`);
+      throw new ApiError(`etcdserver: ${reason}`);
     });
     await rejects(withoutPauses(t, job.run), new RegExp(`a: etcdserver: ${reason}. 0 of 2 keys were put.`));
     equal(job.batches.length, attempts);

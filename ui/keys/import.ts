@@ -1,17 +1,17 @@
 /** Puts the keys of a file into the cluster, in their order. However that ends, it says how far it has come. */
 import { batchesOf, type ReadPair } from '../../src/cli/ctl/data/pair-file';
 import { shownKey } from '../api/bytes';
-import { Refused, reasonOf } from '../api/errors';
+import { ApiError, errorMessage } from '../api/errors';
 import { t } from '../app/texts';
+import type { Operation } from '../components/confirmation';
 import { whole } from '../components/format';
-import type { Running } from '../components/confirmation';
 
 /** Enough to outlast an election. */
 const attemptsMax = 10;
 const retryMs = 1000;
-const passing = /timed out|no leader|leader changed|too many requests|proposal dropped/;
+const transient = /timed out|no leader|leader changed|too many requests|proposal dropped/;
 /** Refusals that concern one pair, and not the cluster. */
-const particular = /permission denied|too large|larger than max|too many operations/;
+const aboutOneKey = /permission denied|too large|larger than max|too many operations/;
 
 /** Sends one transaction. Returns how many pairs were put; the others existed already. */
 export type PutBatch = (batch: readonly ReadPair[]) => Promise<number>;
@@ -20,11 +20,11 @@ export class Import {
   readonly #pairs: readonly ReadPair[];
   readonly #leased: number;
   readonly #putBatch: PutBatch;
-  readonly #running: Running;
+  readonly #running: Operation;
   #put = 0;
   #kept = 0;
 
-  constructor(pairs: readonly ReadPair[], putBatch: PutBatch, running: Running) {
+  constructor(pairs: readonly ReadPair[], putBatch: PutBatch, running: Operation) {
     this.#pairs = pairs.filter(({ hasLease }) => !hasLease);
     this.#leased = pairs.length - this.#pairs.length;
     this.#putBatch = putBatch;
@@ -35,13 +35,15 @@ export class Import {
     try {
       for await (const batch of batchesOf(this.#pairs)) {
         if (this.#running.stopped.aborted) return `${t('Stopped.')} ${this.#account()}`;
-        this.#running.tell(`${whole(this.#put + this.#kept)} / ${whole(this.#pairs.length)}`);
+        this.#running.setProgress(`${whole(this.#put + this.#kept)} / ${whole(this.#pairs.length)}`);
         await this.#send(batch);
       }
       return this.#account();
     } catch (cause) {
       const key = shownKey(this.#pairs[this.#put + this.#kept]?.key ?? new Uint8Array());
-      throw new Error(`${key}: ${reasonOf(cause)}. ${this.#account()} ${t('The same file can be imported again.')}`);
+      throw new Error(
+        `${key}: ${errorMessage(cause)}. ${this.#account()} ${t('The same file can be imported again.')}`,
+      );
     }
   }
 
@@ -51,13 +53,13 @@ export class Import {
       this.#put += put;
       this.#kept += batch.length - put;
     } catch (cause) {
-      if (batch.length > 1 && particular.test(reasonOf(cause))) {
+      if (batch.length > 1 && aboutOneKey.test(errorMessage(cause))) {
         // Halving finds the pair that is refused.
         await this.#send(batch.slice(0, batch.length >> 1));
         return this.#send(batch.slice(batch.length >> 1));
       }
-      const mayPass = !(cause instanceof Refused) || passing.test(cause.message);
-      if (!mayPass || attempt === attemptsMax) throw cause;
+      const isTransient = !(cause instanceof ApiError) || transient.test(cause.message);
+      if (!isTransient || attempt === attemptsMax) throw cause;
       await new Promise((resolve) => setTimeout(resolve, retryMs));
       if (this.#running.stopped.aborted) throw cause;
       await this.#send(batch, attempt + 1);

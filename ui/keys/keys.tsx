@@ -2,19 +2,19 @@
 import { useEffect, useState } from 'preact/hooks';
 import { shownKey, typedKey } from '../api/bytes';
 import { canChange } from '../api/can-change';
-import { go, place } from '../app/route';
+import { navigate, route } from '../app/route';
 import { t } from '../app/texts';
-import { askFirst } from '../components/confirmation';
+import { showConfirmation } from '../components/confirmation';
 import { hasQuorum } from '../live/facts';
-import { asked } from './filter';
 import { drafts, ofNewKey } from './drafts';
 import { Editor } from './editor';
 import { refresh, reveal } from './entries';
-import { exporting } from './export-dialog';
+import { exportDialog } from './export-dialog';
+import { keyFilter } from './filter';
 import { History } from './history';
-import { importing } from './import-dialog';
+import { importDialog } from './import-dialog';
 import { openAt, openKey, showNewest } from './open-key';
-import { Ruler } from './revision-slider';
+import { RevisionSlider } from './revision-slider';
 import { Search } from './search';
 import { Tree } from './tree';
 import { Value } from './value';
@@ -23,15 +23,15 @@ import { Value } from './value';
 const refreshMs = 4000;
 
 export function Keys() {
-  const { about } = place.value;
-  const { revision } = asked.value;
+  const { param: path } = route.value;
+  const { revision } = keyFilter.value;
   const [isNew, setIsNew] = useState(drafts.has(ofNewKey));
   useEffect(() => {
-    if (about !== '') reveal(typedKey(about));
-  }, [about]);
+    if (path !== '') reveal(typedKey(path));
+  }, [path]);
   useEffect(() => {
-    if (about !== '') void openAt(typedKey(about), revision);
-  }, [about, revision]);
+    if (path !== '') void openAt(typedKey(path), revision);
+  }, [path, revision]);
   useEffect(() => {
     const timer = setInterval(() => {
       const isAimedAt = document.querySelector('.tree:hover, .tree:focus-visible') !== null;
@@ -39,20 +39,20 @@ export function Keys() {
     }, refreshMs);
     return () => clearInterval(timer);
   }, []);
-  const folder = about.replace(/[^/]*$/, '');
-  const opened = about === '' ? undefined : openKey.value;
+  const folder = path.replace(/[^/]*$/, '');
+  const opened = path === '' ? undefined : openKey.value;
   return (
     <div class="keys" data-past={revision !== 0}>
       <header>
         <h1>{t('Keys')}</h1>
         <Search />
         {!hasQuorum.value && <span class="old">▲ {t('As this member last had them')}</span>}
-        <button type="button" class="plain" onClick={() => askFirst(exporting(folder, revision))}>
+        <button type="button" class="plain" onClick={() => showConfirmation(exportDialog(folder, revision))}>
           {t('Export…')}
         </button>
         {canChange.value && hasQuorum.value && revision === 0 && (
           <>
-            <button type="button" class="plain" onClick={() => askFirst(importing())}>
+            <button type="button" class="plain" onClick={() => showConfirmation(importDialog())}>
               {t('Import…')}
             </button>
             <button type="button" onClick={() => setIsNew(true)}>
@@ -61,13 +61,13 @@ export function Keys() {
           </>
         )}
       </header>
-      <Ruler versions={opened?.versions ?? []} />
+      <RevisionSlider versions={opened?.versions ?? []} />
       <div class="three">
         <Tree
-          chosen={about}
+          chosen={path}
           onChoose={({ key }) => {
             setIsNew(false);
-            go('keys', key);
+            navigate('keys', key);
           }}
         />
         {isNew ? (
@@ -79,13 +79,13 @@ export function Keys() {
               onSaved={(key) => {
                 setIsNew(false);
                 void refresh();
-                go('keys', shownKey(key));
+                navigate('keys', shownKey(key));
                 void openAt(key);
               }}
             />
           </section>
         ) : opened === undefined ? (
-          <Nothing />
+          <NoSelection />
         ) : (
           <>
             <Value
@@ -104,7 +104,7 @@ export function Keys() {
   );
 }
 
-function Nothing() {
+function NoSelection() {
   return (
     <section class="value">
       <div class="empty">

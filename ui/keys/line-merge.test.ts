@@ -15,20 +15,20 @@ test('changes of different lines are all kept', () => {
     const by = (...who: string[]) =>
       base.flatMap(({ line, owner, change }) => (who.includes(owner) ? change : line)).join('\n');
     const found = mergedLines(by(), by('me'), by('them'));
-    deepEqual([found?.clashes, found?.text(new Set())], [[], by('me', 'them')]);
+    deepEqual([found?.conflicts, found?.text(new Set())], [[], by('me', 'them')]);
   });
 });
 
 test('somebody chooses where both changed a line', () => {
   const found = mergedLines('a\nb\n', 'a\nmine\n', 'a\n');
   ok(found);
-  deepEqual(found.clashes, [{ name: '#2', mine: 'mine', theirs: undefined }]);
+  deepEqual(found.conflicts, [{ name: '#2', mine: 'mine', theirs: undefined }]);
   deepEqual([found.text(new Set()), found.text(new Set(['#2']))], ['a\nmine\n', 'a\n']);
 });
 
 test('the same change on both sides is made once', () => {
   const found = mergedLines('a\nb', 'a\nnew\nb', 'a\nnew\nb');
-  deepEqual([found?.clashes, found?.text(new Set())], [[], 'a\nnew\nb']);
+  deepEqual([found?.conflicts, found?.text(new Set())], [[], 'a\nnew\nb']);
 });
 
 test('a merge that would set a field twice is refused', () => {

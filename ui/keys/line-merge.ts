@@ -1,15 +1,15 @@
 /** Joins two changes of a text that is not JSON, line by line, as version control does. */
-import type { Clash, Merge } from './merge';
+import type { Conflict, Merge } from './merge';
 
 /** Comparing takes time and memory for each pair of lines. */
 const linesMax = 2000;
 
-/** Undefined if the texts are too long, or a field would be there twice. The name of a clash is its line in `base`. */
+/** Undefined if the texts are too long, or a field would be there twice. The name of a conflict is its line in `base`. */
 export function mergedLines(base: string, mine: string, theirs: string): Merge | undefined {
   const [old, own, other] = [base.split('\n'), mine.split('\n'), theirs.split('\n')];
   if (Math.max(old.length, own.length, other.length) > linesMax) return undefined;
-  const [inOwn, inOther] = [placesIn(own, old), placesIn(other, old)];
-  const parts: (string | Clash | undefined)[] = [];
+  const [inOwn, inOther] = [positionsIn(own, old), positionsIn(other, old)];
+  const parts: (string | Conflict | undefined)[] = [];
   let [oldStart, ownStart, otherStart] = [0, 0, 0];
   // Lines that both have kept divide the text into parts, which are joined each by itself.
   for (const [at, ownAt] of inOwn) {
@@ -20,7 +20,7 @@ export function mergedLines(base: string, mine: string, theirs: string): Merge |
     [oldStart, ownStart, otherStart] = [at + 1, ownAt + 1, otherAt + 1];
   }
   const merge: Merge = {
-    clashes: parts.filter((part) => typeof part === 'object'),
+    conflicts: parts.filter((part) => typeof part === 'object'),
     text: (fromThem) =>
       parts
         .flatMap((part) => (typeof part === 'object' ? part[fromThem.has(part.name) ? 'theirs' : 'mine'] : part) ?? [])
@@ -37,13 +37,13 @@ function repeatsIn(text: string): number {
 
 const textOf = (lines: readonly string[]): string | undefined => (lines.length === 0 ? undefined : lines.join('\n'));
 
-function joined(was: string | undefined, clash: Clash): string | Clash | undefined {
-  if (clash.mine === was) return clash.theirs;
-  return clash.theirs === was || clash.theirs === clash.mine ? clash.mine : clash;
+function joined(was: string | undefined, conflict: Conflict): string | Conflict | undefined {
+  if (conflict.mine === was) return conflict.theirs;
+  return conflict.theirs === was || conflict.theirs === conflict.mine ? conflict.mine : conflict;
 }
 
 /** Where the kept lines of `old`, and its end, are in `now`: their longest common subsequence. */
-function placesIn(now: readonly string[], old: readonly string[]): ReadonlyMap<number, number> {
+function positionsIn(now: readonly string[], old: readonly string[]): ReadonlyMap<number, number> {
   const width = now.length + 1;
   const table = new Uint16Array((old.length + 1) * width);
   const common = (i: number, k: number) => table[i * width + k] ?? 0;
@@ -51,11 +51,11 @@ function placesIn(now: readonly string[], old: readonly string[]): ReadonlyMap<n
     for (let k = now.length - 1; k >= 0; k--)
       table[i * width + k] =
         old[i] === now[k] ? common(i + 1, k + 1) + 1 : Math.max(common(i + 1, k), common(i, k + 1));
-  const places = new Map<number, number>();
+  const positions = new Map<number, number>();
   for (let [i, k] = [0, 0]; i < old.length && k < now.length; ) {
-    if (old[i] === now[k]) places.set(i++, k++);
+    if (old[i] === now[k]) positions.set(i++, k++);
     else if (common(i + 1, k) >= common(i, k + 1)) i++;
     else k++;
   }
-  return places.set(old.length, now.length);
+  return positions.set(old.length, now.length);
 }

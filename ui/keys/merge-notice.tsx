@@ -2,9 +2,9 @@
 import { useState } from 'preact/hooks';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
-import type { Clash, Merge } from './merge';
+import type { Conflict, Merge } from './merge';
 
-export interface JoiningProps {
+export interface MergeNoticeProps {
   readonly merge: Merge;
   /** Of their value. */
   readonly revision: number;
@@ -12,7 +12,7 @@ export interface JoiningProps {
   readonly onUndo: () => void;
 }
 
-export function Joining({ merge, revision, onText, onUndo }: JoiningProps) {
+export function MergeNotice({ merge, revision, onText, onUndo }: MergeNoticeProps) {
   const [fromThem, setFromThem] = useState<ReadonlySet<string>>(new Set());
   const choose = (name: string, isTheirs: boolean) => {
     const chosen = new Set(fromThem);
@@ -28,8 +28,8 @@ export function Joining({ merge, revision, onText, onUndo }: JoiningProps) {
           n: whole(revision),
         })}
       </b>
-      {merge.clashes.map((clash) => (
-        <Choice key={clash.name} clash={clash} isTheirs={fromThem.has(clash.name)} onChoose={choose} />
+      {merge.conflicts.map((conflict) => (
+        <Choice key={conflict.name} conflict={conflict} isTheirs={fromThem.has(conflict.name)} onChoose={choose} />
       ))}
       <button type="button" onClick={onUndo}>
         {t('Only my text')}
@@ -39,18 +39,18 @@ export function Joining({ merge, revision, onText, onUndo }: JoiningProps) {
 }
 
 interface ChoiceProps {
-  readonly clash: Clash;
+  readonly conflict: Conflict;
   readonly isTheirs: boolean;
   readonly onChoose: (name: string, isTheirs: boolean) => void;
 }
 
-function Choice({ clash: { name, mine, theirs }, isTheirs, onChoose }: ChoiceProps) {
+function Choice({ conflict: { name, mine, theirs }, isTheirs, onChoose }: ChoiceProps) {
   const sides = [
     [false, t('yours'), mine],
     [true, t('theirs'), theirs],
   ] as const;
   return (
-    <fieldset class="clash">
+    <fieldset class="conflict">
       <legend>
         {t('Both changed')} <code>{name}</code>
       </legend>

@@ -44,7 +44,7 @@ test('changes of different fields are all kept', () => {
     const base = someObject(random, 2);
     const { mine, theirs, both } = changesOf(base, random);
     const found = mergeOf(JSON.stringify(base), JSON.stringify(mine), JSON.stringify(theirs));
-    deepEqual(found.clashes, []);
+    deepEqual(found.conflicts, []);
     deepEqual(JSON.parse(found.text(new Set())), both);
   });
 });
@@ -55,20 +55,20 @@ test('somebody chooses where both changed a field, and numbers stay exact', () =
     '{"n":2,"big":12345678901234567890}',
     '{"n":3,"big":12345678901234567890,"list":[1,{"a":2}]}',
   );
-  deepEqual(found.clashes, [{ name: 'n', mine: '2', theirs: '3' }]);
+  deepEqual(found.conflicts, [{ name: 'n', mine: '2', theirs: '3' }]);
   equal(plain(found.text(new Set())), '{"n":2,"big":12345678901234567890,"list":[1,{"a":2}]}');
   equal(plain(found.text(new Set(['n']))), '{"n":3,"big":12345678901234567890,"list":[1,{"a":2}]}');
 });
 
-test('a field that one side removed and the other changed is a clash', () => {
+test('a field that one side removed and the other changed is a conflict', () => {
   const found = mergeOf('{"a":1,"b":1}', '{"b":1}', '{"a":2,"b":1}');
-  deepEqual(found.clashes, [{ name: 'a', mine: undefined, theirs: '2' }]);
+  deepEqual(found.conflicts, [{ name: 'a', mine: undefined, theirs: '2' }]);
   deepEqual([plain(found.text(new Set())), plain(found.text(new Set(['a'])))], ['{"b":1}', '{"a":2,"b":1}']);
 });
 
-test('a list is one field, and the same change on both sides is no clash', () => {
+test('a list is one field, and the same change on both sides is no conflict', () => {
   const found = mergeOf('{"l":[[1]],"n":1}', '{"l":[[1], 2],"n":2}', '{"l":[0, [1]],"n":2}');
-  deepEqual(found.clashes, [{ name: 'l', mine: '[[1],2]', theirs: '[0,[1]]' }]);
+  deepEqual(found.conflicts, [{ name: 'l', mine: '[[1],2]', theirs: '[0,[1]]' }]);
 });
 
 test('only objects that name each field once are merged', () => {
@@ -80,11 +80,11 @@ test('only objects that name each field once are merged', () => {
 test('fields are told apart by their names, however these are written', () => {
   const dots = mergeOf('{"a":{"b":1},"a.b":1}', '{"a":{"b":2},"a.b":2}', '{"a":{"b":3},"a.b":3}');
   deepEqual(
-    dots.clashes.map(({ name }) => name),
+    dots.conflicts.map(({ name }) => name),
     ['a.b', '"a.b"'],
   );
   deepEqual(JSON.parse(dots.text(new Set(['a.b']))), { a: { b: 3 }, 'a.b': 2 });
   const escapes = mergeOf('{"é":1}', '{"é":2}', '{"\\u00e9":1,"n":1}');
-  deepEqual(escapes.clashes, []);
+  deepEqual(escapes.conflicts, []);
   equal(plain(escapes.text(new Set())), '{"é":2,"n":1}');
 });

@@ -12,7 +12,7 @@ import { isJson, laidOut, tokensOf } from './json';
 /** An object, or anything else as its own text. */
 type Node = string | ReadonlyMap<string, Node>;
 
-export interface Clash {
+export interface Conflict {
   /** `review.above` */
   readonly name: string;
   /** Undefined if the field was removed. */
@@ -21,8 +21,8 @@ export interface Clash {
 }
 
 export interface Merge {
-  readonly clashes: readonly Clash[];
-  /** The joined text. `fromThem` names the clashes in which their value is taken. */
+  readonly conflicts: readonly Conflict[];
+  /** The joined text. `fromThem` names the conflicts in which their value is taken. */
   text(fromThem: ReadonlySet<string>): string;
 }
 
@@ -30,13 +30,13 @@ export interface Merge {
 export function merged(base: string, mine: string, theirs: string): Merge | undefined {
   const [old, own, other] = [base, mine, theirs].map(objectIn);
   if (old === undefined || own === undefined || other === undefined) return undefined;
-  const clashes: Clash[] = [];
-  joined({ old, own, other }, '', (clash) => {
-    clashes.push(clash);
+  const conflicts: Conflict[] = [];
+  joined({ old, own, other }, '', (conflict) => {
+    conflicts.push(conflict);
     return false;
   });
   return {
-    clashes,
+    conflicts,
     text: (fromThem) => laidOut(textOf(joined({ old, own, other }, '', ({ name }) => fromThem.has(name)))),
   };
 }
@@ -44,19 +44,19 @@ export function merged(base: string, mine: string, theirs: string): Merge | unde
 type Fields = ReadonlyMap<string, Node>;
 type Sides = { readonly old: Fields; readonly own: Fields; readonly other: Fields };
 
-/** `takesTheirs` decides each clash. */
-function joined({ old, own, other }: Sides, path: string, takesTheirs: (clash: Clash) => boolean): Fields {
+/** `takesTheirs` decides each conflict. */
+function joined({ old, own, other }: Sides, path: string, takesTheirs: (conflict: Conflict) => boolean): Fields {
   const fields = new Map<string, Node>();
   for (const name of new Set([...other.keys(), ...own.keys()])) {
     const [was, mine, theirs] = [old.get(name), own.get(name), other.get(name)];
     const [wasText, mineText, theirsText] = [was, mine, theirs].map((node) => node && textOf(node));
-    const place = `${path}${shownName(name)}`;
-    const isClash = mineText !== theirsText && mineText !== wasText && theirsText !== wasText;
+    const fieldPath = `${path}${shownName(name)}`;
+    const isConflict = mineText !== theirsText && mineText !== wasText && theirsText !== wasText;
     let value = mineText === wasText ? theirs : mine;
-    if (isClash && typeof mine === 'object' && typeof theirs === 'object') {
+    if (isConflict && typeof mine === 'object' && typeof theirs === 'object') {
       const before = typeof was === 'object' ? was : new Map<string, Node>();
-      value = joined({ old: before, own: mine, other: theirs }, `${place}.`, takesTheirs);
-    } else if (isClash && takesTheirs({ name: place, mine: mineText, theirs: theirsText })) value = theirs;
+      value = joined({ old: before, own: mine, other: theirs }, `${fieldPath}.`, takesTheirs);
+    } else if (isConflict && takesTheirs({ name: fieldPath, mine: mineText, theirs: theirsText })) value = theirs;
     if (value !== undefined) fields.set(name, value);
   }
   return fields;

@@ -1,7 +1,7 @@
 /** The key that is open: its versions as far as they were read, and which of them is shown. */
 import { signal } from '@preact/signals';
-import { reasonOf } from '../api/errors';
-import { get, type Past, pastOf, type Version } from './store';
+import { errorMessage } from '../api/errors';
+import { get, type HistoryPage, historyOf, type Version } from './store';
 
 const readAtOnce = 8;
 
@@ -11,7 +11,7 @@ export interface OpenKey {
   readonly revision: number;
   /** Newest first. Empty if nothing is known of the key. */
   readonly versions: readonly Version[];
-  readonly end: Past['end'] | 'reading';
+  readonly end: HistoryPage['end'] | 'reading';
   readonly refusal: string;
 }
 
@@ -35,7 +35,7 @@ export async function showNewest(): Promise<void> {
 export async function reread(key: Uint8Array): Promise<void> {
   try {
     const revision = openKey.value?.revision ?? 0;
-    const now = (await get(key, revision)) ?? (await pastOf(key, revision, 1)).versions[0];
+    const now = (await get(key, revision)) ?? (await historyOf(key, revision, 1)).versions[0];
     const opened = openKey.value;
     if (opened?.key !== key) return;
     if (now === undefined) openKey.value = { ...opened, versions: [], end: 'all', refusal: '' };
@@ -44,7 +44,7 @@ export async function reread(key: Uint8Array): Promise<void> {
       await readOlder();
     } else if (opened.refusal !== '') openKey.value = { ...opened, refusal: '' };
   } catch (cause) {
-    refused(key, cause);
+    recordError(key, cause);
   }
 }
 
@@ -53,18 +53,18 @@ export async function readOlder(): Promise<void> {
   const oldest = opened?.versions.at(-1);
   if (opened === undefined || oldest === undefined) return;
   try {
-    const past = await pastOf(oldest.key, oldest.revision - 1, readAtOnce);
+    const past = await historyOf(oldest.key, oldest.revision - 1, readAtOnce);
     if (openKey.value?.key === opened.key && openKey.value.versions.at(-1) === oldest)
       openKey.value = { ...opened, versions: [...opened.versions, ...past.versions], end: past.end, refusal: '' };
   } catch (cause) {
-    refused(opened.key, cause);
+    recordError(opened.key, cause);
   }
 }
 
 /** What was read before stays, and the rest can be asked for again. */
-function refused(key: Uint8Array, cause: unknown): void {
+function recordError(key: Uint8Array, cause: unknown): void {
   const opened = openKey.value;
   // An answer for a key that is no longer open is ignored.
   if (opened?.key !== key) return;
-  openKey.value = { ...opened, end: opened.end === 'reading' ? 'more' : opened.end, refusal: reasonOf(cause) };
+  openKey.value = { ...opened, end: opened.end === 'reading' ? 'more' : opened.end, refusal: errorMessage(cause) };
 }

@@ -3,30 +3,30 @@ import { useEffect, useState } from 'preact/hooks';
 import { ownMember } from '../api/cluster';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
-import { asked, change } from './filter';
+import { keyFilter, updateFilter } from './filter';
 import type { Version } from './store';
 import { agoOf } from './value-text';
 
 /** While the hand moves, nothing is read. */
-const restMs = 150;
+const debounceMs = 150;
 
 /** `versions` are those of the open key. */
-export function Ruler({ versions }: { versions: readonly Version[] }) {
+export function RevisionSlider({ versions }: { versions: readonly Version[] }) {
   const view = ownMember.value?.view;
   const newest = view?.revision ?? 1;
   const oldest = Math.max(1, view?.seconds.compacted.at(-1) ?? 1);
-  const { revision } = asked.value;
-  const [hand, setHand] = useState<number | undefined>(undefined);
+  const { revision } = keyFilter.value;
+  const [dragged, setDragged] = useState<number | undefined>(undefined);
   useEffect(() => {
-    if (hand === undefined) return;
+    if (dragged === undefined) return;
     const timer = setTimeout(() => {
-      change({ revision: hand >= newest ? 0 : hand });
-      setHand(undefined);
-    }, restMs);
+      updateFilter({ revision: dragged >= newest ? 0 : dragged });
+      setDragged(undefined);
+    }, debounceMs);
     return () => clearTimeout(timer);
-  }, [hand, newest]);
-  const at = hand ?? (revision || newest);
-  const place = (of: number) => `${(((of - oldest) / Math.max(1, newest - oldest)) * 100).toFixed(2)}%`;
+  }, [dragged, newest]);
+  const at = dragged ?? (revision || newest);
+  const offsetOf = (of: number) => `${(((of - oldest) / Math.max(1, newest - oldest)) * 100).toFixed(2)}%`;
   return (
     <div class="ruler">
       <div>
@@ -40,19 +40,19 @@ export function Ruler({ versions }: { versions: readonly Version[] }) {
           max={newest}
           value={at}
           aria-label={t('As of revision')}
-          onInput={(event) => setHand(Number(event.currentTarget.value))}
+          onInput={(event) => setDragged(Number(event.currentTarget.value))}
         />
         <svg aria-hidden="true">
           <line class="base" x1="0" x2="100%" y1="16" y2="16" />
-          <rect class="past" x="0" y="13" width={place(at)} height="6" />
+          <rect class="past" x="0" y="13" width={offsetOf(at)} height="6" />
           {versions
             .filter((each) => each.revision >= oldest)
             .map((each) => (
               <line
                 key={each.revision}
                 class="own"
-                x1={place(each.revision)}
-                x2={place(each.revision)}
+                x1={offsetOf(each.revision)}
+                x2={offsetOf(each.revision)}
                 y1="1"
                 y2="16"
               />
@@ -71,7 +71,7 @@ export function Ruler({ versions }: { versions: readonly Version[] }) {
       ) : (
         <span>
           {t('revision')} <b>{whole(at)}</b>{' '}
-          <button type="button" class="main" onClick={() => change({ revision: 0 })}>
+          <button type="button" class="main" onClick={() => updateFilter({ revision: 0 })}>
             {t('Back to now')}
           </button>
         </span>

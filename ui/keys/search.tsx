@@ -3,11 +3,11 @@ import { useEffect, useState } from 'preact/hooks';
 import { ownMember } from '../api/cluster';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
-import { asked, change, isSearch, type Mode } from './filter';
 import { shown } from './entries';
+import { isSearch, keyFilter, type Mode, updateFilter } from './filter';
 
 /** A search looks at all keys, so it waits until the word is there. */
-const restMs = 200;
+const debounceMs = 200;
 
 const modes = (): readonly (readonly [Mode, string])[] => [
   ['contains', t('contains')],
@@ -16,13 +16,13 @@ const modes = (): readonly (readonly [Mode, string])[] => [
 ];
 
 export function Search() {
-  const { mode, text } = asked.value;
+  const { mode, text } = keyFilter.value;
   const [typed, setTyped] = useState(text);
   // Somebody may have searched elsewhere, with `Ctrl K`.
   useEffect(() => setTyped(text), [text]);
   useEffect(() => {
-    if (typed === asked.value.text) return;
-    const timer = setTimeout(() => change({ text: typed }), restMs);
+    if (typed === keyFilter.value.text) return;
+    const timer = setTimeout(() => updateFilter({ text: typed }), debounceMs);
     return () => clearTimeout(timer);
   }, [typed]);
   return (
@@ -37,7 +37,7 @@ export function Search() {
       />
       <div class="pair">
         {modes().map(([each, name]) => (
-          <button key={each} type="button" aria-pressed={mode === each} onClick={() => change({ mode: each })}>
+          <button key={each} type="button" aria-pressed={mode === each} onClick={() => updateFilter({ mode: each })}>
             {name}
           </button>
         ))}
@@ -52,7 +52,7 @@ export function Search() {
 function found(): string {
   const folder = shown();
   if (folder === undefined) return '';
-  if (!isSearch(asked.value)) return folder.keys === undefined ? '' : t('{n} keys', { n: whole(folder.keys) });
+  if (!isSearch(keyFilter.value)) return folder.keys === undefined ? '' : t('{n} keys', { n: whole(folder.keys) });
   const n = whole(folder.entries.length);
   return folder.next === undefined
     ? t('{n} of {all} keys', { n, all: whole(ownMember.value?.view?.keys ?? 0) })

@@ -1,6 +1,6 @@
 /** The sizes of large folders. The member visits all their keys for that, so each is asked for rarely, and one at a time. */
 import { signal } from '@preact/signals';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { percentEncoded } from '../api/bytes';
 import type { Entry } from './tree-rows';
 
@@ -27,7 +27,7 @@ export async function measure(entries: readonly Entry[]): Promise<void> {
   const folder = entries.find(isDue);
   if (folder === undefined || isAsking) return;
   isAsking = true;
-  const found = await ask<object>(`quorate/size?under=${percentEncoded(folder.bytes)}`).catch(() => ({}));
+  const found = await fetchJson<object>(`quorate/size?under=${percentEncoded(folder.bytes)}`).catch(() => ({}));
   isAsking = false;
   measured.value = new Map(measured.value).set(folder.key, {
     ...found,

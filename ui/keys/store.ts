@@ -1,9 +1,9 @@
 /** Reads and writes keys through `/v3/`, with the permissions of the user. */
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import type { KeyHistory } from '../../src/http/ui-api/views';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { fromBase64, percentEncoded, toBase64 } from '../api/bytes';
-import { reasonOf } from '../api/errors';
+import { errorMessage } from '../api/errors';
 import { hasQuorum } from '../live/facts';
 
 export interface Version {
@@ -41,7 +41,8 @@ const versionOf = (kv: KeyValue): Version => ({
 });
 
 /** Without a quorum, this member tells what it has, and the page says that it may be old. */
-const range = (request: object) => ask<RangeAnswer>('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
+const range = (request: object) =>
+  fetchJson<RangeAnswer>('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
 
 /** The key as it was at a revision, or as it is. Undefined if there was none. */
 export async function get(key: Uint8Array, revision = 0): Promise<Version | undefined> {
@@ -84,14 +85,14 @@ interface TxnAnswer {
 /** Puts all pairs in one transaction, or those whose keys do not exist. Returns how many. */
 export async function putAll(
   pairs: readonly { readonly key: Uint8Array; readonly value: Uint8Array }[],
-  isCareful: boolean,
+  keepsExisting: boolean,
 ): Promise<number> {
   const success = pairs.map(({ key, value }) => {
     const put = { request_put: { key: toBase64(key), value: toBase64(value) } };
     const isNew = { key: toBase64(key), target: 'VERSION', result: 'EQUAL', version: '0' };
-    return isCareful ? { request_txn: { compare: [isNew], success: [put] } } : put;
+    return keepsExisting ? { request_txn: { compare: [isNew], success: [put] } } : put;
   });
-  const { responses = [] } = await ask<TxnAnswer>('v3/kv/txn', { success });
+  const { responses = [] } = await fetchJson<TxnAnswer>('v3/kv/txn', { success });
   return responses.filter(({ response_txn: inner }) => inner === undefined || inner.succeeded === true).length;
 }
 
@@ -103,7 +104,7 @@ export type Written = { readonly ok: true } | { readonly ok: false; readonly the
  */
 async function change(key: Uint8Array, revision: number, request: object): Promise<Written> {
   const name = toBase64(key);
-  const answer = await ask<TxnAnswer>('v3/kv/txn', {
+  const answer = await fetchJson<TxnAnswer>('v3/kv/txn', {
     compare: [{ key: name, target: 'MOD', result: 'EQUAL', mod_revision: String(revision) }],
     success: [request],
     failure: [{ request_range: { key: name } }],
@@ -124,25 +125,25 @@ export const attach = (key: Uint8Array, lease: string, revision: number): Promis
 export const remove = (key: Uint8Array, revision: number): Promise<Written> =>
   change(key, revision, { request_delete_range: { key: toBase64(key) } });
 
-export interface Past {
+export interface HistoryPage {
   readonly versions: readonly Version[];
   /** `all`: nothing older is kept. `more`: there is more to read. */
   readonly end: 'all' | 'more';
 }
 
 /** The versions and deletions of a key up to a revision, newest first. */
-export async function pastOf(key: Uint8Array, until: number, count: number): Promise<Past> {
+export async function historyOf(key: Uint8Array, until: number, count: number): Promise<HistoryPage> {
   const versions: Version[] = [];
   try {
     const query = `key=${percentEncoded(key)}&revision=${until}&limit=${count}`;
-    const { changes, compacted, next } = await ask<KeyHistory>(`quorate/history?${query}`);
+    const { changes, compacted, next } = await fetchJson<KeyHistory>(`quorate/history?${query}`);
     for (const { revision, version } of changes) {
       const found = version === 0 ? undefined : await get(key, Math.max(revision, compacted));
       versions.push(found ?? { key, value: new Uint8Array(), revision, version: 0, lease: '0' });
     }
     return { versions, end: next === undefined ? 'all' : 'more' };
   } catch (cause) {
-    if (reasonOf(cause).includes('compacted')) return { versions, end: 'all' };
+    if (errorMessage(cause).includes('compacted')) return { versions, end: 'all' };
     throw cause;
   }
 }

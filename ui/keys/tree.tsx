@@ -7,9 +7,9 @@ import { measure, sizeOf } from './sizes';
 import type { Entry, TreeRow } from './tree-rows';
 
 /** As in `keys.css`. */
-const rowHigh = 24;
+const rowHeight = 24;
 /** Rows above and below the visible ones, so that fast scrolling shows no gaps. */
-const spare = 12;
+const overscan = 12;
 /** The next page of a folder is read this many rows before it comes into view. */
 const ahead = 100;
 
@@ -26,17 +26,17 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
       ),
     [all, active, chosen],
   );
-  const first = Math.max(0, Math.floor(view.top / rowHigh) - spare);
-  const shown = all.slice(first, first + Math.ceil(view.high / rowHigh) + 2 * spare);
+  const first = Math.max(0, Math.floor(view.top / rowHeight) - overscan);
+  const shown = all.slice(first, first + Math.ceil(view.high / rowHeight) + 2 * overscan);
   const missing = all.slice(first, first + shown.length + ahead).find((row) => row.kind === 'more');
 
   useEffect(() => {
     const element = box.current;
     if (element === null) return;
-    const look = () => setView({ top: element.scrollTop, high: element.clientHeight });
-    const watcher = new ResizeObserver(look);
+    const measureView = () => setView({ top: element.scrollTop, high: element.clientHeight });
+    const watcher = new ResizeObserver(measureView);
     watcher.observe(element);
-    element.addEventListener('scroll', look, { passive: true });
+    element.addEventListener('scroll', measureView, { passive: true });
     return () => watcher.disconnect();
   }, []);
   useEffect(() => {
@@ -44,16 +44,16 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
     void measure(shown.flatMap((row) => (row.kind === 'entry' ? [row.entry] : [])));
   });
 
-  const goTo = (place: number) => {
-    const wanted = Math.min(Math.max(0, place), all.length - 1);
+  const goTo = (index: number) => {
+    const wanted = Math.min(Math.max(0, index), all.length - 1);
     const row = all[all[wanted]?.kind === 'more' ? wanted - 1 : wanted];
     if (row?.kind !== 'entry') return;
     setActive(row.entry.key);
-    const [element, top] = [box.current, all.indexOf(row) * rowHigh];
+    const [element, top] = [box.current, all.indexOf(row) * rowHeight];
     if (element === null) return;
     if (top < element.scrollTop) element.scrollTop = top;
-    else if (top + rowHigh > element.scrollTop + element.clientHeight)
-      element.scrollTop = top + rowHigh - element.clientHeight;
+    else if (top + rowHeight > element.scrollTop + element.clientHeight)
+      element.scrollTop = top + rowHeight - element.clientHeight;
   };
   const press = (row: TreeRow | undefined) => {
     if (row?.kind !== 'entry') return;
@@ -66,14 +66,14 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
     const isFolder = row?.kind === 'entry' && row.entry.keys !== undefined;
     if (event.key === 'ArrowDown') goTo(at + 1);
     else if (event.key === 'ArrowUp') goTo(at - 1);
-    else if (event.key === 'PageDown') goTo(at + Math.floor(view.high / rowHigh));
-    else if (event.key === 'PageUp') goTo(at - Math.floor(view.high / rowHigh));
+    else if (event.key === 'PageDown') goTo(at + Math.floor(view.high / rowHeight));
+    else if (event.key === 'PageUp') goTo(at - Math.floor(view.high / rowHeight));
     else if (event.key === 'Home') goTo(0);
     else if (event.key === 'End') goTo(all.length - 1);
     else if (event.key === 'ArrowRight' && isFolder) row.isOpen ? goTo(at + 1) : toggle(row.entry, true);
     else if (event.key === 'ArrowLeft' && isFolder && row.isOpen) toggle(row.entry, false);
     else if (event.key === 'ArrowLeft')
-      goTo(all.findLastIndex((each, place) => place < at && each.depth < (row?.depth ?? 0)));
+      goTo(all.findLastIndex((each, index) => index < at && each.depth < (row?.depth ?? 0)));
     else if (event.key === 'Enter' || event.key === ' ') press(row);
     else return;
     event.preventDefault();
@@ -94,12 +94,12 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
         aria-activedescendant={`row-${at}`}
         onKeyDown={onKeyDown}
       >
-        <div style={{ height: `${all.length * rowHigh}px` }}>
+        <div style={{ height: `${all.length * rowHeight}px` }}>
           {shown.map((row, i) => (
             <Row
               key={row.kind === 'entry' ? row.entry.key : `${row.folder} more`}
               row={row}
-              place={first + i}
+              index={first + i}
               sizeBytes={row.kind === 'entry' ? sizeOf(row.entry) : undefined}
               isChosen={row.kind === 'entry' && row.entry.key === chosen}
               isActive={first + i === at}
@@ -120,18 +120,18 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
 
 interface RowProps {
   readonly row: TreeRow;
-  readonly place: number;
+  readonly index: number;
   readonly sizeBytes: number | undefined;
   readonly isChosen: boolean;
   readonly isActive: boolean;
   readonly onPress: () => void;
 }
 
-function Row({ row, place, sizeBytes, isChosen, isActive, onPress }: RowProps) {
-  const style = { top: `${place * rowHigh}px`, paddingLeft: `${10 + row.depth * 14}px` };
+function Row({ row, index, sizeBytes, isChosen, isActive, onPress }: RowProps) {
+  const style = { top: `${index * rowHeight}px`, paddingLeft: `${10 + row.depth * 14}px` };
   if (row.kind === 'more')
     return (
-      <div class="row quiet" role="treeitem" id={`row-${place}`} tabIndex={-1} style={style}>
+      <div class="row quiet" role="treeitem" id={`row-${index}`} tabIndex={-1} style={style}>
         …
       </div>
     );
@@ -144,7 +144,7 @@ function Row({ row, place, sizeBytes, isChosen, isActive, onPress }: RowProps) {
     <div
       class="row"
       role="treeitem"
-      id={`row-${place}`}
+      id={`row-${index}`}
       aria-level={depth + 1}
       aria-selected={isChosen}
       aria-expanded={isFolder ? isOpen : undefined}

@@ -31,8 +31,8 @@ export function ValueText({ value, changes }: { value: Uint8Array; changes: Read
           <div key={at} data-line={at + 1}>
             <span>
               {'  '.repeat(indent)}
-              {tokens.map((token, place) => (
-                <span key={place} class={token.kind}>
+              {tokens.map((token, index) => (
+                <span key={index} class={token.kind}>
                   {token.text}
                 </span>
               ))}

@@ -6,8 +6,8 @@ import { hexOf } from '../api/ids';
 import { usePolled } from '../api/polled';
 import { t } from '../app/texts';
 import { Command, CopyButton } from '../components/command';
+import { showConfirmation } from '../components/confirmation';
 import { duration, size, whole } from '../components/format';
-import { askFirst } from '../components/confirmation';
 import { leaseOf, secondsLeft } from '../leases/store';
 import { hasQuorum } from '../live/facts';
 import { deletion, expiry, restoring } from './actions';
@@ -53,16 +53,16 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
         <div class="acts" hidden={isEditing}>
           {text !== undefined && found === undefined && <CopyButton kind="plain" text={text} />}
           {mayChange && restorable !== undefined && (
-            <button type="button" onClick={() => askFirst(restoring(restorable, now))}>
+            <button type="button" onClick={() => showConfirmation(restoring(restorable, now))}>
               {isDeletion(shown) ? t('Put its last value back…') : t('Put this value back…')}
             </button>
           )}
           {mayChange && !isPast && !isDeletion(now) && (
             <>
-              <button type="button" class="plain" onClick={() => askFirst(expiry(now))}>
+              <button type="button" class="plain" onClick={() => showConfirmation(expiry(now))}>
                 TTL…
               </button>
-              <button type="button" class="plain" onClick={() => askFirst(deletion(now, onGone))}>
+              <button type="button" class="plain" onClick={() => showConfirmation(deletion(now, onGone))}>
                 {t('Delete…')}
               </button>
               {text !== undefined && (
@@ -125,8 +125,8 @@ function Facts({ shown, isPast }: { shown: Version; isPast: boolean }) {
 }
 
 function Countdown({ lease }: { lease: string }) {
-  const { found } = usePolled(() => leaseOf(lease, false));
-  return found === undefined ? null : <b>{t('ends in {time}', { time: duration(secondsLeft(found)) })}</b>;
+  const { data } = usePolled(() => leaseOf(lease, false));
+  return data === undefined ? null : <b>{t('ends in {time}', { time: duration(secondsLeft(data)) })}</b>;
 }
 
 interface MissingProps {

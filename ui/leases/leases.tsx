@@ -1,6 +1,6 @@
 /** Who holds a lock and who waits for it, and all leases. */
 import { useState } from 'preact/hooks';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { canChange } from '../api/can-change';
 import { decimalOf } from '../api/ids';
@@ -8,43 +8,43 @@ import { usePolled } from '../api/polled';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
+import { showConfirmation } from '../components/confirmation';
 import { whole } from '../components/format';
-import { askFirst } from '../components/confirmation';
 import { agoOf } from '../keys/value-text';
-import { type Line, type Place, readLines } from './locks';
-import { type Found, type Lease, leasesMax, readLeases, secondsLeft } from './store';
+import { type Contender, readWaitLists, type WaitList } from './locks';
+import { type Lease, type LeaseList, leasesMax, readLeases, secondsLeft } from './store';
 
 /** The other keys of a lease are only counted. */
 const keysShown = 3;
 
 /** Asks whether to end a lease. */
-type End = (lease: { readonly id: string; readonly name: string; readonly cost: string }) => void;
+type End = (lease: { readonly id: string; readonly name: string; readonly consequence: string }) => void;
 
 export function Leases() {
   const [part, setPart] = useState('');
   const [progress, setProgress] = useState<readonly [done: number, all: number]>([0, 0]);
   const read = async () => ({ ...(await readLeases(part, (done, count) => setProgress([done, count]))), part });
-  const [all, held] = [usePolled(read, part), usePolled(readLines)];
-  const end: End = ({ id, name, cost }) =>
-    askFirst({
+  const [all, locks] = [usePolled(read, part), usePolled(readWaitLists)];
+  const end: End = ({ id, name, consequence }) =>
+    showConfirmation({
       title: t('End the lease of {name}?', { name }),
-      cost,
+      consequence,
       command: `quoratectl lease revoke ${id}`,
       label: t('End the lease'),
       isDanger: true,
       async run() {
-        await ask('v3/lease/revoke', { ID: decimalOf(id) });
-        all.again();
-        held.again();
+        await fetchJson('v3/lease/revoke', { ID: decimalOf(id) });
+        all.refresh();
+        locks.refresh();
       },
     });
-  const { lines = [], isAll = true } = held.found ?? {};
-  const refusal = all.refusal || held.refusal;
+  const { lists = [], isAll = true } = locks.data ?? {};
+  const refusal = all.error || locks.error;
   return (
     <div class="page leases">
       <header>
         <h1>{t('Leases and locks')}</h1>
-        <span class="quiet grow">{all.found !== undefined && t('{n} leases', { n: whole(all.found.total) })}</span>
+        <span class="quiet grow">{all.data !== undefined && t('{n} leases', { n: whole(all.data.total) })}</span>
         <input
           type="search"
           aria-label={t('Part of a lease ID')}
@@ -59,23 +59,23 @@ export function Leases() {
           <code>{refusal}</code>
         </p>
       )}
-      {lines.length > 0 && (
+      {lists.length > 0 && (
         <section>
           <h2>{t('Who holds, and who waits')}</h2>
           <table>
             <tbody>
-              {lines.map((line) => (
-                <LineRow key={line.name} line={line} end={end} />
+              {lists.map((list) => (
+                <WaitListRow key={list.name} list={list} end={end} />
               ))}
             </tbody>
           </table>
           {!isAll && <p class="quiet">{t('There are more than these.')}</p>}
         </section>
       )}
-      {all.found?.part === part ? (
-        <All found={all.found} isFiltered={part !== ''} end={end} />
+      {all.data?.part === part ? (
+        <All found={all.data} isFiltered={part !== ''} end={end} />
       ) : (
-        all.refusal === '' && <Reading done={progress[0]} all={progress[1]} />
+        all.error === '' && <Reading done={progress[0]} all={progress[1]} />
       )}
     </div>
   );
@@ -92,8 +92,8 @@ function Reading({ done, all }: { done: number; all: number }) {
   );
 }
 
-function LineRow({ line: { name, holders, waiting, more, items }, end }: { line: Line; end: End }) {
-  const cost = t(
+function WaitListRow({ list: { name, holders, waiting, more, items }, end }: { list: WaitList; end: End }) {
+  const consequence = t(
     'The holder is not asked. If it still works, two may do the same work for a moment. The next in the queue follows.',
   );
   const [holder] = holders;
@@ -104,14 +104,14 @@ function LineRow({ line: { name, holders, waiting, more, items }, end }: { line:
       </th>
       <td>
         <div class="queue">
-          {holders.map((place) => (
-            <b key={place.since}>
-              <Who {...place} />
+          {holders.map((contender) => (
+            <b key={contender.since}>
+              <Who {...contender} />
             </b>
           ))}
-          {waiting.map((place) => (
-            <span key={place.since}>
-              <Who {...place} />
+          {waiting.map((contender) => (
+            <span key={contender.since}>
+              <Who {...contender} />
             </span>
           ))}
           {more > 0 && t('{n} more', { n: whole(more) })}
@@ -120,7 +120,7 @@ function LineRow({ line: { name, holders, waiting, more, items }, end }: { line:
       </td>
       <td class="number">
         {canChange.value && holder !== undefined && items === undefined && (
-          <button type="button" class="plain" onClick={() => end({ id: holder.lease, name, cost })}>
+          <button type="button" class="plain" onClick={() => end({ id: holder.lease, name, consequence })}>
             {t('Release')}…
           </button>
         )}
@@ -129,13 +129,13 @@ function LineRow({ line: { name, holders, waiting, more, items }, end }: { line:
   );
 }
 
-const Who = ({ who, since }: Place) => (
+const Who = ({ who, since }: Contender) => (
   <>
     <bdi>{who}</bdi> <small>{agoOf(since)}</small>
   </>
 );
 
-function All({ found: { total, leases }, isFiltered, end }: { found: Found; isFiltered: boolean; end: End }) {
+function All({ found: { total, leases }, isFiltered, end }: { found: LeaseList; isFiltered: boolean; end: End }) {
   return (
     <section>
       <h2>
@@ -163,7 +163,7 @@ function All({ found: { total, leases }, isFiltered, end }: { found: Found; isFi
 function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
   const { id, granted, keys } = lease;
   const left = secondsLeft(lease);
-  const cost = t('{n} keys are deleted with it.', { n: keys?.length ?? '?' });
+  const consequence = t('{n} keys are deleted with it.', { n: keys?.length ?? '?' });
   return (
     <tr>
       <th scope="row" class="mono">
@@ -178,7 +178,7 @@ function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
       <td class="number">{t('{n} of {all} s', { n: left, all: granted })}</td>
       <td class="number">
         {canChange.value && (
-          <button type="button" class="plain" onClick={() => end({ id, name: id, cost })}>
+          <button type="button" class="plain" onClick={() => end({ id, name: id, consequence })}>
             {t('End')}…
           </button>
         )}

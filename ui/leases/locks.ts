@@ -2,12 +2,12 @@
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import type { Locks } from '../../src/http/ui-api/views';
 import { encodingOf } from '../../src/kubernetes/encoding';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { bytesOf, fromBase64, shownKey, toBase64 } from '../api/bytes';
 import { hexOf } from '../api/ids';
 import { inParallel } from './in-parallel';
 
-export interface Place {
+export interface Contender {
   readonly lease: string;
   /** The value of its key, or else its lease. */
   readonly who: string;
@@ -15,44 +15,44 @@ export interface Place {
   readonly since: number;
 }
 
-export interface Line {
+export interface WaitList {
   readonly name: string;
   /** A lock has one holder. A queue has one for each item that is being worked on. */
-  readonly holders: readonly Place[];
+  readonly holders: readonly Contender[];
   /** The first of those who wait for a lock. */
-  readonly waiting: readonly Place[];
+  readonly waiting: readonly Contender[];
   /** How many keys are not among these. */
   readonly more: number;
   /** Of a queue: the items that no worker has taken. */
   readonly items?: number;
 }
 
-const linesMax = 50;
-const placesMax = 7;
+const listsMax = 50;
+const contendersMax = 7;
 const lettersMax = 60;
 
-export async function readLines(): Promise<{ readonly lines: readonly Line[]; readonly isAll: boolean }> {
-  const { locks, queues, isAll } = await ask<Locks>(`quorate/locks?limit=${linesMax}`);
-  const held = await inParallel(locks, async (name): Promise<Line> => {
-    const { places, more } = await placesIn(`${name}/`);
-    return { name, holders: places.slice(0, 1), waiting: places.slice(1), more };
+export async function readWaitLists(): Promise<{ readonly lists: readonly WaitList[]; readonly isAll: boolean }> {
+  const { locks, queues, isAll } = await fetchJson<Locks>(`quorate/locks?limit=${listsMax}`);
+  const lockLists = await inParallel(locks, async (name): Promise<WaitList> => {
+    const { contenders, more } = await contendersIn(`${name}/`);
+    return { name, holders: contenders.slice(0, 1), waiting: contenders.slice(1), more };
   });
-  const worked = await inParallel(queues, async (name): Promise<Line> => {
-    const { places, more } = await placesIn(`${name}/worker/`);
+  const queueLists = await inParallel(queues, async (name): Promise<WaitList> => {
+    const { contenders, more } = await contendersIn(`${name}/worker/`);
     const { count = '0' } = await rangeOf(`${name}/ready/`, { count_only: true });
-    return { name, holders: places, waiting: [], more, items: Number(count) };
+    return { name, holders: contenders, waiting: [], more, items: Number(count) };
   });
-  const lines = [...held, ...worked];
-  return { lines: lines.filter(({ holders }) => holders.length > 0), isAll };
+  const lists = [...lockLists, ...queueLists];
+  return { lists: lists.filter(({ holders }) => holders.length > 0), isAll };
 }
 
-async function placesIn(folder: string) {
+async function contendersIn(folder: string) {
   const { kvs = [], count = '0' } = await rangeOf(folder, {
     sort_target: 'CREATE',
     sort_order: 'ASCEND',
-    limit: placesMax,
+    limit: contendersMax,
   });
-  const places = kvs.flatMap(({ key, lease, value = '', create_revision: since }): Place[] => {
+  const contenders = kvs.flatMap(({ key, lease, value = '', create_revision: since }): Contender[] => {
     if (lease === undefined) return [];
     // A lock whose name is below this one stands in its line, too.
     const inner = shownKey(fromBase64(key)).slice(0, -hexOf(lease).length);
@@ -62,11 +62,11 @@ async function placesIn(folder: string) {
     const who = name.slice(0, lettersMax) || hexOf(lease);
     return [{ lease: hexOf(lease), who: isInner ? `${who} (${inner})` : who, since: Number(since) }];
   });
-  return { places, more: Number(count) - kvs.length };
+  return { contenders, more: Number(count) - kvs.length };
 }
 
 function rangeOf(folder: string, how: object) {
   type Answer = { kvs?: { key: string; value?: string; lease?: string; create_revision: string }[]; count?: string };
   const key = bytesOf(folder);
-  return ask<Answer>('v3/kv/range', { key: toBase64(key), range_end: toBase64(rangeEndOfPrefix(key)), ...how });
+  return fetchJson<Answer>('v3/kv/range', { key: toBase64(key), range_end: toBase64(rangeEndOfPrefix(key)), ...how });
 }

@@ -1,5 +1,5 @@
 /** Leases, with their keys and the time that they have left. */
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { fromBase64 } from '../api/bytes';
 import { hexOf } from '../api/ids';
 import { newestSecond } from '../live/time-series';
@@ -16,7 +16,7 @@ export interface Lease {
   readonly keys: readonly Uint8Array[] | undefined;
 }
 
-export interface Found {
+export interface LeaseList {
   readonly total: number;
   readonly leases: readonly Lease[];
 }
@@ -31,14 +31,14 @@ interface TimeToLive {
 }
 
 /** The leases that have `part` in their ids. `progress` gets how many of those that will be shown are read. */
-export async function readLeases(part: string, progress: (done: number, all: number) => void): Promise<Found> {
-  const { leases = [] } = await ask<{ leases?: { ID: string }[] }>('v3/lease/leases', {});
+export async function readLeases(part: string, progress: (done: number, all: number) => void): Promise<LeaseList> {
+  const { leases = [] } = await fetchJson<{ leases?: { ID: string }[] }>('v3/lease/leases', {});
   const wanted = leases.filter(({ ID }) => hexOf(ID).padStart(16, '0').includes(part.trim().toLowerCase()));
-  const asked = wanted.slice(0, leasesMax);
+  const shown = wanted.slice(0, leasesMax);
   // Whoever may not read the keys may still know the time that is left.
   const read = ({ ID }: { ID: string }) => leaseOf(ID, true).catch(() => leaseOf(ID, false));
-  progress(0, asked.length);
-  const found = await inParallel(asked, read, (done) => progress(done, asked.length));
+  progress(0, shown.length);
+  const found = await inParallel(shown, read, (done) => progress(done, shown.length));
   return { total: wanted.length, leases: found.filter(({ ttl }) => ttl >= 0).toSorted((a, b) => a.ttl - b.ttl) };
 }
 
@@ -47,7 +47,7 @@ export async function leaseOf(ID: string, withKeys: boolean): Promise<Lease> {
     TTL = '0',
     grantedTTL = '0',
     keys = [],
-  } = await ask<TimeToLive>('v3/lease/timetolive', { ID, keys: withKeys });
+  } = await fetchJson<TimeToLive>('v3/lease/timetolive', { ID, keys: withKeys });
   return {
     id: hexOf(ID),
     ttl: Number(TTL),

@@ -1,11 +1,13 @@
 /** The rows that the recorder draws: those of one member, or of all together. */
-import type { Figure, Row } from '../../src/http/ui-api/views';
+
+import { signal } from '@preact/signals';
+import type { MetricName, Row } from '../../src/http/ui-api/views';
 import { cluster } from '../api/cluster';
 import { drawnRowOf } from './time-range';
 import { secondsShown } from './time-series';
 
-const rowsOf = (figure: Figure): readonly Row[] =>
-  (cluster.value?.members ?? []).filter(({ view }) => view !== null).map(({ id }) => drawnRowOf(id, figure));
+const rowsOf = (metric: MetricName): readonly Row[] =>
+  (cluster.value?.members ?? []).filter(({ view }) => view !== null).map(({ id }) => drawnRowOf(id, metric));
 
 const across = (rows: readonly Row[], value: (column: readonly (number | null)[]) => number | null): Row =>
   Array.from({ length: secondsShown }, (_, i) => value(rows.map((row) => row[i] ?? null)));
@@ -13,21 +15,21 @@ const across = (rows: readonly Row[], value: (column: readonly (number | null)[]
 const present = (column: readonly (number | null)[]) => column.filter((value): value is number => value !== null);
 
 /** The sum over all members. A second without any sample is a gap. */
-export const total = (figure: Figure): Row =>
-  across(rowsOf(figure), (column) => {
+export const total = (metric: MetricName): Row =>
+  across(rowsOf(metric), (column) => {
     const values = present(column);
     return values.length === 0 ? null : values.reduce((sum, value) => sum + value, 0);
   });
 
 /** The slowest member's. 99 of 100 requests are faster than that, whichever member they went to. */
-export const highest = (figure: Figure): Row =>
-  across(rowsOf(figure), (column) => {
+export const highest = (metric: MetricName): Row =>
+  across(rowsOf(metric), (column) => {
     const values = present(column);
     return values.length === 0 ? null : Math.max(...values);
   });
 
 /** The median of the member that answered the median request: half of all requests went to members this fast or faster. */
-export function median(times: Figure, rates: Figure): Row {
+export function median(times: MetricName, rates: MetricName): Row {
   const [timesOf, ratesOf] = [rowsOf(times), rowsOf(rates)];
   return Array.from({ length: secondsShown }, (_, i) => {
     const measured = timesOf
@@ -43,7 +45,7 @@ export function median(times: Figure, rates: Figure): Row {
   });
 }
 
-export interface Happening {
+export interface Annotation {
   /** Place in the rows. */
   readonly at: number;
   readonly kind: 'compacted' | 'led';
@@ -51,9 +53,9 @@ export interface Happening {
 }
 
 /** What happened, on the same clock as the figures, so that a spike has a name. */
-export function happenings(): readonly Happening[] {
+export function annotations(): readonly Annotation[] {
   const { members = [], seenFrom = '' } = cluster.value ?? {};
-  const found: Happening[] = [];
+  const found: Annotation[] = [];
   const compacted = drawnRowOf(seenFrom, 'compacted');
   for (let at = 1; at < secondsShown; at++) {
     const [before, now] = [compacted[at - 1] ?? null, compacted[at] ?? null];
@@ -75,3 +77,6 @@ export function niceTop(rows: readonly Row[], least: number): number {
   const unit = 10 ** Math.floor(Math.log10(top));
   return unit * ([1, 1.5, 2, 3, 4, 5, 8, 10].find((factor) => factor * unit >= top) ?? 10);
 }
+
+/** The moment under the cursor in the recorder, as a place in the rows. Undefined while nobody points at one: then all figures are those of now. */
+export const cursorIndex = signal<number | undefined>(undefined);

@@ -4,8 +4,7 @@ import uPlot from 'uplot';
 import type { Row } from '../../src/http/ui-api/views';
 import { isLight } from '../app/session';
 import { t } from '../app/texts';
-import { type Happening, happenings, niceTop } from './chart-data';
-import { heldAt } from './held';
+import { type Annotation, annotations, cursorIndex, niceTop } from './chart-data';
 import { secondsShown } from './time-series';
 
 export type Tone = 'lead' | 'ink' | 'soft';
@@ -16,7 +15,7 @@ export interface Line {
   readonly isFilled?: boolean;
 }
 
-export interface StripProps {
+export interface ChartProps {
   readonly name: string;
   readonly lines: readonly Line[];
   /** Only room for the lines. */
@@ -35,7 +34,7 @@ const places = Array.from({ length: secondsShown }, (_, i) => i);
 const colors: Readonly<Record<Tone, string>> = { lead: '--lead', ink: '--ink', soft: '--ink-3' };
 const colorOf = (name: string): string => getComputedStyle(document.documentElement).getPropertyValue(name).trim();
 
-export function Strip(props: StripProps) {
+export function Chart(props: ChartProps) {
   const { name, lines, scaledBy, least, print } = props;
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
@@ -75,7 +74,7 @@ export function Strip(props: StripProps) {
 const sizeOf = ({ clientWidth: width, clientHeight: height }: HTMLElement) => ({ width, height });
 const dataOf = (lines: readonly Line[]): uPlot.AlignedData => [places, ...lines.map(({ row }) => [...row])];
 
-function optionsOf(element: HTMLElement, latest: () => StripProps & { readonly top: number }): uPlot.Options {
+function optionsOf(element: HTMLElement, latest: () => ChartProps & { readonly top: number }): uPlot.Options {
   const { lines, isSmall = false } = latest();
   return {
     ...sizeOf(element),
@@ -95,10 +94,10 @@ function optionsOf(element: HTMLElement, latest: () => StripProps & { readonly t
     ],
     hooks: {
       drawClear: [(plot) => isSmall || drawScale(plot, latest().top)],
-      draw: [(plot) => drawHappenings(plot, happenings(), latest().isNamed === true)],
+      draw: [(plot) => drawAnnotations(plot, annotations(), latest().isNamed === true)],
       setCursor: [
         ({ cursor }) => {
-          heldAt.value = cursor.left === undefined || cursor.left < 0 ? undefined : (cursor.idx ?? undefined);
+          cursorIndex.value = cursor.left === undefined || cursor.left < 0 ? undefined : (cursor.idx ?? undefined);
         },
       ],
     },
@@ -120,7 +119,7 @@ function drawScale(plot: uPlot, top: number): void {
   }
 }
 
-function drawHappenings(plot: uPlot, found: readonly Happening[], isNamed: boolean): void {
+function drawAnnotations(plot: uPlot, found: readonly Annotation[], isNamed: boolean): void {
   const { ctx, bbox } = plot;
   const pixel = devicePixelRatio;
   ctx.save();

@@ -10,7 +10,7 @@ import { fullestOf } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, short, size, whole, withMs } from '../components/format';
 import { rowOf } from './time-series';
-import type { Judgement } from './verdict';
+import type { Assessment } from './verdict';
 
 export interface Check {
   readonly name: string;
@@ -35,9 +35,9 @@ function lately(row: Row): number | null {
   return values[values.length >> 1] ?? null;
 }
 
-export function checksOf(cluster: Cluster, leader: Member | undefined, judgement: Judgement): readonly Check[] {
+export function checksOf(cluster: Cluster, leader: Member | undefined, assessment: Assessment): readonly Check[] {
   const { members } = cluster;
-  const { state, findings } = judgement;
+  const { state, findings } = assessment;
   const fails: Fails = (...kinds) => findings.some(({ kind }) => kinds.includes(kind));
   const differs = fails('otherData', 'splitData');
   const up = state.members.filter(({ answers }) => answers).length;

@@ -1,13 +1,13 @@
 /** The verdict of this second, for all pages. */
 import { computed } from '@preact/signals';
 import { cluster, leader } from '../api/cluster';
-import { lastOf, newestSecond } from './time-series';
 import { lacksQuorum } from './findings/quorum';
-import { type Judgement, verdictOf } from './verdict';
+import { lastOf, newestSecond } from './time-series';
+import { type Assessment, verdictOf } from './verdict';
 
 let ledAtMs = Date.now();
 
-export const verdict = computed<Judgement | undefined>(() => {
+export const verdict = computed<Assessment | undefined>(() => {
   if (cluster.value === undefined || newestSecond.value === 0) return undefined;
   if (leader.value !== undefined) ledAtMs = Date.now();
   return verdictOf({

@@ -16,7 +16,7 @@ export interface Forecast {
 export function forecastOf(minutes: Row, sizeBytes: number, quotaBytes: number | null): Forecast | undefined {
   const known = minutes.flatMap((value, at) => (value === null ? [] : [[at, value] as const]));
   if (known.length < minutesNeeded) return undefined;
-  const mean = (place: 0 | 1) => known.reduce((sum, pair) => sum + pair[place], 0) / known.length;
+  const mean = (column: 0 | 1) => known.reduce((sum, pair) => sum + pair[column], 0) / known.length;
   const [middle, level] = [mean(0), mean(1)];
   const spread = known.reduce((sum, [at]) => sum + (at - middle) ** 2, 0);
   const bytesPerDay = (known.reduce((sum, [at, value]) => sum + (at - middle) * (value - level), 0) / spread) * 1440;

@@ -2,17 +2,17 @@
 import { useState } from 'preact/hooks';
 import { canManage } from '../api/access';
 import { cluster, leader } from '../api/cluster';
-import { Mark } from '../app/logo';
+import { Logo } from '../app/logo';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
-import { PageOf } from '../components/member-link';
+import { MemberLink } from '../components/member-link';
 import { type Check, checksOf } from './checks';
 import { verdict } from './facts';
-import { Picture } from './write-diagram';
-import { Recorder } from './metric-charts';
-import { Space } from './space';
 import type { Note, Remedy, Step, Verdict } from './findings/presentation';
+import { MetricCharts } from './metric-charts';
+import { Space } from './space';
+import { WriteDiagram } from './write-diagram';
 
 export function Live() {
   const found = verdict.value;
@@ -20,29 +20,29 @@ export function Live() {
   return (
     <>
       <Headline {...found} />
-      <div class="live" data-mood={found.mood}>
+      <div class="live" data-severity={found.severity}>
         <div>
-          <Picture />
-          <Recorder />
+          <WriteDiagram />
+          <MetricCharts />
         </div>
         <aside class="todo">
           <h2>{t('What to do')}</h2>
           {(found.remedy !== undefined || found.notes.length === 0) && (
-            <WhatToDo mood={found.mood} remedy={found.remedy} />
+            <WhatToDo severity={found.severity} remedy={found.remedy} />
           )}
           <Notes notes={found.notes} isOpen={found.remedy === undefined} />
           <Space />
-          <Checks found={checksOf(cluster.value, leader.value, found)} isTrouble={found.mood !== 'ok'} />
+          <Checks found={checksOf(cluster.value, leader.value, found)} isUnhealthy={found.severity !== 'ok'} />
         </aside>
       </div>
     </>
   );
 }
 
-function Headline({ mood, title, text, one: [name, figure, unit, about] }: Verdict) {
+function Headline({ severity, title, text, keyMetric: [name, amount, unit, about] }: Verdict) {
   return (
-    <header class="verdict" data-mood={mood}>
-      <Mark size={64} isPlain={mood !== 'ok'} />
+    <header class="verdict" data-severity={severity}>
+      <Logo size={64} isPlain={severity !== 'ok'} />
       <div>
         <h1 aria-live="polite">{title}</h1>
         <p>{text}</p>
@@ -50,7 +50,7 @@ function Headline({ mood, title, text, one: [name, figure, unit, about] }: Verdi
       <div class="one">
         <small>{name}</small>
         <b>
-          {figure}
+          {amount}
           <i>{unit}</i>
         </b>
         <small>{about}</small>
@@ -62,8 +62,8 @@ function Headline({ mood, title, text, one: [name, figure, unit, about] }: Verdi
 /** The layout stands at once, and its figures follow. */
 function Waiting() {
   return (
-    <header class="verdict" data-mood="waiting">
-      <Mark size={64} />
+    <header class="verdict" data-severity="waiting">
+      <Logo size={64} />
       <div>
         <h1>–</h1>
         <p>{t('Waiting for this member')}</p>
@@ -72,16 +72,16 @@ function Waiting() {
   );
 }
 
-function WhatToDo({ mood, remedy }: { mood: Verdict['mood']; remedy: Remedy | undefined }) {
+function WhatToDo({ severity, remedy }: { severity: Verdict['severity']; remedy: Remedy | undefined }) {
   if (remedy === undefined)
     return (
-      <div class="remedy" data-mood={mood}>
+      <div class="remedy" data-severity={severity}>
         <h3>{t('Nothing.')}</h3>
         <p class="quiet">{t('Everything that should be looked at is on this page.')}</p>
       </div>
     );
   return (
-    <div class="remedy" data-mood={mood}>
+    <div class="remedy" data-severity={severity}>
       <h3>{remedy.title}</h3>
       <Steps steps={remedy.steps} />
       {remedy.page !== undefined && canManage.value && <a href={linkTo(remedy.page)}>{t('Do it here')}</a>}
@@ -99,7 +99,7 @@ function Steps({ steps }: { steps: readonly Step[] }) {
             {text !== '' && <span>{text}</span>}
             {command !== undefined && <Command text={command} />}
             {pagesOf.map((member) => (
-              <PageOf key={member.id} member={member} />
+              <MemberLink key={member.id} member={member} />
             ))}
           </div>
         </li>
@@ -113,7 +113,7 @@ function Notes({ notes, isOpen }: { notes: readonly Note[]; isOpen: boolean }) {
   return (
     <>
       {notes.map(({ title, text, steps }, at) => (
-        <details key={at} class="remedy note" data-mood="warn" open={isOpen && at === 0}>
+        <details key={at} class="remedy note" data-severity="warn" open={isOpen && at === 0}>
           <summary>{title}</summary>
           {text !== '' && <p class="quiet">{text}</p>}
           <Steps steps={steps} />
@@ -123,10 +123,10 @@ function Notes({ notes, isOpen }: { notes: readonly Note[]; isOpen: boolean }) {
   );
 }
 
-function Checks({ found, isTrouble }: { found: readonly Check[]; isTrouble: boolean }) {
+function Checks({ found, isUnhealthy }: { found: readonly Check[]; isUnhealthy: boolean }) {
   const [all, setAll] = useState(false);
   const bad = found.filter(({ isBad }) => isBad);
-  const shown = isTrouble && !all ? bad : found;
+  const shown = isUnhealthy && !all ? bad : found;
   return (
     <section class="checks">
       <div class="head">
@@ -136,7 +136,7 @@ function Checks({ found, isTrouble }: { found: readonly Check[]; isTrouble: bool
             ? t('all {n} pass', { n: found.length })
             : t('{bad} of {n} fail', { bad: bad.length, n: found.length })}
         </span>
-        {isTrouble ? (
+        {isUnhealthy ? (
           <button type="button" class="plain" onClick={() => setAll(!all)}>
             {all ? t('Only those that fail') : t('Show all')}
           </button>

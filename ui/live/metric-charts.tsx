@@ -5,28 +5,27 @@ import type { Row } from '../../src/http/ui-api/views';
 import { cluster, leader } from '../api/cluster';
 import { t } from '../app/texts';
 import { clock, rate, withMs } from '../components/format';
-import { highest, median, total } from './chart-data';
-import { heldAt } from './held';
-import { drawnEnd, drawnRowOf, type Period, period, readLong, show } from './time-range';
-import { type Line, Strip, type Tone } from './chart';
+import { Chart, type Line, type Tone } from './chart';
+import { cursorIndex, highest, median, total } from './chart-data';
+import { drawnEnd, drawnRowOf, loadTimeRange, type Period, period, setPeriod } from './time-range';
 import { secondsShown } from './time-series';
 
 /** How often the last hour or day is read again. */
-const longMs = 6000;
+const reloadMs = 6000;
 
 /** The value at the cursor, or the newest. */
-const valueIn = (row: Row): number | null => row[heldAt.value ?? secondsShown - 1] ?? null;
+const valueIn = (row: Row): number | null => row[cursorIndex.value ?? secondsShown - 1] ?? null;
 
 const inMs = (value: number): string => `${value} ms`;
 const perSecond = (value: number): string => (value >= 1000 ? `${value / 1000} k/s` : `${value}/s`);
 
-export function Recorder() {
+export function MetricCharts() {
   const shown = period.value;
   useEffect(() => {
     if (shown === 1) return;
-    const look = () => void readLong().catch(() => undefined);
-    look();
-    const timer = setInterval(() => !document.hidden && look(), longMs);
+    const reload = () => void loadTimeRange().catch(() => undefined);
+    reload();
+    const timer = setInterval(() => !document.hidden && reload(), reloadMs);
     return () => clearInterval(timer);
   }, [shown]);
   return (
@@ -52,10 +51,10 @@ function LeaderLatency() {
         {t('Leader latency')}
         <small>{t('until a quorum has it on disk')}</small>
       </h3>
-      <Strip name={t('Leader latency')} lines={lines} least={2} isNamed print={inMs} />
-      <div class="figures">
-        <Figure tone="lead" name="p50" value={withMs(valueIn(p50))} />
-        <Figure tone="soft" name="p99" value={withMs(valueIn(p99))} />
+      <Chart name={t('Leader latency')} lines={lines} least={2} isNamed print={inMs} />
+      <div class="readout">
+        <Readout tone="lead" name="p50" value={withMs(valueIn(p50))} />
+        <Readout tone="soft" name="p99" value={withMs(valueIn(p99))} />
       </div>
     </div>
   );
@@ -77,15 +76,15 @@ function Requests({ kind }: { kind: 'writes' | 'reads' }) {
         {name}
         <small>{isWrites ? t('puts, deletes, transactions') : t('ranges')}</small>
       </h3>
-      <Strip
+      <Chart
         name={name}
         lines={[{ row: rows[chosen] ?? [], tone: 'ink', isFilled: true }]}
         least={chosen === 0 ? 5 : 1}
         print={chosen === 0 ? perSecond : inMs}
       />
-      <div class="figures">
+      <div class="readout">
         {[t('rate'), 'p50', 'p99'].map((label, at) => (
-          <Figure
+          <Readout
             key={label}
             tone={chosen === at ? 'ink' : undefined}
             name={label}
@@ -112,7 +111,7 @@ function Disks() {
       </h3>
       <div>
         {members.map(({ id, name }, at) => (
-          <Strip
+          <Chart
             key={id}
             name={`${t('Disk sync')}, ${name}`}
             lines={[{ row: rows[at] ?? [], tone: leads(id) ? 'lead' : 'soft', isFilled: true }]}
@@ -123,23 +122,23 @@ function Disks() {
           />
         ))}
       </div>
-      <div class="figures">
+      <div class="readout">
         {members.map(({ id, name }, at) => (
-          <Figure key={id} tone={leads(id) ? 'lead' : 'soft'} name={name} value={withMs(valueIn(rows[at] ?? []))} />
+          <Readout key={id} tone={leads(id) ? 'lead' : 'soft'} name={name} value={withMs(valueIn(rows[at] ?? []))} />
         ))}
       </div>
     </div>
   );
 }
 
-interface FigureProps {
+interface ReadoutProps {
   readonly name: string;
   readonly value: string;
   readonly tone: Tone | undefined;
   readonly onChoose?: () => void;
 }
 
-function Figure({ name, value, tone, onChoose }: FigureProps) {
+function Readout({ name, value, tone, onChoose }: ReadoutProps) {
   const inside = (
     <>
       <span>{name}</span>
@@ -169,7 +168,7 @@ const ranges = (): readonly (readonly [Period, string])[] => [
 function Clock() {
   const end = drawnEnd();
   const each = period.value;
-  const at = heldAt.value;
+  const at = cursorIndex.value;
   return (
     <div class="clock">
       <span />
@@ -186,7 +185,7 @@ function Clock() {
       </div>
       <div class="pair">
         {ranges().map(([seconds, name]) => (
-          <button key={seconds} type="button" aria-pressed={each === seconds} onClick={() => show(seconds)}>
+          <button key={seconds} type="button" aria-pressed={each === seconds} onClick={() => setPeriod(seconds)}>
             {name}
           </button>
         ))}

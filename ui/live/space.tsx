@@ -5,8 +5,8 @@ import { duration, size, sizeParts } from '../components/format';
 import { type Forecast, forecastOf } from './forecast';
 import { minutesOf } from './time-series';
 
-const wide = 304;
-const high = 92;
+const width = 304;
+const height = 92;
 const quotaY = 18;
 /** The past takes a third of the width. */
 const nowX = 102;
@@ -17,25 +17,25 @@ export function Space() {
   if (!member?.view) return null;
   const { sizeBytes, quotaBytes, inUseBytes } = member.view;
   const forecast = forecastOf(minutesOf(member.id), sizeBytes, quotaBytes);
-  const [figure, unit] = sizeParts(sizeBytes);
+  const [amount, unit] = sizeParts(sizeBytes);
   return (
     <section class="space">
       <div class="head">
         <h2>{t('Space')}</h2>
         <span class="quiet grow" />
         <span class="quiet">
-          <b>{figure}</b> {quotaBytes === null ? unit : t('{unit} of {quota}', { unit, quota: size(quotaBytes) })}
+          <b>{amount}</b> {quotaBytes === null ? unit : t('{unit} of {quota}', { unit, quota: size(quotaBytes) })}
         </span>
       </div>
       {quotaBytes !== null && (
         <Plot minutes={minutesOf(member.id)} sizeBytes={sizeBytes} quotaBytes={quotaBytes} forecast={forecast} />
       )}
-      <p class="quiet">{told(forecast, sizeBytes - inUseBytes)}</p>
+      <p class="quiet">{forecastText(forecast, sizeBytes - inUseBytes)}</p>
     </section>
   );
 }
 
-function told(forecast: Forecast | undefined, freeBytes: number): string {
+function forecastText(forecast: Forecast | undefined, freeBytes: number): string {
   const free =
     freeBytes > 1 << 20 ? ` ${t('{size} of it are free and will be used again.', { size: size(freeBytes) })}` : '';
   if (forecast === undefined) return t('Ten minutes are needed to say how fast it grows.') + free;
@@ -56,7 +56,7 @@ interface PlotProps {
 }
 
 function Plot({ minutes, sizeBytes, quotaBytes, forecast }: PlotProps) {
-  const y = (bytes: number) => high - 1 - (Math.min(bytes, quotaBytes) / quotaBytes) * (high - 1 - quotaY);
+  const y = (bytes: number) => height - 1 - (Math.min(bytes, quotaBytes) / quotaBytes) * (height - 1 - quotaY);
   const points = minutes.flatMap((value, at) =>
     value === null ? [] : [`${((at / Math.max(1, minutes.length - 1)) * nowX).toFixed(1)} ${y(value).toFixed(1)}`],
   );
@@ -65,18 +65,18 @@ function Plot({ minutes, sizeBytes, quotaBytes, forecast }: PlotProps) {
   const isSoon = seconds !== undefined && seconds < yearSeconds;
   return (
     <svg
-      viewBox={`0 0 ${wide} ${high}`}
+      viewBox={`0 0 ${width} ${height}`}
       role="img"
       aria-label={isSoon ? t('full in {time}', { time: duration(seconds) }) : t('Space')}
     >
-      <path class="filled" d={`${line}V${high}H0Z`} />
+      <path class="filled" d={`${line}V${height}H0Z`} />
       <path class="sized" d={line} />
-      <line class="quota" x1="0" x2={wide} y1={quotaY} y2={quotaY} />
+      <line class="quota" x1="0" x2={width} y1={quotaY} y2={quotaY} />
       <text x="5" y="12">
         {t('quota')}
       </text>
-      <line class="today" x1={nowX} x2={nowX} y1={quotaY} y2={high} />
-      <text x={nowX + 5} y={high - 7}>
+      <line class="today" x1={nowX} x2={nowX} y1={quotaY} y2={height} />
+      <text x={nowX + 5} y={height - 7}>
         {t('now')}
       </text>
       {seconds !== undefined && (
@@ -85,11 +85,11 @@ function Plot({ minutes, sizeBytes, quotaBytes, forecast }: PlotProps) {
             class="ahead"
             x1={nowX}
             y1={y(sizeBytes)}
-            x2={isSoon ? wide - 36 : wide}
+            x2={isSoon ? width - 36 : width}
             y2={isSoon ? quotaY : y(sizeBytes) - 6}
           />
-          {isSoon && <circle cx={wide - 36} cy={quotaY} r="3.5" />}
-          <text x={wide - 5} y="12" text-anchor="end">
+          {isSoon && <circle cx={width - 36} cy={quotaY} r="3.5" />}
+          <text x={width - 5} y="12" text-anchor="end">
             {isSoon ? t('full in {time}', { time: duration(seconds) }) : t('not full within a year')}
           </text>
         </>

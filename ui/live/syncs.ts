@@ -6,8 +6,8 @@ const syncMsMax = thresholds.syncMs;
 const lookedSeconds = 5;
 
 /** The last two seconds in which something was written, newest first. */
-const newest = (id: string, figure: 'syncP50' | 'syncP99'): readonly number[] =>
-  rowOf(id, figure)
+const newest = (id: string, metric: 'syncP50' | 'syncP99'): readonly number[] =>
+  rowOf(id, metric)
     .slice(-lookedSeconds)
     .filter((value) => value !== null)
     .slice(-2)

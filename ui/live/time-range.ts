@@ -1,14 +1,14 @@
 /** The figures of the last hour or day, while somebody looks at them. They have as many rows as the last ten minutes. */
 import { signal } from '@preact/signals';
-import type { Cluster, Figure, longPeriods, Row, Series } from '../../src/http/ui-api/views';
-import { ask } from '../api/api';
+import type { Cluster, longPeriods, MetricName, Row, Series } from '../../src/http/ui-api/views';
+import { fetchJson } from '../api/api';
 import { newestSecond, rowOf, secondsShown } from './time-series';
 
 /** The seconds that a row stands for. */
 export type Period = 1 | (typeof longPeriods)[number];
 export const period = signal<Period>(1);
 
-const series = signal<ReadonlyMap<string, Series<Figure>>>(new Map());
+const series = signal<ReadonlyMap<string, Series<MetricName>>>(new Map());
 
 /** The second that the drawn rows end with. */
 export function drawnEnd(): number {
@@ -19,25 +19,25 @@ export function drawnEnd(): number {
 const lastOfAll = (): number => Math.max(0, ...[...series.value.values()].map(({ last }) => last));
 
 /** A member's row, for the time that is drawn. */
-export function drawnRowOf(id: string, figure: Figure): Row {
-  if (period.value === 1) return rowOf(id, figure);
+export function drawnRowOf(id: string, metric: MetricName): Row {
+  if (period.value === 1) return rowOf(id, metric);
   const own = series.value.get(id);
   const late = lastOfAll() - (own?.last ?? 0);
-  const row = own?.[figure] ?? [];
+  const row = own?.[metric] ?? [];
   return Array.from({ length: secondsShown }, (_, i) => row[row.length - secondsShown + i + late] ?? null);
 }
 
-export async function readLong(): Promise<void> {
-  const asked = period.value;
-  if (asked === 1) return;
-  const { members } = await ask<Cluster>(`quorate/cluster?seconds=0&minutes=0&period=${asked}`);
-  if (period.value !== asked) return;
+export async function loadTimeRange(): Promise<void> {
+  const requested = period.value;
+  if (requested === 1) return;
+  const { members } = await fetchJson<Cluster>(`quorate/cluster?seconds=0&minutes=0&period=${requested}`);
+  if (period.value !== requested) return;
   series.value = new Map(
     members.flatMap(({ id, view }) => (view?.long === undefined ? [] : [[id, view.long] as const])),
   );
 }
 
-export function show(next: Period): void {
+export function setPeriod(next: Period): void {
   series.value = new Map();
   period.value = next;
 }

@@ -3,14 +3,14 @@
  * each answer only brings what is new.
  */
 import { signal } from '@preact/signals';
-import type { Figure, Row, View } from '../../src/http/ui-api/views';
+import type { MetricName, Row, View } from '../../src/http/ui-api/views';
 
 export const secondsShown = 600;
 const minutesShown = 1440;
 
 interface TimeSeries {
   last: number;
-  readonly rows: Map<Figure, Row>;
+  readonly rows: Map<MetricName, Row>;
   minutes: Row;
   /** The revision at the beginning of each minute. */
   minuteRevisions: Row;
@@ -22,17 +22,17 @@ const timeSeries = new Map<string, TimeSeries>();
 export const newestSecond = signal(0);
 
 /** The values of a member in the last ten minutes, oldest first. All rows end with the same second. */
-export function rowOf(id: string, figure: Figure): Row {
+export function rowOf(id: string, metric: MetricName): Row {
   const series = timeSeries.get(id);
   const end = newestSecond.value;
-  const row = series?.rows.get(figure) ?? [];
+  const row = series?.rows.get(metric) ?? [];
   const late = series === undefined ? 0 : end - series.last;
   return Array.from({ length: secondsShown }, (_, i) => row[row.length - secondsShown + i + late] ?? null);
 }
 
-/** The last value of a figure in the ten minutes, and its age in seconds. */
-export function lastOf(id: string, figure: Figure) {
-  const row = rowOf(id, figure);
+/** The last value of a metric in the ten minutes, and its age in seconds. */
+export function lastOf(id: string, metric: MetricName) {
+  const row = rowOf(id, metric);
   const at = row.findLastIndex((value) => value !== null);
   return at < 0 ? undefined : { value: row[at] as number, ageSeconds: row.length - 1 - at };
 }
@@ -72,7 +72,8 @@ export function record(id: string, view: View): void {
     ? { last: 0, rows: new Map(), minutes: [], minuteRevisions: [], lastMinute: 0 }
     : known;
   for (const [name, row] of Object.entries(seconds)) {
-    if (typeof row !== 'number') series.rows.set(name as Figure, joined(series.rows.get(name as Figure), row, added));
+    if (typeof row !== 'number')
+      series.rows.set(name as MetricName, joined(series.rows.get(name as MetricName), row, added));
   }
   series.minutes = joined(series.minutes, minutes.sizeBytes, minutes.last - series.lastMinute, minutesShown);
   series.minuteRevisions = joined(

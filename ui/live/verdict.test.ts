@@ -3,24 +3,24 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   type Cluster,
-  type Figure,
   type Follower,
   type Member,
+  type MetricName,
   type Row,
   recorded,
   type View,
 } from '../../src/http/ui-api/views';
 import { leaderAmong } from '../api/membership';
 import { language } from '../app/texts';
-import { newestSecond, record, secondsShown } from './time-series';
 import type { Verdict } from './findings/presentation';
+import { newestSecond, record, secondsShown } from './time-series';
 import { verdictOf } from './verdict';
 
-type Reported = Partial<View> & { readonly rows?: Partial<Record<Figure, Row>> };
+type Reported = Partial<View> & { readonly rows?: Partial<Record<MetricName, Row>> };
 
 /** A member whose id is `n` and whose name is `m` and `n`. Unless it reports otherwise, m1 leads. */
 function up(n: number, { rows, ...reported }: Reported = {}): Member {
-  const none = Object.fromEntries<Row>(recorded.map((name) => [name, []])) as Record<Figure, Row>;
+  const none = Object.fromEntries<Row>(recorded.map((name) => [name, []])) as Record<MetricName, Row>;
   const view: View = {
     ...{ program: 'quorate', leader: '1', term: 2, committed: 10_000, applied: 10_000, revision: 77, followers: [] },
     ...{ keys: 0, leases: 0, watchers: 0, sizeBytes: 100, inUseBytes: 100, quotaBytes: 1000 },
@@ -53,7 +53,7 @@ const hashed = (...hashes: number[]) => ({
 });
 
 /** The verdict on the page of m1. */
-function judge(members: readonly Member[], rest: Partial<Cluster> = {}, leaderlessSeconds = 0) {
+function assess(members: readonly Member[], rest: Partial<Cluster> = {}, leaderlessSeconds = 0) {
   // Time moves on far enough that the figures of earlier tests are gone.
   const last = newestSecond.value + 2 * secondsShown;
   newestSecond.value = last;
@@ -75,99 +75,99 @@ function judge(members: readonly Member[], rest: Partial<Cluster> = {}, leaderle
 const commandsOf = ({ remedy }: Verdict) => remedy?.steps.flatMap(({ command }) => command ?? []) ?? [];
 
 test('a healthy cluster says how many voters may fail', () => {
-  const { mood, title, remedy } = judge(three);
-  deepEqual([mood, title, remedy], ['ok', 'Healthy. m1 leads.', undefined]);
-  match(judge([up(1)]).text, /only member/);
-  match(judge([up(1), up(2), learner(up(3))]).text, /If one fails, writes stop/);
-  match(judge(three).text, /Any one of them may fail/);
-  match(judge([...three, up(4), up(5)]).text, /Any 2 of them may fail/);
+  const { severity, title, remedy } = assess(three);
+  deepEqual([severity, title, remedy], ['ok', 'Healthy. m1 leads.', undefined]);
+  match(assess([up(1)]).text, /only member/);
+  match(assess([up(1), up(2), learner(up(3))]).text, /If one fails, writes stop/);
+  match(assess(three).text, /Any one of them may fail/);
+  match(assess([...three, up(4), up(5)]).text, /Any 2 of them may fail/);
 });
 
 test('the leader is that of the highest term', () => {
   const later = { leader: '2', term: 3 };
-  equal(judge([up(1), up(2, later), up(3, later)]).title, 'Healthy. m2 leads.');
-  equal(judge([up(1), up(2, { leader: null, term: 3 }), up(3)]).short, 'no leader');
+  equal(assess([up(1), up(2, later), up(3, later)]).title, 'Healthy. m2 leads.');
+  equal(assess([up(1), up(2, { leader: null, term: 3 }), up(3)]).short, 'no leader');
 });
 
 test('a silent member is named, with how many more may fail', () => {
-  const found = judge([up(1), up(2), silent(3)]);
-  deepEqual([found.mood, found.title, found.remedy?.title], ['warn', 'm3 does not answer.', 'Start m3']);
+  const found = assess([up(1), up(2), silent(3)]);
+  deepEqual([found.severity, found.title, found.remedy?.title], ['warn', 'm3 does not answer.', 'Start m3']);
   match(found.text, /no spare/);
   ok(commandsOf(found).includes('curl http://m3:2380/version'));
-  match(judge([...three, up(4), silent(5)]).text, /1 more may fail/);
-  match(judge([...three, learner(silent(4))]).text, /1 more may fail/);
+  match(assess([...three, up(4), silent(5)]).text, /1 more may fail/);
+  match(assess([...three, learner(silent(4))]).text, /1 more may fail/);
 });
 
 test('learners do not count towards a quorum', () => {
-  const found = judge([leaderless(1), silent(2), silent(3), learner(leaderless(4))]);
+  const found = assess([leaderless(1), silent(2), silent(3), learner(leaderless(4))]);
   deepEqual([found.short, found.text], ['no quorum', '1 of 3 members answer, and 2 are needed.']);
   equal(found.remedy?.title, 'Start m2, m3');
 });
 
 test('an election is waited for, but not for ever', () => {
   const members = [1, 2, 3].map(leaderless);
-  equal(judge(members, {}, 2).remedy?.title, 'Wait 10 s');
-  equal(judge(members, {}, 10).remedy?.title, 'Let the members reach each other');
+  equal(assess(members, {}, 2).remedy?.title, 'Wait 10 s');
+  equal(assess(members, {}, 10).remedy?.title, 'Let the members reach each other');
 });
 
 test('a member that reaches no other is cut off, unless it hears a leader', () => {
   for (const own of [up(1), leaderless(1)])
-    equal(judge([own, silent(2), silent(3)]).title, 'm1 reaches no other member.');
-  equal(judge([up(1, { leader: '2' }), silent(2), silent(3)]).mood, 'warn');
+    equal(assess([own, silent(2), silent(3)]).title, 'm1 reaches no other member.');
+  equal(assess([up(1, { leader: '2' }), silent(2), silent(3)]).severity, 'warn');
 });
 
 test('the only voter is not cut off when its learners are silent', () => {
-  const found = judge([up(1), learner(silent(2)), learner(silent(3))]);
-  equal(found.mood, 'warn');
+  const found = assess([up(1), learner(silent(2)), learner(silent(3))]);
+  equal(found.severity, 'warn');
   match(found.text, /Reads and writes go on/);
 });
 
 test('the member whose data differ from those of a majority is replaced', () => {
-  const found = judge(three, hashed(5, 6, 5));
+  const found = assess(three, hashed(5, 6, 5));
   equal(found.title, 'm2 has other data than the rest.');
   deepEqual(commandsOf(found).slice(1, 3), [
     'quoratectl member remove 2',
     'quoratectl member add m2 --peer-urls=http://m2:2380',
   ]);
-  equal(judge(three, { alarms: [{ member: '3', alarm: 'CORRUPT' }] }).remedy?.title, 'Replace m3 by a fresh member');
+  equal(assess(three, { alarms: [{ member: '3', alarm: 'CORRUPT' }] }).remedy?.title, 'Replace m3 by a fresh member');
 });
 
 test('without a majority of equal hashes, no member is blamed', () => {
-  for (const found of [judge(three, hashed(4, 5, 6)), judge([...three, up(4)], hashed(5, 5, 6, 6))])
+  for (const found of [assess(three, hashed(4, 5, 6)), assess([...three, up(4)], hashed(5, 5, 6, 6))])
     equal(found.remedy?.title, 'Find the member that is right');
 });
 
 test('the hash of a member that has left does not count', () => {
-  equal(judge(three, hashed(5, 5, 5, 6)).mood, 'ok');
+  equal(assess(three, hashed(5, 5, 5, 6)).severity, 'ok');
 });
 
 test('a full database is compacted, defragmented and disarmed, in this order', () => {
-  const found = judge(three, { alarms: [{ member: '2', alarm: 'NOSPACE' }] });
+  const found = assess(three, { alarms: [{ member: '2', alarm: 'NOSPACE' }] });
   deepEqual(commandsOf(found), ['quoratectl compaction 77', 'quoratectl defrag --cluster', 'quoratectl alarm disarm']);
 });
 
 test('four fifths of the quota are nearly full', () => {
-  equal(judge([up(1, { sizeBytes: 799 })]).mood, 'ok');
-  equal(judge([up(1, { sizeBytes: 800 })]).short, 'nearly full');
-  equal(judge([up(1, { sizeBytes: 900, quotaBytes: null })]).mood, 'ok');
+  equal(assess([up(1, { sizeBytes: 799 })]).severity, 'ok');
+  equal(assess([up(1, { sizeBytes: 800 })]).short, 'nearly full');
+  equal(assess([up(1, { sizeBytes: 900, quotaBytes: null })]).severity, 'ok');
 });
 
 test('each member is measured against its own quota', () => {
   const members = [up(1, { sizeBytes: 960, quotaBytes: 8000 }), up(2, { sizeBytes: 950 }), up(3)];
   const used = ['Space used', '950', 'B', 'of the quota of 1,000 B'];
-  deepEqual(judge(members).one, used);
-  deepEqual(judge(members, { alarms: [{ member: '2', alarm: 'NOSPACE' }] }).one, used);
+  deepEqual(assess(members).keyMetric, used);
+  deepEqual(assess(members, { alarms: [{ member: '2', alarm: 'NOSPACE' }] }).keyMetric, used);
 });
 
 test('a database that grows steadily is reported before it is full', () => {
   const sizeBytes = Array.from({ length: 31 }, (_, i) => 370 + i);
-  equal(judge([up(1), up(2, { rows: { sizeBytes } }), up(3)]).title, 'Out of space in 10 min.');
+  equal(assess([up(1), up(2, { rows: { sizeBytes } }), up(3)]).title, 'Out of space in 10 min.');
 });
 
 test('a disk is slow after two slow seconds, and a slow leader hands over to a voter', () => {
-  equal(judge([up(1, { rows: { syncP50: [1, 300], syncP99: [2, 400] } })]).mood, 'ok');
-  deepEqual(commandsOf(judge([up(1), up(2, slow), up(3)])), ['iostat -x 1']);
-  const found = judge([up(1, slow), learner(up(2)), up(3), up(4)]);
+  equal(assess([up(1, { rows: { syncP50: [1, 300], syncP99: [2, 400] } })]).severity, 'ok');
+  deepEqual(commandsOf(assess([up(1), up(2, slow), up(3)])), ['iostat -x 1']);
+  const found = assess([up(1, slow), learner(up(2)), up(3), up(4)]);
   deepEqual(
     [found.title, commandsOf(found).at(-1)],
     ['The disk of m1 is slow.', 'quoratectl move-leader 3 --endpoints=http://m1:2379'],
@@ -176,16 +176,16 @@ test('a disk is slow after two slow seconds, and a slow leader hands over to a v
 
 test('writes wait for a slow disk if there is no quorum without it', () => {
   for (const members of [[up(1, slow)], [up(1), up(2, slow)], [up(1, slow), learner(up(2))]])
-    equal(judge(members).text, 'Each write waits for it.');
+    equal(assess(members).text, 'Each write waits for it.');
   for (const members of [
     [up(1), up(2, slow), up(3)],
     [up(1), learner(up(2, slow))],
   ])
-    match(judge(members).text, /^Writes go on/);
+    match(assess(members).text, /^Writes go on/);
 });
 
 test('a follower is behind if it lacks more than 5,000 entries or needs a snapshot', () => {
-  const shortOf = (own: Partial<Follower>) => judge([up(1, following(own)), up(2), up(3)]).short;
+  const shortOf = (own: Partial<Follower>) => assess([up(1, following(own)), up(2), up(3)]).short;
   deepEqual(
     [shortOf({ match: 5000 }), shortOf({ match: null }), shortOf({ match: 4999 }), shortOf({ state: 'snapshot' })],
     ['healthy', 'healthy', 'm2 behind', 'm2 behind'],
@@ -200,13 +200,13 @@ test('of several troubles, that which costs clients most is shown', () => {
   ];
   const electing = [leaderless(1), leaderless(2), silent(3)];
   const verdicts = [
-    judge(electing, { alarms: [full, corrupt], ...hashed(1, 2) }),
-    judge(electing, { alarms: [full], ...hashed(1, 2) }),
-    judge(electing, { alarms: [full] }),
-    judge([up(1, behind), up(2, slow), silent(3)], { alarms: [full] }),
-    judge([up(1, behind), up(2, slow), silent(3)]),
-    judge([up(1, behind), up(2, slow), up(3)]),
-    judge([up(1, behind), up(2), up(3)]),
+    assess(electing, { alarms: [full, corrupt], ...hashed(1, 2) }),
+    assess(electing, { alarms: [full], ...hashed(1, 2) }),
+    assess(electing, { alarms: [full] }),
+    assess([up(1, behind), up(2, slow), silent(3)], { alarms: [full] }),
+    assess([up(1, behind), up(2, slow), silent(3)]),
+    assess([up(1, behind), up(2, slow), up(3)]),
+    assess([up(1, behind), up(2), up(3)]),
   ];
   deepEqual(
     verdicts.map(({ short }) => short),
@@ -216,11 +216,11 @@ test('of several troubles, that which costs clients most is shown', () => {
 
 test('findings that are not the verdict are noted below it, and minor ones leave the cluster healthy', () => {
   const unused = { sizeBytes: 1e9, inUseBytes: 1e8, quotaBytes: null };
-  const calm = judge([up(1, unused), up(2), up(3)]);
-  deepEqual([calm.mood, calm.notes.map(({ title }) => title)], ['ok', ['858 MiB of the file of m1 are empty.']]);
+  const calm = assess([up(1, unused), up(2), up(3)]);
+  deepEqual([calm.severity, calm.notes.map(({ title }) => title)], ['ok', ['858 MiB of the file of m1 are empty.']]);
   const tight = { vitals: { residentBytes: 950 << 20, memoryLimitBytes: 1 << 30 } };
-  deepEqual(judge([up(1, tight), up(2), up(3)]).one, ['Memory', '950', 'MiB', 'of 1.0 GiB']);
-  const found = judge([up(1, tight), up(2), up(3), silent(4), silent(5)]);
+  deepEqual(assess([up(1, tight), up(2), up(3)]).keyMetric, ['Memory', '950', 'MiB', 'of 1.0 GiB']);
+  const found = assess([up(1, tight), up(2), up(3), silent(4), silent(5)]);
   deepEqual(
     [found.title, ...found.notes.map(({ title }) => title)],
     ['m4, m5 does not answer.', 'm1 is nearly out of memory.'],
@@ -228,14 +228,14 @@ test('findings that are not the verdict are noted below it, and minor ones leave
 });
 
 test('without a quorum, nothing says that writes go on', () => {
-  deepEqual(judge([leaderless(1), silent(2), silent(3)]).notes, []);
+  deepEqual(assess([leaderless(1), silent(2), silent(3)]).notes, []);
 });
 
 test('a member that rebuilds its data is waited for, not started', () => {
   const repair = { phase: 'receiving', detail: '', receivedBytes: 40 } as const;
-  const { mood, title, text, notes } = judge([up(1), up(2), { ...silent(3), repair }]);
+  const { severity, title, text, notes } = assess([up(1), up(2), { ...silent(3), repair }]);
   deepEqual(
-    [mood, title, text, notes],
+    [severity, title, text, notes],
     ['warn', 'm3 is repairing its data.', 'It has received 40 B of about 100 B from another member.', []],
   );
 });
@@ -243,8 +243,8 @@ test('a member that rebuilds its data is waited for, not started', () => {
 test('the certificate of a member that has become silent is remembered', () => {
   const expiresAt = newestSecond.value + 3 * secondsShown;
   const members = [up(1), up(2), up(6, { vitals: { certificates: { peer: expiresAt } } })];
-  equal(judge(members).title, 'A certificate of m6 expires in 10 min.');
-  equal(judge([up(1), up(2), silent(6)]).title, 'A certificate of m6 expired 10 min ago.');
+  equal(assess(members).title, 'A certificate of m6 expires in 10 min.');
+  equal(assess([up(1), up(2), silent(6)]).title, 'A certificate of m6 expired 10 min ago.');
 });
 
 test("the verdict is in the reader's language", (t) => {
@@ -252,5 +252,5 @@ test("the verdict is in the reader's language", (t) => {
   t.after(() => {
     language.value = 'en';
   });
-  match(judge(three).title, /一切正常.*m1/);
+  match(assess(three).title, /一切正常.*m1/);
 });

@@ -9,13 +9,13 @@ import type { ClusterState } from '../../src/diagnosis/state';
 import { nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
-import { stateOf } from './state';
 import { advisedVerdict, noteOf } from './findings/advised';
-import { corrupt, parted } from './findings/data';
+import { corrupt, dataMismatch } from './findings/data';
+import type { Facts, Note, Verdict } from './findings/presentation';
 import { noLeader, noQuorum, silentMember } from './findings/quorum';
 import { filling, nearlyFull, noSpace } from './findings/space';
 import { lagging, slowDisk } from './findings/speed';
-import type { Facts, Note, Verdict } from './findings/presentation';
+import { stateOf } from './state';
 
 /** All others come after these. */
 const byCost: readonly Finding['kind'][] = [
@@ -36,16 +36,16 @@ const byCost: readonly Finding['kind'][] = [
 ];
 const rankOf = ({ kind }: Finding): number => (byCost.includes(kind) ? byCost.indexOf(kind) : byCost.length);
 
-export interface Judgement extends Verdict {
+export interface Assessment extends Verdict {
   readonly state: ClusterState;
   readonly findings: readonly Finding[];
   readonly notes: readonly Note[];
 }
 
-export function verdictOf(facts: Facts): Judgement {
+export function verdictOf(facts: Facts): Assessment {
   const state = stateOf(facts.cluster, facts.leader);
   const findings = diagnose(state).toSorted((a, b) => rankOf(a) - rankOf(b));
-  const verdicts = findings.map((each) => (isAdvised(each) ? advisedVerdict(each) : troubleOf(each, facts)));
+  const verdicts = findings.map((each) => (isAdvised(each) ? advisedVerdict(each) : presentFinding(each, facts)));
   const first = verdicts.find((each) => each !== undefined) ?? healthy(facts);
   const notes = findings.flatMap((finding, at): Note[] => {
     const verdict = verdicts[at];
@@ -58,13 +58,13 @@ export function verdictOf(facts: Facts): Judgement {
   return { ...first, state, findings, notes: notes.filter(isNew) };
 }
 
-function troubleOf(finding: Detailed, facts: Facts): Verdict | undefined {
+function presentFinding(finding: Detailed, facts: Facts): Verdict | undefined {
   switch (finding.kind) {
     case 'corrupt':
       return corrupt(finding, facts);
     case 'splitData':
     case 'otherData':
-      return parted(finding, facts);
+      return dataMismatch(finding, facts);
     case 'noQuorum':
       return noQuorum(finding, facts);
     case 'noLeader':
@@ -101,11 +101,11 @@ function healthy({ cluster, leader, latency }: Facts): Verdict {
   const count = votersAmong(cluster.members).length;
   const spare = count - quorumOf(count);
   return {
-    mood: 'ok',
+    severity: 'ok',
     short: t('healthy'),
     title: t('Healthy. {name} leads.', { name: leader === undefined ? '' : nameOf(leader) }),
     text: leader?.view === null ? t('All members answer.') : spareText(count, spare),
-    one: [
+    keyMetric: [
       t('Leader latency'),
       ms(latency?.p50 ?? null),
       latency === undefined ? '' : 'ms',

@@ -6,19 +6,19 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { cluster, leader } from '../api/cluster';
 import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
-import { type Lane, type Scene, sceneOf } from './write-timeline';
+import { type Lane, type Timeline, timelineOf } from './write-timeline';
 
 /** These two are also in `base.css`, since the recorder has the same columns. */
-const namesWide = 144;
-const figuresWide = 152;
+const namesWidth = 144;
+const readoutWidth = 152;
 const pitch = 70;
 const firstLane = 58;
-const barHigh = 22;
-const letterWide = 6.6;
+const barHeight = 22;
+const letterWidth = 6.6;
 /** Room for the sentence beside the upright line. */
-const saidWide = 320;
+const captionWidth = 320;
 
-export function Picture() {
+export function WriteDiagram() {
   const box = useRef<HTMLDivElement>(null);
   const [width, setWidth] = useState(800);
   useLayoutEffect(() => {
@@ -28,8 +28,8 @@ export function Picture() {
   }, []);
   // While a write crosses the picture, the picture stays as it is. The figures beside it change each second.
   const [isExplained, setIsExplained] = useState(false);
-  const now = cluster.value === undefined ? undefined : sceneOf(cluster.value, leader.value);
-  const [drawn, setDrawn] = useState<Scene | undefined>(undefined);
+  const now = cluster.value === undefined ? undefined : timelineOf(cluster.value, leader.value);
+  const [drawn, setDrawn] = useState<Timeline | undefined>(undefined);
   const shown =
     drawn?.lanes.length === now?.lanes.length && drawn?.committedMs !== undefined && drawn.leaderAt === now?.leaderAt
       ? drawn
@@ -45,7 +45,7 @@ export function Picture() {
         </button>
       </div>
       <div class="picture" ref={box}>
-        <Drawing scene={shown} width={width} onSwept={() => setDrawn(now)} />
+        <Drawing timeline={shown} width={width} onSwept={() => setDrawn(now)} />
         {now.lanes.map((lane, at) => (
           <div
             key={lane.id}
@@ -57,9 +57,9 @@ export function Picture() {
               <b>{lane.name}</b>
               <span>{lane.role}</span>
             </div>
-            <div class="figures">
-              <b>{lane.figures[0]}</b>
-              <span>{lane.figures[1]}</span>
+            <div class="readout">
+              <b>{lane.readout[0]}</b>
+              <span>{lane.readout[1]}</span>
             </div>
           </div>
         ))}
@@ -84,7 +84,7 @@ export function Picture() {
 
 const yOf = (lane: number): number => firstLane + lane * pitch;
 
-function aboutOf({ committedMs, ageSeconds, leaderAt, isMeasured }: Scene): string {
+function aboutOf({ committedMs, ageSeconds, leaderAt, isMeasured }: Timeline): string {
   if (leaderAt < 0) return t('Without a leader, nothing can be written.');
   if (!isMeasured) return t('the leader runs etcd, which reports no times');
   if (committedMs === undefined) return t('nothing has been written in the last 10 min');
@@ -94,22 +94,22 @@ function aboutOf({ committedMs, ageSeconds, leaderAt, isMeasured }: Scene): stri
 }
 
 interface DrawingProps {
-  readonly scene: Scene;
+  readonly timeline: Timeline;
   readonly width: number;
   readonly onSwept: () => void;
 }
 
-function Drawing({ scene, width, onSwept }: DrawingProps) {
-  const { lanes, endMs, stepMs, committedMs, quorum, voters, leaderAt } = scene;
-  const [left, right] = width < 620 ? [12, 12] : [namesWide, figuresWide];
+function Drawing({ timeline, width, onSwept }: DrawingProps) {
+  const { lanes, endMs, stepMs, committedMs, quorum, voters, leaderAt } = timeline;
+  const [left, right] = width < 620 ? [12, 12] : [namesWidth, readoutWidth];
   const x = (timeMs: number) => left + (Math.min(timeMs, endMs) / endMs) * (width - left - right);
-  const high = yOf(lanes.length - 1) + 48;
+  const height = yOf(lanes.length - 1) + 48;
   const marks = Array.from({ length: Math.round(endMs / stepMs) + 1 }, (_, i) => i * stepMs);
   const committed = committedMs !== undefined && (
-    <Committed x={x(committedMs)} high={high} width={width} text={committedText(committedMs, quorum, voters)} />
+    <Committed x={x(committedMs)} height={height} width={width} text={committedText(committedMs, quorum, voters)} />
   );
   return (
-    <svg width={width} height={high} role="img" aria-label={described(scene)}>
+    <svg width={width} height={height} role="img" aria-label={described(timeline)}>
       <defs>
         <clipPath id="swept">
           <rect
@@ -117,15 +117,15 @@ function Drawing({ scene, width, onSwept }: DrawingProps) {
             x={left - 14}
             y="0"
             width={width - left - right + 28}
-            height={high}
+            height={height}
             onAnimationIteration={onSwept}
           />
         </clipPath>
       </defs>
       {marks.map((at) => (
         <g key={at}>
-          <line class="axis" x1={x(at)} x2={x(at)} y1="28" y2={high - 22} />
-          <text class="tick" x={x(at)} y={high - 7} text-anchor="middle">
+          <line class="axis" x1={x(at)} x2={x(at)} y1="28" y2={height - 22} />
+          <text class="tick" x={x(at)} y={height - 7} text-anchor="middle">
             {tickText(at, stepMs, at === marks.at(-1))}
           </text>
         </g>
@@ -134,7 +134,13 @@ function Drawing({ scene, width, onSwept }: DrawingProps) {
         <g key={id}>
           <line class={`track ${as}`} x1={x(0)} x2={x(endMs)} y1={yOf(at)} y2={yOf(at)} />
           {bar && (
-            <rect class="ghost" x={x(bar.fromMs)} width={widthOf(bar, x)} y={yOf(at) - barHigh / 2} height={barHigh} />
+            <rect
+              class="ghost"
+              x={x(bar.fromMs)}
+              width={widthOf(bar, x)}
+              y={yOf(at) - barHeight / 2}
+              height={barHeight}
+            />
           )}
         </g>
       ))}
@@ -143,7 +149,7 @@ function Drawing({ scene, width, onSwept }: DrawingProps) {
       <g clip-path="url(#swept)">
         {leaderAt >= 0 &&
           lanes.map((lane, at) => (
-            <Ways key={lane.id} lane={lane} leader={lanes[leaderAt]} x={x} y={yOf(at)} leaderY={yOf(leaderAt)} />
+            <Messages key={lane.id} lane={lane} leader={lanes[leaderAt]} x={x} y={yOf(at)} leaderY={yOf(leaderAt)} />
           ))}
         {lanes.map(
           ({ id, as, bar }, at) =>
@@ -153,10 +159,10 @@ function Drawing({ scene, width, onSwept }: DrawingProps) {
                   class={`bar ${as}`}
                   x={x(bar.fromMs)}
                   width={widthOf(bar, x)}
-                  y={yOf(at) - barHigh / 2}
-                  height={barHigh}
+                  y={yOf(at) - barHeight / 2}
+                  height={barHeight}
                 />
-                {widthOf(bar, x) > bar.text.length * letterWide + 12 && (
+                {widthOf(bar, x) > bar.text.length * letterWidth + 12 && (
                   <text class={`inside ${as}`} x={x(bar.fromMs) + 8} y={yOf(at) + 4}>
                     {bar.text}
                   </text>
@@ -173,7 +179,7 @@ function Drawing({ scene, width, onSwept }: DrawingProps) {
 const widthOf = ({ fromMs, toMs }: { fromMs: number; toMs: number }, x: (timeMs: number) => number) =>
   Math.max(3, x(toMs) - x(fromMs));
 
-interface WaysProps {
+interface MessagesProps {
   readonly lane: Lane;
   readonly leader: Lane | undefined;
   readonly x: (timeMs: number) => number;
@@ -182,9 +188,9 @@ interface WaysProps {
 }
 
 /** A message from the leader, and the answer. */
-function Ways({ lane: { bar, answeredMs }, leader, x, y, leaderY }: WaysProps) {
+function Messages({ lane: { bar, answeredMs }, leader, x, y, leaderY }: MessagesProps) {
   if (bar === undefined || answeredMs === undefined) return null;
-  const edge = (barHigh / 2) * Math.sign(leaderY - y);
+  const edge = (barHeight / 2) * Math.sign(leaderY - y);
   // The leader's own disk may be slower, and its bar would hide the arrow.
   const isBarThere = (leader?.bar?.toMs ?? 0) > answeredMs;
   return (
@@ -205,13 +211,13 @@ function Arrow({ from: [x1, y1], to: [x2, y2] }: { from: readonly [number, numbe
   );
 }
 
-function Committed({ x, high, width, text }: { x: number; high: number; width: number; text: string }) {
-  const isLate = x > width - saidWide;
+function Committed({ x, height, width, text }: { x: number; height: number; width: number; text: string }) {
+  const isLate = x > width - captionWidth;
   // On a phone, the text may fit on neither side of the line.
-  const isNarrow = isLate && x < saidWide;
+  const isNarrow = isLate && x < captionWidth;
   return (
     <g class="committed">
-      <line x1={x} x2={x} y1={isNarrow ? 26 : 8} y2={high - 22} />
+      <line x1={x} x2={x} y1={isNarrow ? 26 : 8} y2={height - 22} />
       <text x={isNarrow ? 8 : x + (isLate ? -8 : 8)} y="19" text-anchor={isLate && !isNarrow ? 'end' : 'start'}>
         {text}
       </text>
@@ -229,10 +235,10 @@ function tickText(at: number, stepMs: number, isLast: boolean): string {
   return `${at === 0 ? '0' : at.toFixed(digits)}${isLast ? ' ms' : ''}`;
 }
 
-function described({ lanes, committedMs, quorum, voters }: Scene): string {
-  const told = lanes.map(({ name, role, figures, bar }) =>
-    [name, role, ...figures, bar?.text ?? ''].filter((text) => text !== '').join(', '),
+function described({ lanes, committedMs, quorum, voters }: Timeline): string {
+  const descriptions = lanes.map(({ name, role, readout, bar }) =>
+    [name, role, ...readout, bar?.text ?? ''].filter((text) => text !== '').join(', '),
   );
-  if (committedMs !== undefined) told.unshift(committedText(committedMs, quorum, voters));
-  return `${told.join('. ')}.`;
+  if (committedMs !== undefined) descriptions.unshift(committedText(committedMs, quorum, voters));
+  return `${descriptions.join('. ')}.`;
 }

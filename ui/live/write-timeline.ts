@@ -27,13 +27,13 @@ export interface Lane {
   readonly role: string;
   readonly as: 'leader' | 'follower' | 'slow' | 'gone';
   /** At the right: how this member is, and a detail. */
-  readonly figures: readonly [string, string];
+  readonly readout: readonly [string, string];
   readonly bar: Bar | undefined;
   /** When the answer reached the leader. */
   readonly answeredMs: number | undefined;
 }
 
-export interface Scene {
+export interface Timeline {
   readonly lanes: readonly Lane[];
   readonly leaderAt: number;
   /** False if the leader runs etcd, which reports no times. */
@@ -48,7 +48,7 @@ export interface Scene {
   readonly ageSeconds: number;
 }
 
-export function sceneOf({ members }: Cluster, leader: Member | undefined): Scene {
+export function timelineOf({ members }: Cluster, leader: Member | undefined): Timeline {
   const commit = leader === undefined ? undefined : lastOf(leader.id, 'commitP50');
   const voters = votersAmong(members).length;
   const lanes = members.map((member) => laneOf(member, leader, commit !== undefined));
@@ -74,16 +74,16 @@ function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): 
   const { id, name, isLearner, state, view } = member;
   const shared = { id, name: name || id.slice(0, 8), bar: undefined, answeredMs: undefined };
   const disk = lastOf(id, 'syncP50')?.value;
-  if (state === 'silent') return { ...shared, role: t('unknown'), as: 'gone', figures: [t('No answer'), ''] };
+  if (state === 'silent') return { ...shared, role: t('unknown'), as: 'gone', readout: [t('No answer'), ''] };
   if (id === leader?.id) {
-    if (view === null) return { ...shared, role: t('leader'), as: 'leader', figures: [t('Runs etcd'), ''] };
+    if (view === null) return { ...shared, role: t('leader'), as: 'leader', readout: [t('Runs etcd'), ''] };
     const bar = hasWrite && disk !== undefined ? { fromMs: 0, toMs: disk, text: onDisk(disk) } : undefined;
     const connected = view.followers.filter(({ isActive }) => isActive).length;
     return {
       ...shared,
       role: t('leader, term {term}', { term: view.term }),
       as: 'leader',
-      figures: [t('{n} of {all} connected', { n: connected + 1, all: view.followers.length + 1 }), leadsSince(id)],
+      readout: [t('{n} of {all} connected', { n: connected + 1, all: view.followers.length + 1 }), leadsSince(id)],
       bar,
     };
   }
@@ -93,15 +93,15 @@ function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): 
     ...shared,
     role: isLearner ? t('learner') : t('follower'),
     as: isSlow ? 'slow' : 'follower',
-    figures: [
+    readout: [
       positionText(progress, leader),
       progress?.answerP50 == null ? '' : t('answers in {ms}', { ms: withMs(progress.answerP50) }),
     ],
-    ...wayOf(progress, disk),
+    ...roundTripOf(progress, disk),
   };
 }
 
-function wayOf(progress: Follower | undefined, disk: number | undefined): Pick<Lane, 'bar' | 'answeredMs'> {
+function roundTripOf(progress: Follower | undefined, disk: number | undefined): Pick<Lane, 'bar' | 'answeredMs'> {
   const answer = progress?.answerP50;
   if (answer == null) return { bar: undefined, answeredMs: undefined };
   // The two medians come from different moments, so the disk may seem to have taken longer than the whole answer.

@@ -2,23 +2,23 @@
 import { resultsIn, send } from '../api/api';
 import { fromBase64 } from '../api/bytes';
 import { t } from '../app/texts';
+import type { Confirmation, Operation } from '../components/confirmation';
 import { download } from '../components/download';
 import { size } from '../components/format';
-import type { Asked, Running } from '../components/confirmation';
 
 /** The database has whole pages, and its SHA-256 follows in the last message. */
 const sectorBytes = 512;
 const hashBytes = 32;
 
-export const backup = (): Asked => ({
+export const backup = (): Confirmation => ({
   title: t('Download a snapshot?'),
-  cost: t('It holds all values, and the hashes of all passwords. Keep it as safe as the cluster.'),
+  consequence: t('It holds all values, and the hashes of all passwords. Keep it as safe as the cluster.'),
   command: 'quoratectl snapshot save backup.db',
   label: t('Download snapshot'),
   run: (_, running) => save(running),
 });
 
-async function save({ stopped, tell }: Running): Promise<string> {
+async function save({ stopped, setProgress }: Operation): Promise<string> {
   const parts: Blob[] = [];
   let [bytes, left] = [0, 0];
   const response = await send('v3/maintenance/snapshot', {}, stopped);
@@ -27,7 +27,7 @@ async function save({ stopped, tell }: Running): Promise<string> {
     parts.push(blob);
     bytes += blob.size;
     left = Number(part.remaining_bytes ?? 0);
-    tell(`${size(bytes)} / ${size(bytes + left)}`);
+    setProgress(`${size(bytes)} / ${size(bytes + left)}`);
   }
   if (left > 0 || bytes % sectorBytes !== hashBytes) throw new Error(t('The snapshot broke off. No file was saved.'));
   download(parts, 'backup.db');

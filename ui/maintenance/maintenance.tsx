@@ -1,14 +1,14 @@
 /** The database of each member to scale, and what frees its space. */
 import type { View } from '../../src/http/ui-api/views';
 import { canManage, isRoot } from '../api/access';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { cluster, ownMember } from '../api/cluster';
 import { decimalOf } from '../api/ids';
 import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
+import { type Confirmation, showConfirmation } from '../components/confirmation';
 import { size, whole } from '../components/format';
-import { type Asked, askFirst } from '../components/confirmation';
 import { hasQuorum } from '../live/facts';
 import { backup } from './backup';
 
@@ -17,7 +17,7 @@ interface Action {
   readonly about: string;
   readonly command: string;
   /** Missing if this member's page cannot do it. */
-  readonly asked?: Asked | undefined;
+  readonly confirmation?: Confirmation | undefined;
   /** It changes nothing, so a page that may only show offers it, too. */
   readonly onlyReads?: boolean;
 }
@@ -44,8 +44,8 @@ export function Maintenance() {
       {cluster.value !== undefined && !isRoot.value && (
         <p class="quiet">{t('Only users with the role root may do these things.')}</p>
       )}
-      <ul class="deeds">
-        {[...unfinishedMove(), ...actions()].map(({ label, about, command, asked: action, onlyReads }) => (
+      <ul class="operations">
+        {[...unfinishedMove(), ...actions()].map(({ label, about, command, confirmation: action, onlyReads }) => (
           <li key={label}>
             <div>
               <h2>{label}</h2>
@@ -53,7 +53,7 @@ export function Maintenance() {
             </div>
             <Command text={command} />
             {(onlyReads ? isRoot.value && hasFullLogin() : mayAct()) && action !== undefined && (
-              <button type="button" onClick={() => askFirst(action)}>
+              <button type="button" onClick={() => showConfirmation(action)}>
                 {action.label}…
               </button>
             )}
@@ -103,15 +103,15 @@ function actions(): readonly Action[] {
         'Each write keeps the value that it replaces. Compacting forgets these old values, and makes room for new ones.',
       ),
       command: `quoratectl compaction ${revision}`,
-      asked: {
+      confirmation: {
         title: t('Forget the history before revision {n}?', { n: whole(revision) }),
-        cost: t(
+        consequence: t(
           'Values as they are now stay. Nobody can go back to an older one afterwards, and watchers that are further behind must start anew.',
         ),
         command: `quoratectl compaction ${revision}`,
         label: t('Forget history'),
         isDanger: true,
-        run: () => ask('v3/kv/compaction', { revision: String(revision) }),
+        run: () => fetchJson('v3/kv/compaction', { revision: String(revision) }),
       },
     },
     {
@@ -120,32 +120,32 @@ function actions(): readonly Action[] {
         'Free space in the file is used again anyway. This makes the file smaller. Do one member after the other.',
       ),
       command: 'quoratectl defrag --cluster',
-      asked: {
+      confirmation: {
         title: t('Give back the free space of {name}?', { name }),
-        cost: t(
+        consequence: t(
           'Nothing is lost. It takes a while and keeps the disk busy. The other members have this button on their own pages.',
         ),
         command: 'quoratectl defrag',
         label: t('Defragment {name}', { name }),
-        run: () => ask('v3/maintenance/defragment', {}),
+        run: () => fetchJson('v3/maintenance/defragment', {}),
       },
     },
     {
       label: t('Disarm alarms'),
       about: alarms.length === 0 ? t('There is no alarm.') : alarms.map(({ alarm }) => alarm).join(', '),
       command: 'quoratectl alarm disarm',
-      asked:
+      confirmation:
         alarms.length === 0
           ? undefined
           : {
               title: t('Disarm all alarms?'),
-              cost: t('Writes are taken again. If the cause is still there, the alarm comes back.'),
+              consequence: t('Writes are taken again. If the cause is still there, the alarm comes back.'),
               command: 'quoratectl alarm disarm',
               label: t('Disarm alarms'),
               run: () =>
                 Promise.all(
                   alarms.map(({ member, alarm }) =>
-                    ask('v3/maintenance/alarm', { action: 'DEACTIVATE', memberID: decimalOf(member), alarm }),
+                    fetchJson('v3/maintenance/alarm', { action: 'DEACTIVATE', memberID: decimalOf(member), alarm }),
                   ),
                 ),
             },
@@ -154,7 +154,7 @@ function actions(): readonly Action[] {
       label: t('Back up'),
       about: t('All keys, leases and users in one file, as of one moment. The cluster goes on serving.'),
       command: 'quoratectl snapshot save backup.db',
-      asked: backup(),
+      confirmation: backup(),
       onlyReads: true,
     },
   ];

@@ -2,21 +2,21 @@
 import { useState } from 'preact/hooks';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { cluster, leader } from '../api/cluster';
 import { decimalOf } from '../api/ids';
 import { nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
+import { type Confirmation, showConfirmation } from '../components/confirmation';
 import { size, whole, withMs } from '../components/format';
-import { PageOf } from '../components/member-link';
-import { type Asked, askFirst } from '../components/confirmation';
+import { MemberLink } from '../components/member-link';
 import { useSubmission } from '../components/submission';
 import { Events } from '../events/events';
 import { quoted } from '../keys/quoted';
-import { lastOf } from '../live/time-series';
-import { behindOf } from '../live/findings/speed';
 import { isSilent } from '../live/findings/presentation';
+import { behindOf } from '../live/findings/speed';
+import { lastOf } from '../live/time-series';
 
 type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
 
@@ -106,7 +106,7 @@ export function Members() {
                   <td key={member.id}>
                     <div class="acts">
                       {actionsFor(member).map((action) => (
-                        <button type="button" key={action.label} onClick={() => askFirst(action)}>
+                        <button type="button" key={action.label} onClick={() => showConfirmation(action)}>
                           {action.label}…
                         </button>
                       ))}
@@ -121,7 +121,7 @@ export function Members() {
       {canManage.value && leader.value !== undefined && leader.value.id !== cluster.value?.seenFrom && (
         <p class="quiet">
           {t('Only the leader can hand over the lead. Do that on its page:')}{' '}
-          <PageOf member={leader.value} hash="#/members" />
+          <MemberLink member={leader.value} hash="#/members" />
         </p>
       )}
       {canManage.value && <Adding />}
@@ -130,35 +130,35 @@ export function Members() {
   );
 }
 
-function actionsFor(member: Member): readonly Asked[] {
+function actionsFor(member: Member): readonly Confirmation[] {
   const [name, { id, isLearner }] = [nameOf(member), member];
   const leads = id === leader.value?.id;
   // Only the leader itself can hand over.
   const isFromLeader = leader.value !== undefined && leader.value.id === cluster.value?.seenFrom;
-  const found: Asked[] = [];
+  const found: Confirmation[] = [];
   if (isLearner)
     found.push({
       title: t('Let {name} vote?', { name }),
-      cost: t('It counts for the quorum from then on. This is refused until it has caught up.'),
+      consequence: t('It counts for the quorum from then on. This is refused until it has caught up.'),
       command: `quoratectl member promote ${id}`,
       label: t('Let {name} vote', { name }),
-      run: () => ask('v3/cluster/member/promote', { ID: decimalOf(id) }),
+      run: () => fetchJson('v3/cluster/member/promote', { ID: decimalOf(id) }),
     });
   if (!isLearner && !leads && isFromLeader && !isSilent(member))
     found.push({
       title: t('Hand the lead to {name}?', { name }),
-      cost: t('Writes pause for a moment. No data moves, and it can be handed back.'),
+      consequence: t('Writes pause for a moment. No data moves, and it can be handed back.'),
       command: `quoratectl move-leader ${id}`,
       label: t('Let {name} lead', { name }),
-      run: () => ask('v3/maintenance/transfer-leadership', { targetID: decimalOf(id) }),
+      run: () => fetchJson('v3/maintenance/transfer-leadership', { targetID: decimalOf(id) }),
     });
   found.push({
     title: t('Remove {name} from the cluster?', { name }),
-    cost: `${afterRemoval(member)} ${t('{name} ends by itself, and its data cannot be used again.', { name })}`,
+    consequence: `${afterRemoval(member)} ${t('{name} ends by itself, and its data cannot be used again.', { name })}`,
     command: `quoratectl member remove ${id}`,
     label: t('Remove {name}', { name }),
     isDanger: true,
-    run: () => ask('v3/cluster/member/remove', { ID: decimalOf(id) }),
+    run: () => fetchJson('v3/cluster/member/remove', { ID: decimalOf(id) }),
   });
   return found;
 }
@@ -183,7 +183,7 @@ function Adding() {
     const others = (cluster.value?.members ?? []).flatMap((each) =>
       each.peerUrls.map((peerUrl) => `${each.name}=${peerUrl}`),
     );
-    await ask('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
+    await fetchJson('v3/cluster/member/add', { peerURLs: [url], isLearner: true });
     setAdded(
       `quorate --name=${quoted(name)} --initial-advertise-peer-urls=${url} --listen-peer-urls=${url} --initial-cluster-state=existing --initial-cluster=${[...others, `${name}=${url}`].join(',')}`,
     );

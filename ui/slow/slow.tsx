@@ -1,12 +1,12 @@
 /** The last requests that took long, on all members, and what they waited for. */
 import type { SlowRequest } from '../../src/http/ui-api/views';
+import { useMemberReports } from '../api/member-reports';
 import { nameOf } from '../api/membership';
-import { useTold } from '../api/member-reports';
 import { t } from '../app/texts';
 import { clock, ms, withMs } from '../components/format';
 
 export function Slow() {
-  const { members = [], refusal } = useTold<SlowRequest>('slow');
+  const { members = [], refusal } = useMemberReports<SlowRequest>('slow');
   const rows = members
     .flatMap((member) => (member.told ?? []).map((request) => ({ member: nameOf(member), ...request })))
     .toSorted((a, b) => b.endedMs - a.endedMs);

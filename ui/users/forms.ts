@@ -2,14 +2,14 @@
 
 import { equalBytes } from '../../src/base/bytes';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';
-import { type Asked, textIn } from '../components/confirmation';
+import { type Confirmation, textIn } from '../components/confirmation';
 import { quoted, quotedKey } from '../keys/quoted';
 import { type Accounts, type Permission, shownRange, typedRange, wireRange } from './store';
 
-export interface Form extends Asked {
+export interface Form extends Confirmation {
   /** What opens it. */
   readonly button: string;
 }
@@ -27,23 +27,23 @@ export const userForms = {
   add: (): Form => ({
     button: t('Add user'),
     title: t('Add a user'),
-    cost: t('It may do nothing until it has a role.'),
+    consequence: t('It may do nothing until it has a role.'),
     command: (form) => `quoratectl user add ${quoted(textIn(form, 'name'))}`,
     label: t('Add user'),
     fields: [
       { name: 'name', label: t('Name') },
       { name: 'password', label: t('Password'), isSecret: true },
     ],
-    run: (form) => ask('v3/auth/user/add', { name: textIn(form, 'name'), password: textIn(form, 'password') }),
+    run: (form) => fetchJson('v3/auth/user/add', { name: textIn(form, 'name'), password: textIn(form, 'password') }),
   }),
 
-  roles: (roles: Accounts['roles'], user: string, held: readonly string[]): Form => ({
+  roles: (roles: Accounts['roles'], user: string, granted: readonly string[]): Form => ({
     button: t('Roles'),
     title: t('The roles of {name}', { name: user }),
-    cost: t('Its clients can do more, or less, from the next request on.'),
+    consequence: t('Its clients can do more, or less, from the next request on.'),
     command(form) {
       const role = textIn(form, 'role');
-      return `quoratectl user ${held.includes(role) ? 'revoke' : 'grant'}-role ${quoted(user)} ${quoted(role)}`;
+      return `quoratectl user ${granted.includes(role) ? 'revoke' : 'grant'}-role ${quoted(user)} ${quoted(role)}`;
     },
     label: t('Change'),
     fields: [
@@ -53,36 +53,36 @@ export const userForms = {
         // Choosing a role that the user has takes it away.
         options: [...new Set([...roles.map(({ name }) => name), 'root'])].map((name) => [
           name,
-          held.includes(name) ? t('take {name} away', { name }) : t('give {name}', { name }),
+          granted.includes(name) ? t('take {name} away', { name }) : t('give {name}', { name }),
         ]),
       },
     ],
     run: (form) => {
       const role = textIn(form, 'role');
-      return held.includes(role)
-        ? ask('v3/auth/user/revoke', { name: user, role })
-        : ask('v3/auth/user/grant', { user, role });
+      return granted.includes(role)
+        ? fetchJson('v3/auth/user/revoke', { name: user, role })
+        : fetchJson('v3/auth/user/grant', { user, role });
     },
   }),
 
   password: (name: string): Form => ({
     button: t('Password'),
     title: t('A new password for {name}', { name }),
-    cost: t('All its clients must log in again.'),
+    consequence: t('All its clients must log in again.'),
     command: `quoratectl user passwd ${quoted(name)}`,
     label: t('Change password'),
     fields: [{ name: 'password', label: t('New password'), isSecret: true }],
-    run: (form) => ask('v3/auth/user/changepw', { name, password: textIn(form, 'password') }),
+    run: (form) => fetchJson('v3/auth/user/changepw', { name, password: textIn(form, 'password') }),
   }),
 
   remove: (name: string): Form => ({
     button: t('Delete'),
     title: t('Delete the user {name}?', { name }),
-    cost: t('Its clients are refused at once. Keys stay as they are.'),
+    consequence: t('Its clients are refused at once. Keys stay as they are.'),
     command: `quoratectl user delete ${quoted(name)}`,
     label: t('Delete {name}', { name }),
     isDanger: true,
-    run: () => ask('v3/auth/user/delete', { name }),
+    run: () => fetchJson('v3/auth/user/delete', { name }),
   }),
 };
 
@@ -90,17 +90,19 @@ export const roleForms = {
   add: (): Form => ({
     button: t('Add role'),
     title: t('Add a role'),
-    cost: t('It allows nothing until it has a permission.'),
+    consequence: t('It allows nothing until it has a permission.'),
     command: (form) => `quoratectl role add ${quoted(textIn(form, 'name'))}`,
     label: t('Add role'),
     fields: [{ name: 'name', label: t('Name') }],
-    run: (form) => ask('v3/auth/role/add', { name: textIn(form, 'name') }),
+    run: (form) => fetchJson('v3/auth/role/add', { name: textIn(form, 'name') }),
   }),
 
   grant: (name: string): Form => ({
     button: t('Allow'),
     title: t('What may {name} do?', { name }),
-    cost: t('All users with this role can do it from then on. A key that ends with * stands for all that begin so.'),
+    consequence: t(
+      'All users with this role can do it from then on. A key that ends with * stands for all that begin so.',
+    ),
     command: (form) =>
       `quoratectl role grant-permission ${quoted(name)} ${textIn(form, 'type').toLowerCase()} ${rangeWords(typedRange(textIn(form, 'range')))}`,
     label: t('Allow it'),
@@ -117,7 +119,7 @@ export const roleForms = {
       { name: 'range', label: t('Key'), placeholder: 'app/*' },
     ],
     run: (form) =>
-      ask('v3/auth/role/grant', {
+      fetchJson('v3/auth/role/grant', {
         name,
         perm: { permType: textIn(form, 'type'), ...wireRange(typedRange(textIn(form, 'range'))) },
       }),
@@ -126,21 +128,21 @@ export const roleForms = {
   revoke: (role: string, permission: Permission): Form => ({
     button: t('Forbid'),
     title: t('Forbid {range}?', { range: shownRange(permission) }),
-    cost: t('Users with the role {role} lose these keys, unless another role allows them.', { role }),
+    consequence: t('Users with the role {role} lose these keys, unless another role allows them.', { role }),
     command: `quoratectl role revoke-permission ${quoted(role)} ${rangeWords(permission)}`,
     label: t('Forbid it'),
     isDanger: true,
-    run: () => ask('v3/auth/role/revoke', { role, ...wireRange(permission) }),
+    run: () => fetchJson('v3/auth/role/revoke', { role, ...wireRange(permission) }),
   }),
 
   remove: (role: string): Form => ({
     button: t('Delete'),
     title: t('Delete the role {role}?', { role }),
-    cost: t('Users who have it lose what it allows.'),
+    consequence: t('Users who have it lose what it allows.'),
     command: `quoratectl role delete ${quoted(role)}`,
     label: t('Delete {name}', { name: role }),
     isDanger: true,
-    run: () => ask('v3/auth/role/delete', { role }),
+    run: () => fetchJson('v3/auth/role/delete', { role }),
   }),
 };
 
@@ -149,19 +151,19 @@ export const switchForm = ({ isEnabled }: Accounts): Form =>
     ? {
         button: '',
         title: t('Let everybody in?'),
-        cost: t('Everybody who reaches a member may then do everything. Users and roles are kept.'),
+        consequence: t('Everybody who reaches a member may then do everything. Users and roles are kept.'),
         command: 'quoratectl auth disable',
         label: t('Turn users off'),
         isDanger: true,
-        run: () => ask('v3/auth/disable', {}),
+        run: () => fetchJson('v3/auth/disable', {}),
       }
     : {
         button: '',
         title: t('Make everybody log in?'),
-        cost: t(
+        consequence: t(
           'Clients without a user are refused at once. There must be a user root with the role root, whose password you know.',
         ),
         command: 'quoratectl auth enable',
         label: t('Turn users on'),
-        run: () => ask('v3/auth/enable', {}),
+        run: () => fetchJson('v3/auth/enable', {}),
       };

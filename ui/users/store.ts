@@ -2,9 +2,9 @@
 
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
-import { ask } from '../api/api';
+import { fetchJson } from '../api/api';
 import { bytesOf, fromBase64, lettersOf, shownKey, toBase64, typedKey } from '../api/bytes';
-import { reasonOf } from '../api/errors';
+import { errorMessage } from '../api/errors';
 
 export interface Permission {
   readonly type: 'READ' | 'WRITE' | 'READWRITE';
@@ -30,16 +30,18 @@ interface Perm {
 
 export async function readAccounts(): Promise<void> {
   try {
-    const { enabled = false } = await ask<{ enabled?: boolean }>('v3/auth/status', {});
-    const { users = [] } = await ask<{ users?: string[] }>('v3/auth/user/list', {});
-    const { roles = [] } = await ask<{ roles?: string[] }>('v3/auth/role/list', {});
+    const { enabled = false } = await fetchJson<{ enabled?: boolean }>('v3/auth/status', {});
+    const { users = [] } = await fetchJson<{ users?: string[] }>('v3/auth/user/list', {});
+    const { roles = [] } = await fetchJson<{ roles?: string[] }>('v3/auth/role/list', {});
     const rolesOf = async (name: string) => ({
       name,
-      roles: (await ask<{ roles?: string[] }>('v3/auth/user/get', { name })).roles ?? [],
+      roles: (await fetchJson<{ roles?: string[] }>('v3/auth/user/get', { name })).roles ?? [],
     });
     const permissionsOf = async (name: string) => ({
       name,
-      permissions: ((await ask<{ perm?: Perm[] }>('v3/auth/role/get', { role: name })).perm ?? []).map(permissionOf),
+      permissions: ((await fetchJson<{ perm?: Perm[] }>('v3/auth/role/get', { role: name })).perm ?? []).map(
+        permissionOf,
+      ),
     });
     store.value = {
       isEnabled: enabled,
@@ -48,7 +50,7 @@ export async function readAccounts(): Promise<void> {
     };
     refusal.value = '';
   } catch (cause) {
-    refusal.value = reasonOf(cause);
+    refusal.value = errorMessage(cause);
   }
 }
 
@@ -82,18 +84,18 @@ export const wireRange = ({ key, end }: Pick<Permission, 'key' | 'end'>) => ({
 });
 
 /** The role by which a user may do something with a key. Undefined if there is none. */
-export function roleThatLets(
+export function roleThatAllows(
   { users, roles }: Accounts,
   user: string,
   access: 'READ' | 'WRITE',
   key: string,
 ): string | undefined {
-  const held = users.find(({ name }) => name === user)?.roles ?? [];
-  if (held.includes('root')) return 'root';
+  const granted = users.find(({ name }) => name === user)?.roles ?? [];
+  if (granted.includes('root')) return 'root';
   const wanted = lettersOf(bytesOf(key));
   return roles.find(
     ({ name, permissions }) =>
-      held.includes(name) && permissions.some((each) => each.type.includes(access) && covers(each, wanted)),
+      granted.includes(name) && permissions.some((each) => each.type.includes(access) && covers(each, wanted)),
   )?.name;
 }
 

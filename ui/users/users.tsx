@@ -5,10 +5,10 @@ import { canManage } from '../api/access';
 import { cluster } from '../api/cluster';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
-import { askFirst } from '../components/confirmation';
+import { showConfirmation } from '../components/confirmation';
 import { quoted } from '../keys/quoted';
 import { type Form, roleForms, switchForm, userForms } from './forms';
-import { type Accounts, readAccounts, refusal, roleThatLets, shownRange, store } from './store';
+import { type Accounts, readAccounts, refusal, roleThatAllows, shownRange, store } from './store';
 
 export function Users() {
   useEffect(() => void readAccounts(), []);
@@ -33,7 +33,7 @@ export function Users() {
       {refusal.value !== '' && <Refusal />}
       {found !== undefined && refusal.value === '' && (
         <>
-          {found.users.length > 0 && <May found={found} />}
+          {found.users.length > 0 && <AccessCheck found={found} />}
           <div class="halves">
             <UserList {...found} />
             <RoleList {...found} />
@@ -55,12 +55,12 @@ function Refusal() {
   );
 }
 
-function May({ found }: { found: Accounts }) {
+function AccessCheck({ found }: { found: Accounts }) {
   const [chosen, setName] = useState('');
   const { name = '' } = found.users.find((each) => each.name === chosen) ?? found.users[0] ?? {};
   const [access, setAccess] = useState<'READ' | 'WRITE'>('READ');
   const [key, setKey] = useState('');
-  const role = roleThatLets(found, name, access, key);
+  const role = roleThatAllows(found, name, access, key);
   return (
     <section class="ask">
       <div class="question">
@@ -105,7 +105,7 @@ function UserList({ users, roles: all }: Accounts) {
     <section>
       <div class="head">
         <h2 class="grow">{t('Users')}</h2>
-        {canManage.value && <Acts forms={[userForms.add()]} />}
+        {canManage.value && <ActionButtons forms={[userForms.add()]} />}
       </div>
       <table>
         <tbody>
@@ -115,7 +115,7 @@ function UserList({ users, roles: all }: Accounts) {
               <td>{roles.join(', ') || <span class="quiet">{t('no role')}</span>}</td>
               {canManage.value && (
                 <td>
-                  <Acts
+                  <ActionButtons
                     about={name}
                     forms={[userForms.roles(all, name, roles), userForms.password(name), userForms.remove(name)]}
                   />
@@ -135,7 +135,7 @@ function RoleList({ roles }: Accounts) {
     <section>
       <div class="head">
         <h2 class="grow">{t('Roles')}</h2>
-        {canManage.value && <Acts forms={[roleForms.add()]} />}
+        {canManage.value && <ActionButtons forms={[roleForms.add()]} />}
       </div>
       <table>
         <tbody>
@@ -148,13 +148,17 @@ function RoleList({ roles }: Accounts) {
                   <div class="permission" key={`${each.type}${shownRange(each)}`}>
                     {{ READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[each.type]}{' '}
                     <code>{shownRange(each)}</code>
-                    {canManage.value && <Acts forms={[roleForms.revoke(name, each)]} about={shownRange(each)} />}
+                    {canManage.value && (
+                      <ActionButtons forms={[roleForms.revoke(name, each)]} about={shownRange(each)} />
+                    )}
                   </div>
                 ))}
               </td>
               {canManage.value && (
                 <td>
-                  {name !== 'root' && <Acts about={name} forms={[roleForms.grant(name), roleForms.remove(name)]} />}
+                  {name !== 'root' && (
+                    <ActionButtons about={name} forms={[roleForms.grant(name), roleForms.remove(name)]} />
+                  )}
                 </td>
               )}
             </tr>
@@ -166,7 +170,7 @@ function RoleList({ roles }: Accounts) {
 }
 
 function open(form: Form): void {
-  askFirst({
+  showConfirmation({
     ...form,
     async run(filled, running) {
       await form.run(filled, running);
@@ -176,7 +180,7 @@ function open(form: Form): void {
 }
 
 /** `about` tells the buttons of different rows apart, for those who hear the page. */
-function Acts({ forms, about = '' }: { forms: readonly Form[]; about?: string }) {
+function ActionButtons({ forms, about = '' }: { forms: readonly Form[]; about?: string }) {
   return (
     <div class="acts">
       {forms.map((form) => (

@@ -4,7 +4,7 @@ import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import { resultsIn, send } from '../api/api';
 import { fromBase64, shownKey, toBase64 } from '../api/bytes';
-import { Refused } from '../api/errors';
+import { ApiError } from '../api/errors';
 
 export interface Change {
   readonly kind: 'PUT' | 'DEL';
@@ -77,15 +77,15 @@ async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): P
       };
       const response = await send('v3/watch', { create_request: request }, signal);
       for await (const result of resultsIn<Result>(response)) {
-        if (result.compact_revision !== undefined) throw new Refused(`compacted ${result.compact_revision}`);
-        if (result.cancel_reason) throw new Refused(result.cancel_reason);
+        if (result.compact_revision !== undefined) throw new ApiError(`compacted ${result.compact_revision}`);
+        if (result.cancel_reason) throw new ApiError(result.cancel_reason);
         const found = (result.events ?? []).map(changeOf);
         revision ||= Number(result.header?.revision ?? -1) + 1;
         revision = Math.max(revision, (found.at(-1)?.revision ?? -1) + 1);
         if (found.length > 0) add(found);
       }
     } catch (cause) {
-      if (cause instanceof Refused) {
+      if (cause instanceof ApiError) {
         refusal.value = cause.message;
         return;
       }

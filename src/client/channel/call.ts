@@ -8,10 +8,10 @@ import { listenForAbort } from '../listen-for-abort.js';
 import { explainTimeout } from '../time-limit.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
-import type { Traits } from './method-traits.js';
+import type { MethodTraits } from './method-traits.js';
 
-export interface Terms {
-  readonly traits: Traits;
+export interface CallSettings {
+  readonly traits: MethodTraits;
   readonly needsLeader: boolean;
   /** The only one that may be used, if the user wants a certain endpoint. */
   readonly link: Link | undefined;
@@ -53,7 +53,7 @@ export abstract class Call implements ClientEvents {
 
   constructor(
     readonly dispatcher: Dispatcher,
-    readonly terms: Terms,
+    readonly terms: CallSettings,
   ) {
     const { signal, timeoutMs } = terms;
     this.madeMs = dispatcher.nowMs();

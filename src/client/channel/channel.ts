@@ -19,18 +19,18 @@ import { Dialer } from '../connection.js';
 import { DeferredStream } from '../deferred-stream.js';
 import { clientClosed, EtcdError } from '../errors.js';
 import { loggerOf } from '../log.js';
-import type { Call, Terms } from './call.js';
+import type { Call, CallSettings } from './call.js';
 import { Credentials } from './credentials.js';
 import { Dispatcher } from './dispatcher.js';
 import { type Endpoint, endpointsOf } from './endpoint.js';
 import { type CallHeaders, headersFrom, headersOf } from './headers.js';
 import { Links } from './links.js';
+import { type MethodTraits, needsLeader, traitsOf } from './method-traits.js';
 import { Monitor } from './monitor.js';
 import { type ClientChannelOptions, channelDefaults, checkTimes } from './options.js';
 import { SrvSource } from './srv-source.js';
 import { StreamCall } from './stream-call.js';
 import { TlsSource } from './tls-source.js';
-import { needsLeader, type Traits, traitsOf } from './method-traits.js';
 import { UnaryCall } from './unary-call.js';
 
 const keepaliveMsMin = 10_000;
@@ -155,7 +155,7 @@ export class Channel implements Caller, Disposable {
   ): Stream<Request> {
     options.signal?.throwIfAborted();
     const traits = traitsOf(method.path);
-    let terms: Terms;
+    let terms: CallSettings;
     try {
       terms = this.#termsOf(traits, { ...options, timeoutMs: options.timeoutMs ?? 0 }, !traits.isLocal);
     } catch (cause) {
@@ -171,11 +171,11 @@ export class Channel implements Caller, Disposable {
   }
 
   /** Makes a call that has its own way with messages, for programs that only pass them on. */
-  submit(path: string, options: CallOptions, make: (dispatcher: Dispatcher, terms: Terms) => Call): void {
+  submit(path: string, options: CallOptions, make: (dispatcher: Dispatcher, terms: CallSettings) => Call): void {
     this.#dispatcher.submit(make(this.#dispatcher, this.#termsOf(traitsOf(path), options, false)));
   }
 
-  #termsOf(traits: Traits, options: CallOptions, usuallyNeedsLeader: boolean): Terms {
+  #termsOf(traits: MethodTraits, options: CallOptions, usuallyNeedsLeader: boolean): CallSettings {
     const { signal, endpoint, token, requireLeader = usuallyNeedsLeader } = options;
     const { timeoutMs = traits.isLong ? 0 : this.#dispatcher.usualTimeoutMs } = options;
     checkMilliseconds('timeoutMs', timeoutMs);
@@ -191,7 +191,7 @@ export class Channel implements Caller, Disposable {
     };
   }
 
-  #headersOf(own: CallHeaders | undefined): Terms['headers'] {
+  #headersOf(own: CallHeaders | undefined): CallSettings['headers'] {
     const { headers } = this.#options;
     if (headers === undefined && own === undefined) return undefined;
     const all = headersOf(typeof headers === 'function' ? headersFrom(headers) : headers, own);

@@ -8,13 +8,13 @@ import { type EmbeddedMember, startMember } from '../../index.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
 import { NameServer } from '../../net/fixtures/name-server.js';
 import { Relay } from '../../testing/relay.js';
-import { calmClock } from '../fixtures/process-clock.js';
 import { failure, refusal } from '../fixtures/failure.js';
+import { processClock } from '../fixtures/process-clock.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 
 // All members are in this process, so it must not matter if it stands still for a while.
-calmClock();
+processClock();
 
 const longTimeouts: ChannelOptions = { order: 'given', requestTimeoutMs: 60_000, dialTimeoutMs: 30_000 };
 const key = utf8('jobs/1');

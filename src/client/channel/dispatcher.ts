@@ -16,7 +16,7 @@ import { encode } from '../../wire/proto/table-codec.js';
 import { clientClosed, EtcdError, unreachable } from '../errors.js';
 import type { HistoryResetError } from '../history-reset-error.js';
 import { backoffMs } from './backoff.js';
-import type { Call, Terms } from './call.js';
+import type { Call, CallSettings } from './call.js';
 import { CallTimer } from './call-timer.js';
 import type { Credentials } from './credentials.js';
 import { History, type HistoryHost } from './history.js';
@@ -24,12 +24,12 @@ import { LeaderSearch } from './leader-search.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
 import { Login } from './login.js';
-import type { Monitor } from './monitor.js';
-import type { Repeat } from './retry-policy.js';
-import type { RequestCall } from './request-call.js';
-import { StallDetector } from './stall-detector.js';
 import { traitsOf } from './method-traits.js';
-import { type Answered, UnaryCall } from './unary-call.js';
+import type { Monitor } from './monitor.js';
+import type { RequestCall } from './request-call.js';
+import type { RetryDecision } from './retry-policy.js';
+import { StallDetector } from './stall-detector.js';
+import { UnaryCall, type WithHeader } from './unary-call.js';
 
 /** The check for a restore holds other calls back, so it gives up soon, and is repeated later. */
 const checkTerms = { timeoutMs: 3_000, isBackground: true, isCheck: true } as const;
@@ -45,7 +45,7 @@ export interface DispatcherOptions {
   readonly monitor: Monitor;
   readonly detectsHistoryReset: boolean;
   /** The user's headers for calls that the client makes for itself. */
-  readonly headers: () => Terms['headers'];
+  readonly headers: () => CallSettings['headers'];
   /** Time passes for the connections. */
   readonly tick: (nowMs: number) => void;
   /** The same after a pause without calls, in which it stood still. */
@@ -59,7 +59,7 @@ export class Dispatcher {
   readonly history: History | undefined;
   readonly #dialTimeoutMs: number;
   readonly #links: Links;
-  readonly #headers: () => Terms['headers'];
+  readonly #headers: () => CallSettings['headers'];
   readonly #tick: (nowMs: number) => void;
   readonly #resume: (nowMs: number) => void;
   readonly #callTimer = new CallTimer({
@@ -117,7 +117,7 @@ export class Dispatcher {
   }
 
   /** Called with each response. */
-  answered(call: Call, request: Bytes, response: Answered): void {
+  answered(call: Call, request: Bytes, response: WithHeader): void {
     this.monitor.lastError = undefined;
     if (response.header === undefined) return;
     // An endpoint that the user has named for one call may belong to another cluster.
@@ -126,7 +126,7 @@ export class Dispatcher {
   }
 
   /** An attempt has failed. `error` is what the user gets if there is no other. */
-  failed(call: Call, repeat: Repeat, error: EtcdError): void {
+  failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
     // The server may notice first that the time is over.
     const isLate = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
     if (isLate) this.credentials.timedOut(call.token, this.nowMs());
@@ -138,7 +138,7 @@ export class Dispatcher {
     this.monitor.retrying(error, delayMs);
   }
 
-  #allows(call: Call, repeat: Repeat, error: EtcdError): boolean {
+  #allows(call: Call, repeat: RetryDecision, error: EtcdError): boolean {
     const { link, terms } = call;
     switch (repeat) {
       case 'never':
@@ -259,7 +259,7 @@ export class Dispatcher {
   #callOwn<Request, Response>(
     method: Method<Request, Response>,
     request: Init<Request>,
-    own: Partial<Terms> & Pick<Terms, 'timeoutMs'>,
+    own: Partial<CallSettings> & Pick<CallSettings, 'timeoutMs'>,
   ): Promise<Response> {
     return new Promise((resolve, reject) => {
       const usual = { needsLeader: true, link: undefined, signal: undefined };
@@ -324,5 +324,5 @@ export class Dispatcher {
   }
 }
 
-const waitsForCheck = ({ needsLeader, traits, link, isCheck }: Terms): boolean =>
+const waitsForCheck = ({ needsLeader, traits, link, isCheck }: CallSettings): boolean =>
   needsLeader && traits.needsToken && link === undefined && isCheck !== true;

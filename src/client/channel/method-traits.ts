@@ -31,7 +31,7 @@ const writes: ReadonlySet<string> = new Set([
 
 export const login = '/etcdserverpb.Auth/Authenticate';
 
-export interface Traits {
+export interface MethodTraits {
   readonly path: string;
   readonly isLong: boolean;
   readonly isWrite: boolean;
@@ -40,9 +40,9 @@ export interface Traits {
   readonly needsToken: boolean;
 }
 
-const known = new Map<string, Traits>();
+const known = new Map<string, MethodTraits>();
 
-export function traitsOf(path: string): Traits {
+export function traitsOf(path: string): MethodTraits {
   let traits = known.get(path);
   if (traits === undefined) {
     traits = {
@@ -58,7 +58,7 @@ export function traitsOf(path: string): Traits {
 }
 
 /** A request that reads the state of one member, which may be behind, says so. */
-export function needsLeader({ path, isLocal }: Traits, request: object): boolean {
+export function needsLeader({ path, isLocal }: MethodTraits, request: object): boolean {
   if (isLocal || ('serializable' in request && request.serializable === true)) return false;
   return !path.endsWith('.Cluster/MemberList') || ('linearizable' in request && request.linearizable === true);
 }

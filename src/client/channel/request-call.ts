@@ -1,7 +1,7 @@
 /** A call with one request. If its member does not answer, another one can be asked as well. */
 import type { Bytes } from '../../base/bytes.js';
 import type { ClientCall } from '../../wire/grpc/client.js';
-import { Call, type Terms } from './call.js';
+import { Call, type CallSettings } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
 
@@ -13,7 +13,7 @@ export abstract class RequestCall extends Call {
 
   constructor(
     dispatcher: Dispatcher,
-    terms: Terms,
+    terms: CallSettings,
     readonly request: Bytes,
   ) {
     super(dispatcher, terms);

@@ -7,19 +7,19 @@ import { kvService, leaseService, type RequestOp, TxnRequest } from '../../gen/a
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
-import { isQuestion, repeatOf } from './retry-policy.js';
+import { canHedge, retryDecisionOf } from './retry-policy.js';
 
 const lost = { code: grpcCode.unavailable, text: 'connection lost', isUntouched: false };
 const { put, range, txn } = kvService;
-const txnRepeat = (request: Init<TxnRequest>) => repeatOf(txn.path, encode(TxnRequest, request), lost);
+const txnRepeat = (request: Init<TxnRequest>) => retryDecisionOf(txn.path, encode(TxnRequest, request), lost);
 const read = { requestRange: {} };
 const write = { requestPut: {} };
 
 test('after a lost connection', () => {
-  equal(repeatOf(range.path, noBytes, lost), 'later');
-  equal(repeatOf(leaseService.leaseGrant.path, noBytes, lost), 'later');
-  equal(repeatOf(put.path, noBytes, lost), 'never');
-  equal(repeatOf(put.path, noBytes, { ...lost, isUntouched: true }), 'later');
+  equal(retryDecisionOf(range.path, noBytes, lost), 'later');
+  equal(retryDecisionOf(leaseService.leaseGrant.path, noBytes, lost), 'later');
+  equal(retryDecisionOf(put.path, noBytes, lost), 'never');
+  equal(retryDecisionOf(put.path, noBytes, { ...lost, isUntouched: true }), 'later');
 });
 
 test('a transaction is a read if all of its operations are, on both sides and at any depth', () => {
@@ -29,16 +29,17 @@ test('a transaction is a read if all of its operations are, on both sides and at
 });
 
 test('two members are asked at the same time only if that leaves nothing behind', () => {
-  const isTxnAsked = (success: readonly Init<RequestOp>[]) => isQuestion(txn.path, encode(TxnRequest, { success }));
+  const isTxnAsked = (success: readonly Init<RequestOp>[]) => canHedge(txn.path, encode(TxnRequest, { success }));
   deepEqual([isTxnAsked([read]), isTxnAsked([read, write])], [true, false]);
   deepEqual(
-    [range, put, leaseService.leaseGrant].map(({ path }) => isQuestion(path, noBytes)),
+    [range, put, leaseService.leaseGrant].map(({ path }) => canHedge(path, noBytes)),
     [true, false, false],
   );
 });
 
 test('after an answer of the cluster', () => {
-  const repeat = (path: string, name: ErrorName) => repeatOf(path, noBytes, { ...errors[name], isUntouched: false });
+  const repeat = (path: string, name: ErrorName) =>
+    retryDecisionOf(path, noBytes, { ...errors[name], isUntouched: false });
   equal(repeat(put.path, 'noLeader'), 'later');
   equal(repeat(put.path, 'notSupportedForLearner'), 'elsewhere');
   equal(repeat(put.path, 'invalidAuthToken'), 'loggedIn');

@@ -18,7 +18,7 @@ import { decode } from '../../wire/proto/table-codec.js';
  *     elsewhere  this member does not serve the call, but another one may
  *     loggedIn   the token is not valid any more
  */
-export type Repeat = 'never' | 'later' | 'elsewhere' | 'loggedIn';
+export type RetryDecision = 'never' | 'later' | 'elsewhere' | 'loggedIn';
 
 export interface Failure {
   readonly code: GrpcCode;
@@ -60,7 +60,7 @@ const untranslated = {
 };
 
 /** Errors of a request that no member has applied. `userEmpty` answers a request without a token. */
-const repeats: ReadonlyMap<string, Repeat> = new Map<string, Repeat>([
+const repeats: ReadonlyMap<string, RetryDecision> = new Map<string, RetryDecision>([
   [errors.noLeader.text, 'later'],
   [errors.notSupportedForLearner.text, 'elsewhere'],
   [errors.notCapable.text, 'elsewhere'],
@@ -70,7 +70,7 @@ const repeats: ReadonlyMap<string, Repeat> = new Map<string, Repeat>([
   ...Object.values(untranslated).map((text) => [text, 'loggedIn'] as const),
 ]);
 
-export function repeatOf(path: string, message: Bytes, { code, text, isUntouched }: Failure): Repeat {
+export function retryDecisionOf(path: string, message: Bytes, { code, text, isUntouched }: Failure): RetryDecision {
   const repeat = repeats.get(text);
   if (repeat !== undefined) return repeat;
   if (code !== grpcCode.unavailable) return 'never';
@@ -87,7 +87,7 @@ const doubtful: ReadonlySet<number> = new Set([
 ]);
 
 /** Whether an attempt that has failed like this may have been applied. */
-export const isDoubtful = ({ code, text, isUntouched }: Failure): boolean =>
+export const mayHaveApplied = ({ code, text, isUntouched }: Failure): boolean =>
   doubtful.has(code) && !isUntouched && !repeats.has(text);
 
 /** Whether the call changes something that matters if it is made twice. */
@@ -95,7 +95,7 @@ export const isChange = (path: string, message: Bytes): boolean =>
   !repeatable.has(path) && !(path === txn && isReadOnly(message));
 
 /** Whether two members may be asked at the same time. They must not both grant a lease, because nobody would use one. */
-export const isQuestion = (path: string, message: Bytes): boolean =>
+export const canHedge = (path: string, message: Bytes): boolean =>
   !isChange(path, message) && path !== '/etcdserverpb.Lease/LeaseGrant';
 
 function isReadOnly(message: Bytes): boolean {
@@ -108,7 +108,7 @@ const reads = ({ requestRange, requestTxn }: RequestOp): boolean =>
   (requestTxn !== undefined && [...requestTxn.success, ...requestTxn.failure].every(reads));
 
 /** Whether a stream without a token was refused because the cluster has users now. etcd before 3.6 denies a watch. */
-export const isTokenMissed = (reason: string): boolean =>
+export const isTokenMissing = (reason: string): boolean =>
   [errors.userEmpty.text, untranslated.userEmpty, errors.permissionDenied.text].some((text) => reason.includes(text));
 
 /** Whether a watch was canceled, or a stream has ended, because of the token. `reason` may contain more than the text. */

@@ -8,8 +8,8 @@
 import type { Call } from './call.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
-import { isQuestion } from './retry-policy.js';
 import { RequestCall } from './request-call.js';
+import { canHedge } from './retry-policy.js';
 import { StreamCall } from './stream-call.js';
 
 const silentMs = 2_000;
@@ -37,7 +37,7 @@ export class StallDetector {
       if (call instanceof StreamCall && hasIgnoredPing(call.link, nowMs)) call.silent();
       if (!(call instanceof RequestCall) || !call.isAwaited || !isUnanswered(call.link, call, nowMs)) continue;
       call.link.silent(nowMs);
-      if (call.terms.link === undefined && isQuestion(call.terms.traits.path, call.request)) late.push(call);
+      if (call.terms.link === undefined && canHedge(call.terms.traits.path, call.request)) late.push(call);
     }
     return late;
   }

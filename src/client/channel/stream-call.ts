@@ -9,11 +9,11 @@ import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode, encode } from '../../wire/proto/table-codec.js';
 import type { Stream, StreamEvents } from '../caller.js';
 import { EtcdError } from '../errors.js';
-import { Call, type Terms } from './call.js';
+import { Call, type CallSettings } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
-import { isTokenMissed, isTokenRefused } from './retry-policy.js';
-import type { Answered } from './unary-call.js';
+import { isTokenMissing, isTokenRefused } from './retry-policy.js';
+import type { WithHeader } from './unary-call.js';
 
 export class StreamCall<Request, Response> extends Call implements Stream<Request> {
   override readonly isStream = true;
@@ -24,7 +24,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
 
   constructor(
     dispatcher: Dispatcher,
-    terms: Terms,
+    terms: CallSettings,
     readonly method: Method<Request, Response>,
     readonly events: StreamEvents<Response>,
   ) {
@@ -50,9 +50,9 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     }
     if (isCanceledWatch(response) && this.#losesToken(response.cancelReason)) return;
     this.#sent = undefined;
-    this.dispatcher.answered(this, noBytes, response as Answered);
+    this.dispatcher.answered(this, noBytes, response as WithHeader);
     // From now on, only a revision that falls within the stream is suspicious.
-    this.seenRevision = (response as Answered).header?.revision || this.seenRevision;
+    this.seenRevision = (response as WithHeader).header?.revision || this.seenRevision;
     if (!this.isDone) this.events.message(response);
   }
 
@@ -80,7 +80,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
 
   #needsLogin(reason: string): boolean {
     if (this.terms.token !== undefined || !this.dispatcher.credentials.canLogIn) return false;
-    return isTokenRefused(reason) || (this.token === '' && isTokenMissed(reason));
+    return isTokenRefused(reason) || (this.token === '' && isTokenMissing(reason));
   }
 
   /** A stream keeps the token with which it began. When that is refused, only a new stream can have another one. */

@@ -7,17 +7,17 @@ import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode } from '../../wire/proto/table-codec.js';
 import type { ErrorContext, EtcdError } from '../errors.js';
-import type { Terms } from './call.js';
+import type { CallSettings } from './call.js';
 import type { Dispatcher } from './dispatcher.js';
 import type { Link } from './link.js';
-import { isChange, isDoubtful, repeatOf } from './retry-policy.js';
 import { RequestCall } from './request-call.js';
+import { isChange, mayHaveApplied, retryDecisionOf } from './retry-policy.js';
 
 /** Small, because an application that keeps one value of a response keeps the slab. */
 const received = new Slab(16 * 1024);
 
 /** Nearly all responses have a header. */
-export interface Answered {
+export interface WithHeader {
   readonly header?: ResponseHeader | undefined;
 }
 
@@ -31,7 +31,7 @@ export class UnaryCall<Response> extends RequestCall {
 
   constructor(
     dispatcher: Dispatcher,
-    terms: Terms,
+    terms: CallSettings,
     request: Bytes,
     readonly table: Table<Response>,
     readonly resolve: (response: Response) => void,
@@ -58,15 +58,15 @@ export class UnaryCall<Response> extends RequestCall {
     if (code === grpcCode.ok && this.#response !== undefined) {
       this.finish();
       if (this.slow.length > 0) this.cancelAttempts();
-      this.dispatcher.answered(this, this.request, this.#response as Answered);
+      this.dispatcher.answered(this, this.request, this.#response as WithHeader);
       this.resolve(this.#response);
       return;
     }
     if (code === grpcCode.ok) return this.fail(this.errorOf(grpcCode.internal, this.#fault));
     if (this.slow.includes(call)) return;
     const failure = { code, text, isUntouched: call.isUntouched };
-    this.#isOpen = isDoubtful(failure);
-    const repeat = repeatOf(this.terms.traits.path, this.request, failure);
+    this.#isOpen = mayHaveApplied(failure);
+    const repeat = retryDecisionOf(this.terms.traits.path, this.request, failure);
     this.dispatcher.failed(this, repeat, this.errorOf(code, text));
   }
 

@@ -5,13 +5,31 @@
  * answered in time ends the stream, because the next one may lead to a member that works.
  */
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
+import { abortable } from '../abortable.js';
 import type { Caller, Stream } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
 import { type EtcdError, isClientClosed } from '../errors.js';
 import type { HistoryResetError } from '../history-reset-error.js';
 import { Backoff } from '../retry.js';
-import { expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
-import { Removals } from './removals.js';
+import { signalOf } from '../time-limit.js';
+import { disposalMsMax, expired, type Lease, LeaseEndedError, notRenewed } from './lease.js';
+
+/** Keys and leases that the client is removing. Often nobody waits for that, so the client does when it is closed. */
+export class Removals {
+  readonly #running = new Set<Promise<void>>();
+
+  add(removal: Promise<void>): void {
+    const forget = () => this.#running.delete(removal);
+    this.#running.add(removal);
+    removal.then(forget, forget);
+  }
+
+  /** Resolves when those that are running have ended, or after a moment. Undefined if there are none. */
+  finished(): Promise<unknown> | undefined {
+    if (this.#running.size === 0) return undefined;
+    return abortable(Promise.allSettled(this.#running), signalOf({ timeoutMs: disposalMsMax })).catch(() => {});
+  }
+}
 
 const answerMsMax = 5_000;
 /** Long leases are renewed daily, because timers count no further than 24 days. */

@@ -1,13 +1,14 @@
 /** Elections: of all who campaign under a name, one is the leader, and everybody can see what it says. */
+
+import { abortableGenerator } from '../abortable-iterator.js';
 import type { CallOptions } from '../caller.js';
 import type { Pair } from '../kv/pair.js';
 import type { Namespace } from '../namespace.js';
 import { retry } from '../retry.js';
 import { type Limits, signalOf } from '../time-limit.js';
-import { untilLeft } from '../until-left.js';
 import { untilChanged } from '../watch/until-changed.js';
-import { isEntry, leasedKey, queueKeysOf } from './queue-keys.js';
 import { LockHandle } from './lock-handle.js';
+import { isEntry, leasedKey, queueKeysOf } from './queue-keys.js';
 import { type LockOptions, type WaitOptions, WaitQueue } from './wait-queue.js';
 
 type ObserveOptions = Limits & { readonly vacancies?: boolean };
@@ -84,7 +85,7 @@ export class Election {
   observe(options?: Limits & { readonly vacancies?: false }): AsyncIterableIterator<Pair, undefined>;
   observe(options: Limits & { readonly vacancies?: boolean }): AsyncIterableIterator<Pair | undefined, undefined>;
   observe(options: ObserveOptions = {}): AsyncIterableIterator<Pair | undefined, undefined> {
-    return untilLeft((signal) => this.#observe(signal, options), options.signal);
+    return abortableGenerator((signal) => this.#observe(signal, options), options.signal);
   }
 
   async *#observe(signal: AbortSignal, options: ObserveOptions): AsyncGenerator<Pair | undefined, void, undefined> {

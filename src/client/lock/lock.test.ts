@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
 import { Relay } from '../../testing/relay.js';
-import { OvertakenChannel } from '../fixtures/reordering-channel.js';
+import { ReorderingChannel } from '../fixtures/reordering-channel.js';
 import { connect, Etcd, LockEndedError } from '../index.js';
 import { disposalMsMax } from '../lease/lease.js';
 
@@ -56,7 +56,7 @@ test('a wait ends at once when it is aborted, and leaves no key', async () => {
 });
 
 test('a wait that is aborted while its key is on the way does not block others for as long as its lease lives', async () => {
-  const channel = new OvertakenChannel({ endpoints: member.clientUrl });
+  const channel = new ReorderingChannel({ endpoints: member.clientUrl });
   await using client = new Etcd(channel);
   await using lease = await client.lease(60);
   const held = channel.holdNextWrite();
@@ -71,7 +71,7 @@ test('a wait that is aborted while its key is on the way does not block others f
 });
 
 test('a lock that is taken again with the same lease is not deleted by the release before', async () => {
-  const channel = new OvertakenChannel({ endpoints: member.clientUrl });
+  const channel = new ReorderingChannel({ endpoints: member.clientUrl });
   await using client = new Etcd(channel);
   await using lease = await client.lease(60);
   const first = await client.lock('again', { lease });
@@ -86,7 +86,7 @@ test('a lock that is taken again with the same lease is not deleted by the relea
 });
 
 test('a key whose put got no answer is deleted when it appears, however late', async () => {
-  const channel = new OvertakenChannel({ endpoints: member.clientUrl });
+  const channel = new ReorderingChannel({ endpoints: member.clientUrl });
   await using client = new Etcd(channel);
   await using lease = await client.lease(60);
   const held = channel.holdNextWrite({ isUnanswered: true });

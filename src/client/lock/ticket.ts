@@ -15,7 +15,7 @@ import { explainTimeout, signalOf } from '../time-limit.js';
 import { untilChanged } from '../watch/until-changed.js';
 import { WaitQueueEntry } from './wait-queue-entry.js';
 
-export interface TicketTerms {
+export interface TicketOptions {
   /** The name of the queue. */
   readonly queue: string;
   readonly key: string;
@@ -35,12 +35,12 @@ const latePutMsMax = 15 * 60_000;
 
 export class Ticket {
   readonly #keys: Namespace;
-  readonly #terms: TicketTerms;
+  readonly #terms: TicketOptions;
   #taking: Promise<Taken> | undefined;
   #leaving: Promise<void> | undefined;
   #hasUnansweredPut = false;
 
-  constructor(keys: Namespace, terms: TicketTerms) {
+  constructor(keys: Namespace, terms: TicketOptions) {
     const { queue, key, lease } = terms;
     if (lease.queuedKeys.has(key))
       throw new Error(`the lease ${lease.id.toString(16)} already stands in line for '${queue}'`);

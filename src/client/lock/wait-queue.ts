@@ -12,8 +12,8 @@ import type { Namespace } from '../namespace.js';
 import { retry } from '../retry.js';
 import { explainTimeout, type Limits, signalOf } from '../time-limit.js';
 import { type SeenKey, untilDeleted } from '../watch/until-changed.js';
-import { isEntry, leasedKey, type QueueKeys, queueKeysOf } from './queue-keys.js';
 import { LockEndedError } from './lock-ended-error.js';
+import { isEntry, leasedKey, type QueueKeys, queueKeysOf } from './queue-keys.js';
 import { type Taken, Ticket } from './ticket.js';
 import { WaitQueueEntry } from './wait-queue-entry.js';
 

@@ -30,13 +30,13 @@ export interface Deletion<Value = Uint8Array> extends AnyChange<Value> {
 export type Change<Value = Uint8Array> = Put<Value> | Deletion<Value>;
 
 /** An event as its reader gets it. */
-export interface Reported {
+export interface ReportedEvent {
   readonly event: Event;
   /** No other event of the same revision follows. */
   readonly isLast: boolean;
 }
 
-export function changeOf<Value>(space: Space<never, Value>, { event, isLast }: Reported): Change<Value> {
+export function changeOf<Value>(space: Space<never, Value>, { event, isLast }: ReportedEvent): Change<Value> {
   const { type, kv, prevKv } = event;
   const pair = space.pair(kv as KeyValue);
   const { key, keyBytes, modRevision: revision } = pair;

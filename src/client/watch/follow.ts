@@ -6,7 +6,7 @@ import type { Keys } from '../kv/keys.js';
 import { pagesOf } from '../kv/pages.js';
 import { rangeRequest } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
-import { Backoff, isPassing } from '../retry.js';
+import { Backoff, isTransient } from '../retry.js';
 import { explainTimeout, signalOf } from '../time-limit.js';
 import type { Change, Put } from './change.js';
 import type { Watch, WatchOptions } from './watch.js';
@@ -24,7 +24,7 @@ export interface Current {
 
 export type Step<Value = Uint8Array> = Reset | Current | Change<Value>;
 
-export interface Followed<Value> {
+export interface FollowTarget<Value> {
   readonly caller: Caller;
   readonly space: Space<never, Value>;
   readonly keys: Keys;
@@ -34,7 +34,7 @@ export interface Followed<Value> {
 }
 
 export async function* follow<Value>(
-  followed: Followed<Value>,
+  followed: FollowTarget<Value>,
   signal: AbortSignal,
   timeoutMs?: number,
 ): AsyncGenerator<Step<Value>, void, undefined> {
@@ -57,7 +57,7 @@ export async function* follow<Value>(
     } catch (cause) {
       // After a compaction or a restore, nobody knows which keys were deleted, so all are listed again.
       const isGone = cause instanceof EtcdError && cause.is('compacted', 'futureRevision', 'historyReset');
-      if (limit.aborted || !(isGone || isPassing(cause))) throw cause;
+      if (limit.aborted || !(isGone || isTransient(cause))) throw cause;
       await backoff.pause(limit).catch((reason: unknown) => {
         explainTimeout(reason, cause);
         throw reason;
@@ -67,7 +67,7 @@ export async function* follow<Value>(
 }
 
 async function* existing<Value>(
-  { caller, space, keys }: Followed<Value>,
+  { caller, space, keys }: FollowTarget<Value>,
   signal: AbortSignal,
 ): AsyncGenerator<Put<Value>, number, undefined> {
   let revision = 0;

@@ -11,7 +11,7 @@ import type { Caller } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
 import { clientClosed, type EtcdError, isClientClosed } from '../errors.js';
 import type { HistoryResetError } from '../history-reset-error.js';
-import { Backoff, isPassing } from '../retry.js';
+import { Backoff, isTransient } from '../retry.js';
 import { StartRevisions } from './start-revisions.js';
 import { WatchStream } from './stream.js';
 import type { Watcher, WatcherHost } from './watcher.js';
@@ -154,7 +154,7 @@ export class WatchHub implements WatcherHost {
     this.#stream = undefined;
     if (isClientClosed(cause)) return this.close();
     // A server that stops may cancel its streams.
-    if (cause === undefined || cause.code === grpcCode.canceled || isPassing(cause)) {
+    if (cause === undefined || cause.code === grpcCode.canceled || isTransient(cause)) {
       // A server that accepts a watch and cancels it must not be asked in a loop.
       const delayMs = cause?.is('watchCanceled') === true ? canceledMs : this.#backoff.delayMs();
       this.#retry = setTimeout(() => this.#open(), delayMs);

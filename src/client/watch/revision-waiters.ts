@@ -1,14 +1,14 @@
 /** Those who wait until something has reached a revision. */
 import { listenForAbort } from '../listen-for-abort.js';
 
-interface Goal {
+interface Waiter {
   readonly revision: number;
   readonly resolve: () => void;
   readonly reject: (cause: unknown) => void;
 }
 
-export class RevisionGoals {
-  readonly #goals = new Set<Goal>();
+export class RevisionWaiters {
+  readonly #goals = new Set<Waiter>();
   #end: { readonly cause: unknown } | undefined;
 
   get areOpen(): boolean {
@@ -26,7 +26,7 @@ export class RevisionGoals {
     signal?.throwIfAborted();
     if (this.#end !== undefined) throw this.#end.cause;
     let abort = () => {};
-    let goal: Goal | undefined;
+    let goal: Waiter | undefined;
     const met = new Promise<void>((resolve, reject) => {
       goal = { revision, resolve, reject };
       this.#goals.add(goal);

@@ -10,13 +10,13 @@ import { WatchCompactedError } from './compacted.js';
 const allWatches = -1;
 
 /** One of the watches that a stream serves. */
-export interface Served {
+export interface StreamWatch {
   request(watchId: number): Init<WatchCreateRequest>;
   created(): void;
   receive(response: WatchResponse): void;
 }
 
-export interface WatchStreamEvents<Watcher extends Served> {
+export interface WatchStreamEvents<Watcher extends StreamWatch> {
   /** The server has accepted a watch. */
   served(): void;
   /** The server will never accept this watch. */
@@ -30,7 +30,7 @@ export interface WatchStreamEvents<Watcher extends Served> {
   progressed?(revision: number): void;
 }
 
-export class WatchStream<Watcher extends Served> implements StreamEvents<WatchResponse> {
+export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<WatchResponse> {
   readonly #stream: Stream<WatchRequest>;
   readonly #events: WatchStreamEvents<Watcher>;
   readonly #watchers = new Map<number, Watcher>();

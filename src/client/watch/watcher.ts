@@ -10,9 +10,9 @@ import type { Event, WatchCreateRequest, WatchResponse } from '../../gen/api.js'
 import { Feed } from '../feed.js';
 import { HistoryResetError } from '../history-reset-error.js';
 import type { Span } from '../kv/keys.js';
-import type { Reported } from './change.js';
+import type { ReportedEvent } from './change.js';
 import { Position } from './position.js';
-import { RevisionGoals } from './revision-waiters.js';
+import { RevisionWaiters } from './revision-waiters.js';
 
 export interface WatcherHost {
   /** Makes the server send events to this watcher. */
@@ -21,14 +21,14 @@ export interface WatcherHost {
   detach(watcher: Watcher): void;
 }
 
-export interface Question extends Span, Pick<WatchCreateRequest, 'filters' | 'prevKv'> {}
+export interface WatchSpec extends Span, Pick<WatchCreateRequest, 'filters' | 'prevKv'> {}
 
 const heldBytesMax = 4 << 20;
 /** What an event takes beside its keys and values. */
 const eventBytes = 200;
 
 export class Watcher {
-  readonly question: Question;
+  readonly question: WatchSpec;
   host: WatcherHost;
   /** The server can be asked for the watch. */
   isPlaced: boolean;
@@ -36,11 +36,11 @@ export class Watcher {
   wasReset = false;
   /** Undefined until the watch knows at which revision it begins. */
   #position: Position | undefined;
-  readonly #events = new Feed<Reported>();
+  readonly #events = new Feed<ReportedEvent>();
   /** The latest event, until it is known whether another one of its revision follows. */
   #latest: Event | undefined;
   #revision = 0;
-  readonly #goals = new RevisionGoals();
+  readonly #goals = new RevisionWaiters();
   #heldBytes = 0;
   #isFull = false;
   /** Resolves when the server has begun to report events, to the first revision of them. */
@@ -48,7 +48,7 @@ export class Watcher {
   #begin: (revision: number) => void = () => {};
   #refuse: (cause: unknown) => void = () => {};
 
-  constructor(host: WatcherHost, question: Question, revision: number | undefined) {
+  constructor(host: WatcherHost, question: WatchSpec, revision: number | undefined) {
     this.host = host;
     this.question = question;
     this.isPlaced = revision !== undefined;
@@ -138,7 +138,7 @@ export class Watcher {
   }
 
   /** Resolves to the next event, or to undefined after the end. */
-  async next(): Promise<Reported | undefined> {
+  async next(): Promise<ReportedEvent | undefined> {
     this.#readerIsHere();
     const reported = await this.#events.next();
     if (reported === undefined) return undefined;

@@ -3,8 +3,8 @@
  * the same paths as in etcd. Paths with an extension are for Chrome's developer tools.
  */
 
+import { CallPermission } from '../../auth/call-permission.js';
 import type { Guard } from '../../auth/guard.js';
-import { LastingPermission } from '../../auth/call-permission.js';
 import type { Bytes } from '../../base/bytes.js';
 import { errors } from '../../wire/errors.js';
 import { bodiless, type Receiver, type Serve } from '../exchange.js';
@@ -112,7 +112,7 @@ function secondsOf(query: string): number {
 function snapshotServe({ profiler, guard, beforeStandstill, askCluster }: DebugParts): Serve {
   return (exchange) => {
     let sending: Receiver = {};
-    let permission: LastingPermission | undefined;
+    let permission: CallPermission | undefined;
     const refuse = (text: string) => exchange.answer(errorResponse(403, text));
     const send = () => {
       if (exchange.ended) return;
@@ -130,7 +130,7 @@ function snapshotServe({ profiler, guard, beforeStandstill, askCluster }: DebugP
           );
         const caller = rootCaller(guard, head);
         if (typeof caller === 'string') return refuse(errors[caller].text);
-        permission = new LastingPermission(guard, caller, (present) => guard.root(present));
+        permission = new CallPermission(guard, caller, (present) => guard.root(present));
         beforeStandstill(send);
       },
       drained() {

@@ -10,7 +10,7 @@ import { errorResponse, type Handler, type HttpRequest, type Respond } from '../
 import { certifiedName } from '../page-requests.js';
 import { credentialsOf } from '../root-refusal.js';
 import { onlyGet } from '../router.js';
-import { foreignPage } from './origin-check.js';
+import { originRefusal } from './origin-check.js';
 import type { Access, Setting } from './views.js';
 
 interface Admitted {
@@ -33,7 +33,7 @@ export function forUsers({ guard, member, members }: Assembled, port: Port, allo
   return (handle: UserHandler): Handler =>
     onlyGet((request, respond) => {
       const clientUrls = members.list().flatMap((each) => (port === 'peers' ? each.peerUrls : each.clientUrls));
-      const foreign = foreignPage(request, { rules, hasUsers: !guard.isOpen, clientUrls });
+      const foreign = originRefusal(request, { rules, hasUsers: !guard.isOpen, clientUrls });
       if (foreign !== undefined) return respond(errorResponse(403, foreign));
       const token = request.headers.authorization;
       const commonName = port === 'peers' ? undefined : certifiedName(request);

@@ -15,12 +15,12 @@ import type { Member } from './views.js';
 const answerMs = 500;
 
 /** What is known of a member without asking it, and the JSON text of its answer; `null` without one. */
-export interface Answered {
+export interface MemberAnswer {
   readonly known: Omit<Member, 'view'>;
   readonly json: string;
 }
 
-export interface Question {
+export interface MemberQuery {
   readonly path: string;
   /** Of the user for whom the others are asked. */
   readonly token?: string | undefined;
@@ -29,9 +29,9 @@ export interface Question {
 /** `own` is the answer of this member. Calls `done` when all have answered or timed out. */
 export function askAll(
   { member, members, peers }: Pick<Assembled, 'member' | 'members' | 'peers'>,
-  { path, token }: Question,
+  { path, token }: MemberQuery,
   own: string,
-  done: (answers: readonly Answered[]) => void,
+  done: (answers: readonly MemberAnswer[]) => void,
 ): void {
   const request = { ...getRequest(path, answerMs), headers: token === undefined ? {} : { Authorization: token } };
   const listed = members.list();
@@ -62,7 +62,7 @@ export function askAll(
 }
 
 /** The answers as a list of members, each with its own under `name`. */
-export const membersJson = (answers: readonly Answered[], name: string): string =>
+export const membersJson = (answers: readonly MemberAnswer[], name: string): string =>
   `[${answers.map(({ known, json }) => `${jsonText(known).slice(0, -1)},"${name}":${json}}`).join()}]`;
 
 const isUnavailable = (answer: PeerAnswer | undefined): boolean => answer === undefined || answer.status === 503;

@@ -7,7 +7,7 @@ import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Assembled } from '../../member/assembly.js';
 import { askAll, membersJson } from './all-members.js';
 import type { DataComparison } from './data-comparison.js';
-import { memberView, type Wanted, wantedOf } from './member-view.js';
+import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';
 import type { Recorder } from './recorder.js';
 import { RepairWatch } from './repair-watch.js';
 import type { SlowRequests } from './slow-requests.js';
@@ -16,7 +16,7 @@ import type { VitalsReader } from './vitals-reader.js';
 
 export const memberPath = '/quorate/member';
 
-export interface Instruments {
+export interface ViewSources {
   readonly recorder: Recorder;
   readonly comparison: DataComparison;
   readonly slowRequests: SlowRequests;
@@ -33,11 +33,11 @@ const sharedMs = 400;
 
 export class ClusterViews {
   readonly #assembled: Assembled;
-  readonly #instruments: Instruments;
+  readonly #instruments: ViewSources;
   readonly #repairs: RepairWatch;
   #last: { readonly query: string; readonly json: string; readonly askedMs: number } | undefined;
 
-  constructor(assembled: Assembled, instruments: Instruments) {
+  constructor(assembled: Assembled, instruments: ViewSources) {
     this.#assembled = assembled;
     this.#instruments = instruments;
     this.#repairs = new RepairWatch(assembled);
@@ -47,7 +47,7 @@ export class ClusterViews {
   get(query: string, done: (json: string) => void): void {
     const askedMs = this.#assembled.member.nowMs();
     if (this.#last?.query === query && askedMs - this.#last.askedMs < sharedMs) return done(this.#last.json);
-    clusterView(this.#assembled, { ...this.#instruments, repairs: this.#repairs }, wantedOf(query), (json) => {
+    clusterView(this.#assembled, { ...this.#instruments, repairs: this.#repairs }, sampleCountsOf(query), (json) => {
       this.#last = { query, json, askedMs };
       done(json);
     });
@@ -56,8 +56,8 @@ export class ClusterViews {
 
 function clusterView(
   assembled: Assembled,
-  instruments: Instruments & { readonly repairs: RepairWatch },
-  wanted: Wanted,
+  instruments: ViewSources & { readonly repairs: RepairWatch },
+  wanted: SampleCounts,
   done: (json: string) => void,
 ): void {
   const { member, alarms, guard } = assembled;

@@ -3,24 +3,24 @@
  * the last ten minutes, and memory stays flat.
  */
 import { type Columns, Samples } from './samples.js';
-import { type Figure, recorded } from './views.js';
+import { type MetricName, recorded } from './views.js';
 
 /** The worst counts, so that a short trouble is still seen. */
-const highest = new Set<Figure>(['writeP99', 'readP99', 'syncP99', 'commitP99', 'leads']);
-const newest = new Set<Figure>(['sizeBytes', 'revision', 'compacted', 'term']);
+const highest = new Set<MetricName>(['writeP99', 'readP99', 'syncP99', 'commitP99', 'leads']);
+const newest = new Set<MetricName>(['sizeBytes', 'revision', 'compacted', 'term']);
 
-export class LongSamples {
+export class Downsampler {
   readonly periodSeconds: number;
-  readonly samples: Samples<Figure>;
+  readonly samples: Samples<MetricName>;
   /** The seconds of the present period. */
-  #rows: Columns<Figure>[] = [];
+  #rows: Columns<MetricName>[] = [];
 
   constructor(periodSeconds: number, length: number) {
     this.periodSeconds = periodSeconds;
     this.samples = new Samples(recorded, length);
   }
 
-  add(second: number, row: Columns<Figure>): void {
+  add(second: number, row: Columns<MetricName>): void {
     const period = Math.floor(second / this.periodSeconds);
     this.#rows.push(row);
     if (period === this.samples.last) return;
@@ -29,8 +29,8 @@ export class LongSamples {
   }
 }
 
-function joined(rows: readonly Columns<Figure>[]): Columns<Figure> {
-  const joint = {} as Record<Figure, number>;
+function joined(rows: readonly Columns<MetricName>[]): Columns<MetricName> {
+  const joint = {} as Record<MetricName, number>;
   for (const name of recorded)
     joint[name] = joinedValue(
       name,
@@ -39,7 +39,7 @@ function joined(rows: readonly Columns<Figure>[]): Columns<Figure> {
   return joint;
 }
 
-function joinedValue(name: Figure, values: readonly number[]): number {
+function joinedValue(name: MetricName, values: readonly number[]): number {
   if (newest.has(name)) return values.at(-1) ?? Number.NaN;
   if (values.length === 0) return Number.NaN;
   if (highest.has(name)) return Math.max(...values);

@@ -5,21 +5,21 @@ import { productVersion } from '../../base/version.js';
 import { keptVersion } from '../../cluster/version.js';
 import { repairIn } from '../../diagnosis/repair.js';
 import type { Assembled } from '../../member/assembly.js';
-import { keeperLease, storeLease } from '../../v2/marker-leases.js';
-import type { Instruments } from './cluster-view.js';
+import { memberMarker, storeLease } from '../../v2/marker-leases.js';
+import type { ViewSources } from './cluster-view.js';
 import { minutesKept, type Recorder, secondsKept } from './recorder.js';
 import type { SampleSeries } from './samples.js';
 import { type Follower, longPeriods, type Row, type Series, type View } from './views.js';
 
 /** How many samples a request asks for: `?seconds=3&minutes=0`. All of them by default. */
-export interface Wanted {
+export interface SampleCounts {
   readonly seconds: number;
   readonly minutes: number;
   /** One of `longPeriods`, or 0. */
   readonly period: number;
 }
 
-export function wantedOf(query: string): Wanted {
+export function sampleCountsOf(query: string): SampleCounts {
   const asked = new URLSearchParams(query);
   const count = (name: string, all: number) => {
     const text = asked.get(name) ?? '';
@@ -29,10 +29,10 @@ export function wantedOf(query: string): Wanted {
   return { seconds: count('seconds', secondsKept), minutes: count('minutes', minutesKept), period };
 }
 
-export function memberView(assembled: Assembled, { recorder, vitalsReader }: Instruments, wanted: Wanted): View {
+export function memberView(assembled: Assembled, { recorder, vitalsReader }: ViewSources, wanted: SampleCounts): View {
   const { member, store, hub, leases, members, options } = assembled;
   const { quotaBytes } = options;
-  const internal = [storeLease, ...members.list().map(({ id }) => keeperLease(id))];
+  const internal = [storeLease, ...members.list().map(({ id }) => memberMarker(id))];
   const kept = keptVersion(members.version, members.downgrade);
   const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === wanted.period);
   const { vitals, cpuCores } = vitalsReader.read(member.nowMs());

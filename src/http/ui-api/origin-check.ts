@@ -20,10 +20,10 @@ export interface OwnNames {
   readonly clientUrls: readonly string[];
 }
 
-type Asked = Pick<HttpHead, 'headers' | 'host' | 'secure'>;
+type RequestOrigin = Pick<HttpHead, 'headers' | 'host' | 'secure'>;
 
 /** Why the request is refused; undefined if it is not. */
-export function foreignPage({ headers, host, secure }: Asked, { rules, hasUsers, clientUrls }: OwnNames) {
+export function originRefusal({ headers, host, secure }: RequestOrigin, { rules, hasUsers, clientUrls }: OwnNames) {
   const { origin, 'sec-fetch-site': site } = headers;
   if (origin !== undefined && rules.cors.includes(origin)) return undefined;
   if (site === 'cross-site' || site === 'same-site') return otherSite;

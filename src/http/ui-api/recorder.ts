@@ -7,8 +7,8 @@ import type { DiskCounters } from '../../base/counters.js';
 import type { MemberId } from '../../base/ids.js';
 import type { TimesTaken } from '../../base/recent-times.js';
 import type { Assembled } from '../../member/assembly.js';
+import { Downsampler } from './downsampler.js';
 import { EventList } from './event-list.js';
-import { LongSamples } from './downsampler.js';
 import { Samples } from './samples.js';
 import { longPeriods, recorded } from './views.js';
 
@@ -20,7 +20,7 @@ const stalledMs = 500;
 export class Recorder {
   readonly seconds = new Samples(recorded, secondsKept);
   /** An hour, and a day. */
-  readonly longer: readonly LongSamples[] = longPeriods.map((seconds) => new LongSamples(seconds, secondsKept));
+  readonly longer: readonly Downsampler[] = longPeriods.map((seconds) => new Downsampler(seconds, secondsKept));
   readonly minutes = new Samples(['sizeBytes', 'revision'], minutesKept);
   readonly events = new EventList();
   /** What each follower last took to answer that it has an entry on disk. Empty unless this member leads. */

@@ -8,7 +8,7 @@ import { parseJson } from '../../base/json.js';
 import { type RepairProgress, repairIn } from '../../diagnosis/repair.js';
 import type { Assembled } from '../../member/assembly.js';
 import { getRequest } from '../../member/peers.js';
-import type { Answered } from './all-members.js';
+import type { MemberAnswer } from './all-members.js';
 
 const answerMs = 900;
 /** An answer from before nobody looked says nothing about now. */
@@ -24,7 +24,7 @@ export class RepairWatch {
   }
 
   /** Adds what is known of repairs, and asks again. */
-  added(answers: readonly Answered[]): readonly Answered[] {
+  added(answers: readonly MemberAnswer[]): readonly MemberAnswer[] {
     return answers.map((answer) => {
       const { known, json } = answer;
       if (known.state === 'answers') return answer;

@@ -9,11 +9,11 @@ import { errorResponse, type Handler, type HttpResponse, jsonResponse } from '..
 import { onlyGet } from '../router.js';
 import { accessOf, forUsers } from './admission.js';
 import { askAll, membersJson } from './all-members.js';
-import { ClusterViews, type Instruments, memberPath } from './cluster-view.js';
+import { ClusterViews, memberPath, type ViewSources } from './cluster-view.js';
 import { folderView } from './folder-view.js';
 import { historyView } from './history-view.js';
 import { locksView } from './locks-view.js';
-import { memberView, wantedOf } from './member-view.js';
+import { memberView, sampleCountsOf } from './member-view.js';
 import { pageHeaders } from './page.js';
 import { Query } from './query.js';
 import { sizeView } from './size-view.js';
@@ -21,7 +21,7 @@ import { sizeView } from './size-view.js';
 type HttpRoute = readonly [path: string, handler: Handler];
 
 /** What a member tells of itself to those with the role root, because it names keys and paths. */
-const told: Readonly<Record<string, (instruments: Instruments) => JsonOut>> = {
+const told: Readonly<Record<string, (instruments: ViewSources) => JsonOut>> = {
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
 };
@@ -29,10 +29,10 @@ const told: Readonly<Record<string, (instruments: Instruments) => JsonOut>> = {
 const keyViews = { keys: folderView, size: sizeView, history: historyView, locks: locksView };
 
 /** For other members. */
-export function peerViewRoutes(assembled: Assembled, instruments: Instruments): readonly HttpRoute[] {
+export function peerViewRoutes(assembled: Assembled, instruments: ViewSources): readonly HttpRoute[] {
   const { guard } = assembled;
   const forRoot = forUsers(assembled, 'peers', (caller) => guard.root(caller) ?? []);
-  const view = (query: string) => jsonText(memberView(assembled, instruments, wantedOf(query)));
+  const view = (query: string) => jsonText(memberView(assembled, instruments, sampleCountsOf(query)));
   return [
     [memberPath, onlyGet(({ query }, respond) => respond(jsonResponse(view(query))))],
     ...Object.entries(told).map(
@@ -44,7 +44,7 @@ export function peerViewRoutes(assembled: Assembled, instruments: Instruments): 
   ];
 }
 
-export function viewRoutes(assembled: Assembled, instruments: Instruments, rules: AccessRules): readonly HttpRoute[] {
+export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules: AccessRules): readonly HttpRoute[] {
   const { store, leases, restoring, member, guard } = assembled;
   const { taskQueue, recorder, localLogins, settings } = instruments;
   const clusterViews = new ClusterViews(assembled, instruments);

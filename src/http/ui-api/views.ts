@@ -24,7 +24,7 @@ export const recorded = [
   // 1 in the seconds in which this member led.
   'leads',
 ] as const;
-export type Figure = (typeof recorded)[number];
+export type MetricName = (typeof recorded)[number];
 
 /** The seconds that a row stands for in the figures of the last hour, and of the last day. Each has 600 rows. */
 export const longPeriods = [6, 144] as const;
@@ -69,10 +69,10 @@ export type View = {
   readonly cpuCores?: number | null;
   /** Only a leader knows how far the others are. */
   readonly followers: readonly Follower[];
-  readonly seconds: Series<Figure>;
+  readonly seconds: Series<MetricName>;
   readonly minutes: Series<'sizeBytes' | 'revision'>;
   /** Only if it was asked for: rows of `period` seconds. */
-  readonly long?: Series<Figure>;
+  readonly long?: Series<MetricName>;
 };
 
 export type Member = {
@@ -109,7 +109,9 @@ export type Setting = {
 };
 
 /** The answer of `/quorate/slow` and `/quorate/configuration`: null for members that have none. */
-export type Told<T> = { readonly members: readonly (Omit<Member, 'view'> & { readonly told: readonly T[] | null })[] };
+export type MemberReports<T> = {
+  readonly members: readonly (Omit<Member, 'view'> & { readonly told: readonly T[] | null })[];
+};
 
 /** Hashes of the members' data at one revision, by member. */
 export type Compared = { readonly revision: number; readonly hashes: Readonly<Record<string, number>> };

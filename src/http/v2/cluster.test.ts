@@ -8,7 +8,7 @@ import type { MemberOptions } from '../../member/options.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
 import { askV2, serveV2, type V2Answer } from '../../server/fixtures/v2-member.js';
-import { keeperLease, storeLease } from '../../v2/marker-leases.js';
+import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 
@@ -114,7 +114,7 @@ test('a member whose data comes from one without the store says so, until the st
   for (const key of keys) member.values.deleteRecord(buckets.v2, key);
   member.restart();
   match(answer(few, member, 'GET', '/a'), /^500 .*this member got its data from one without the v2 store/);
-  few.until(() => !few.member(1).parts.leases.has(keeperLease(member.id)), 'the member to say that it lost the store');
+  few.until(() => !few.member(1).parts.leases.has(memberMarker(member.id)), 'the member to say that it lost the store');
   match(answer(few, few.leader as TestMember, 'PUT', '/a', 'value=2'), /not all members keep the v2 store/);
   match(answer(few, few.leader as TestMember, 'GET', '/a'), /^200/);
 

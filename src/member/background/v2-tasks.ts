@@ -12,7 +12,7 @@ import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { type LeaseStore, ttlSecondsMax } from '../../lease/store.js';
-import { keeperLease, storeLease, withoutStore } from '../../v2/marker-leases.js';
+import { memberMarker, storeLease, withoutStore } from '../../v2/marker-leases.js';
 import type { V2Store } from '../../v2/store.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
@@ -54,13 +54,13 @@ export class V2Tasks {
   /** All members keep the store as soon as one of them does. */
   get #isWanted(): boolean {
     const { leases, members } = this.#parts;
-    return this.#serves || leases.has(storeLease) || members.list().some(({ id }) => leases.has(keeperLease(id)));
+    return this.#serves || leases.has(storeLease) || members.list().some(({ id }) => leases.has(memberMarker(id)));
   }
 
   #keep(): void {
     const { leases, v2, member, log } = this.#parts;
     if (!this.#isWanted) return;
-    const own = keeperLease(member.memberId);
+    const own = memberMarker(member.memberId);
     if (v2.state === 'lost') {
       if (!leases.has(own)) return;
       log.error('this member got its data from one without the v2 store', { 'what-to-do': 'see docs/reference/v2.md' });

@@ -3,6 +3,7 @@
  * continue. Followers that are too far behind receive it, and `Maintenance.Snapshot` streams it to clients.
  */
 import type { Bytes } from '../../base/bytes.js';
+import type { Histogram } from '../../base/histogram.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 
 export interface DatabaseDump {
@@ -30,4 +31,18 @@ export interface DatabaseDump {
    * once.
    */
   close(): void;
+}
+
+/** Measures how long a database dump is open, for the metrics. */
+export function timedDump(dump: DatabaseDump, nowMs: () => number, seconds: Histogram): DatabaseDump {
+  const beganMs = nowMs();
+  const close = dump.close.bind(dump);
+  let isOpen = true;
+  return Object.assign(dump, {
+    close() {
+      if (isOpen) seconds.observe((nowMs() - beganMs) / 1000);
+      isOpen = false;
+      close();
+    },
+  });
 }

@@ -1,7 +1,7 @@
 /**
  * The events of one transaction or of one slice of history, and their encoded form.
  *
- * Events are collected once. For each spot with events they are encoded once per variant of watcher, and all watchers
+ * Events are collected once. For each group with events they are encoded once per variant of watcher, and all watchers
  * of that variant share the bytes. The room before `start` is for the parts that differ between watchers.
  *
  *     | room for header and id | 5a len event | 5a len event | ...

@@ -1,12 +1,12 @@
-/** Events to be sent to watchers: a batch, and for each spot the places of its events in that batch. */
+/** Events to be sent to watchers: a batch, and for each group the places of its events in that batch. */
 import type { History } from '../changes.js';
 import { EventBatch } from './event-batch.js';
-import type { Spot } from './watcher.js';
+import type { WatcherGroup } from './watcher.js';
 
-export class Gathering {
+export class EventCollector {
   readonly batch: EventBatch;
   /** Only the first `count` elements are valid. */
-  readonly spots: Spot[] = [];
+  readonly groups: WatcherGroup[] = [];
   readonly places: number[][] = [];
   count = 0;
 
@@ -14,22 +14,22 @@ export class Gathering {
     this.batch = new EventBatch(history);
   }
 
-  touch(spot: Spot, place: number): void {
-    if (spot.touched < 0) {
-      spot.touched = this.count++;
-      this.spots[spot.touched] = spot;
+  touch(group: WatcherGroup, place: number): void {
+    if (group.touched < 0) {
+      group.touched = this.count++;
+      this.groups[group.touched] = group;
       if (this.places.length < this.count) this.places.push([]);
     }
-    (this.places[spot.touched] as number[]).push(place);
+    (this.places[group.touched] as number[]).push(place);
   }
 
-  /** Clears the marks on the spots, because other events are collected before this collection continues. */
+  /** Clears the marks on the groups, because other events are collected before this collection continues. */
   suspend(): void {
-    for (let i = 0; i < this.count; i++) (this.spots[i] as Spot).touched = -1;
+    for (let i = 0; i < this.count; i++) (this.groups[i] as WatcherGroup).touched = -1;
   }
 
   resume(): void {
-    for (let i = 0; i < this.count; i++) (this.spots[i] as Spot).touched = i;
+    for (let i = 0; i < this.count; i++) (this.groups[i] as WatcherGroup).touched = i;
   }
 
   clear(): void {

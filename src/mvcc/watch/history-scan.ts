@@ -1,5 +1,5 @@
 /**
- * The stretch of history that a round of watchers is sent next. It is collected in slices.
+ * The scan of history that a round of watchers is sent next. It is collected in slices.
  *
  * A slice counts all of its work, including values that no watcher wants and lookups of previous values. It ends when
  * its limit is reached, even in the middle of a revision. A revision is never split between responses, so in that case
@@ -9,11 +9,11 @@ import type { Bytes } from '../../base/bytes.js';
 import type { History } from '../changes.js';
 import type { ValueVisitor } from '../value-store.js';
 import { keyOfValue } from './event-batch.js';
-import { Gathering } from './event-collector.js';
+import { EventCollector } from './event-collector.js';
 import type { Ranges } from './ranges.js';
-import type { Spot } from './watcher.js';
+import type { WatcherGroup } from './watcher.js';
 
-export interface StretchLimits {
+export interface ScanLimits {
   /** Maximum number of revisions in a response: etcd's `watchBatchMaxRevs`. */
   readonly revisionsMax: number;
   /** Number of values that a slice reads. A lookup counts as several. */
@@ -31,8 +31,8 @@ export interface Subscribers {
 /** Looking up one value in the index and the store costs as much as reading this many in sequence. */
 const valuesPerLookUp = 5;
 
-export class Stretch {
-  readonly events: Gathering;
+export class HistoryScan {
+  readonly events: EventCollector;
   /** All older revisions have been collected. */
   cursor = 0;
   /** True when the events end with a complete revision, so that they can be sent. */
@@ -43,8 +43,8 @@ export class Stretch {
   #sub = 0;
   readonly #history: History;
   readonly #ranges: Ranges;
-  readonly #limits: StretchLimits;
-  #audience: Subscribers = { eventBytesMax: 0, wantsPrevKvs: false };
+  readonly #limits: ScanLimits;
+  #subscribers: Subscribers = { eventBytesMax: 0, wantsPrevKvs: false };
   /** The last revision that was read. */
   #main = 0;
   #revisions = 0;
@@ -53,11 +53,11 @@ export class Stretch {
   #values = 0;
   #bytes = 0;
 
-  constructor(history: History, ranges: Ranges, limits: StretchLimits) {
+  constructor(history: History, ranges: Ranges, limits: ScanLimits) {
     this.#history = history;
     this.#ranges = ranges;
     this.#limits = limits;
-    this.events = new Gathering(history);
+    this.events = new EventCollector(history);
   }
 
   /** Starts again at a revision, without any events. */
@@ -68,8 +68,8 @@ export class Stretch {
   }
 
   /** Collects events for one slice. */
-  step(audience: Subscribers): void {
-    this.#audience = audience;
+  step(subscribers: Subscribers): void {
+    this.#subscribers = subscribers;
     this.#values = this.#bytes = 0;
     const [main, sub, end] = [this.cursor, this.#sub, this.#history.revision + 1];
     this.cursor = end;
@@ -92,7 +92,7 @@ export class Stretch {
   }
 
   get #isFull(): boolean {
-    return this.#revisions === this.#limits.revisionsMax || this.#eventBytes >= this.#audience.eventBytesMax;
+    return this.#revisions === this.#limits.revisionsMax || this.#eventBytes >= this.#subscribers.eventBytesMax;
   }
 
   readonly #visit: ValueVisitor = (main, sub, tombstone, value) => {
@@ -110,20 +110,20 @@ export class Stretch {
     return true;
   };
 
-  /** Adds a value to the events of all spots that contain its key and have watchers catching up. */
+  /** Adds a value to the events of all groups that contain its key and have watchers catching up. */
   #note(main: number, tombstone: boolean, value: Bytes): void {
     const key = keyOfValue(value);
     const hits = this.#ranges.match(key);
     let place = -1;
     for (let i = 0; i < hits; i++) {
-      const spot = this.#ranges.hits[i] as Spot;
-      if (spot.catching.first === undefined) continue;
+      const group = this.#ranges.hits[i] as WatcherGroup;
+      if (group.catching.first === undefined) continue;
       if (place < 0) place = this.events.batch.add(main, tombstone, key, value);
-      this.events.touch(spot, place);
+      this.events.touch(group, place);
     }
     if (place < 0) return;
     this.#eventBytes += value.length;
-    if (!this.#audience.wantsPrevKvs) return;
+    if (!this.#subscribers.wantsPrevKvs) return;
     const length = this.events.batch.lookUpPrevKv(place);
     this.#values += valuesPerLookUp;
     this.#bytes += length;

@@ -22,13 +22,13 @@ import { check } from '../../base/check.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
 import type { EventBatch } from './event-batch.js';
-import { Gathering } from './event-collector.js';
+import { EventCollector } from './event-collector.js';
+import { HistoryScan, type ScanLimits, type Subscribers } from './history-scan.js';
 import { Ranges } from './ranges.js';
-import { Stretch, type StretchLimits, type Subscribers } from './history-scan.js';
-import { type Spot, variantBit, Watcher, type WatcherList, type WatchSink, WatchStream } from './watcher.js';
+import { variantBit, Watcher, type WatcherGroup, type WatcherList, type WatchSink, WatchStream } from './watcher.js';
 
 /** Limits for the work of one call. */
-export type HubLimits = StretchLimits & {
+export type HubLimits = ScanLimits & {
   /**
    * Number of watchers that catch up together in a round and share one pass over the history: etcd's
    * `maxWatchersPerSync`.
@@ -85,26 +85,26 @@ export class WatchHub implements ChangeListener {
   readonly #limits: HubLimits;
   readonly #ranges = new Ranges();
   /** Events of the current transaction. */
-  readonly #news: Gathering;
+  readonly #news: EventCollector;
   /** Watchers that wait for a round, longest waiting first. */
   readonly #behind = new Set<Watcher>();
   /** Watchers of the current round. One that has left the round since is no longer in state `catching`. */
   #round: Watcher[] = [];
   #roundSlices = 0;
   /** The history that the round reads. */
-  readonly #stretch: Stretch;
-  /** How far that history is sent: the next spot, and the next variant of its watchers. */
-  #spot = 0;
+  readonly #scan: HistoryScan;
+  /** How far that history is sent: the next group, and the next variant of its watchers. */
+  #group = 0;
   #variant = 0;
   /** The next watcher of `#sendVariant`. Moves on if that watcher is removed in the meantime. */
   #upNext: Watcher | undefined;
   #sentBytes = 0;
   #sending = false;
   /**
-   * Undefined unless a transaction takes several turns. Then it holds the spots that the transaction has changed, and
+   * Undefined unless a transaction takes several turns. Then it holds the groups that the transaction has changed, and
    * those that got a synced watcher since it began.
    */
-  #suspended: Set<Spot> | undefined;
+  #suspended: Set<WatcherGroup> | undefined;
   /** The newest revision that was sent to synced watchers. */
   #sentRevision: number;
   #streams = 0;
@@ -115,8 +115,8 @@ export class WatchHub implements ChangeListener {
   constructor(history: History, limits: Partial<HubLimits> = {}) {
     this.#history = history;
     this.#limits = { ...usualLimits, ...limits };
-    this.#news = new Gathering(history);
-    this.#stretch = new Stretch(history, this.#ranges, this.#limits);
+    this.#news = new EventCollector(history);
+    this.#scan = new HistoryScan(history, this.#ranges, this.#limits);
     this.#sentRevision = history.revision;
   }
 
@@ -162,10 +162,10 @@ export class WatchHub implements ChangeListener {
       return { ok: false, error: 'watchIdDuplicate' };
     }
     const { startRevision, variant, progressNotify, fragment } = wanted;
-    const spot = this.#ranges.spotOf(wanted.key, wanted.end);
-    const watcher = new Watcher(stream, id, spot, startRevision, variant, progressNotify, fragment);
+    const group = this.#ranges.groupOf(wanted.key, wanted.end);
+    const watcher = new Watcher(stream, id, group, startRevision, variant, progressNotify, fragment);
     stream.watchers.set(id, watcher);
-    spot.watchers++;
+    group.watchers++;
     this.#watchers++;
     const revision = this.#history.revision;
     if (startRevision === 0 || startRevision > revision) {
@@ -222,14 +222,14 @@ export class WatchHub implements ChangeListener {
     const hits = this.#ranges.match(key);
     let place = -1;
     for (let i = 0; i < hits; i++) {
-      const spot = this.#ranges.hits[i] as Spot;
-      if (spot.synced.first === undefined) continue;
+      const group = this.#ranges.hits[i] as WatcherGroup;
+      if (group.synced.first === undefined) continue;
       if (this.#suspended !== undefined) {
-        this.#suspended.add(spot);
+        this.#suspended.add(group);
         continue;
       }
       if (place < 0) place = this.#news.batch.add(main, tombstone, key, value);
-      this.#news.touch(spot, place);
+      this.#news.touch(group, place);
     }
   }
 
@@ -239,7 +239,7 @@ export class WatchHub implements ChangeListener {
    */
   suspended(): void {
     this.#suspended ??= new Set();
-    for (let i = 0; i < this.#news.count; i++) this.#suspended.add(this.#news.spots[i] as Spot);
+    for (let i = 0; i < this.#news.count; i++) this.#suspended.add(this.#news.groups[i] as WatcherGroup);
     this.#news.clear();
   }
 
@@ -253,9 +253,9 @@ export class WatchHub implements ChangeListener {
 
   #leaveBehind(main: number): void {
     this.suspended();
-    const spots = this.#suspended ?? [];
+    const groups = this.#suspended ?? [];
     this.#suspended = undefined;
-    for (const { synced } of spots) {
+    for (const { synced } of groups) {
       for (let watcher = synced.first; watcher !== undefined; watcher = this.#upNext) {
         this.#upNext = watcher.after;
         if (watcher.next > main) continue;
@@ -274,9 +274,9 @@ export class WatchHub implements ChangeListener {
    */
   restored(): void {
     check(!this.#sending, 'no snapshot replaces the store while events are sent');
-    for (const spot of this.#ranges.all()) {
-      for (let watcher = spot.synced.first; watcher !== undefined; watcher = spot.synced.first) {
-        spot.synced.remove(watcher);
+    for (const group of this.#ranges.all()) {
+      for (let watcher = group.synced.first; watcher !== undefined; watcher = group.synced.first) {
+        group.synced.remove(watcher);
         watcher.next = Math.max(watcher.next, this.#sentRevision + 1);
         this.#slow++;
         this.#queue(watcher);
@@ -289,25 +289,25 @@ export class WatchHub implements ChangeListener {
   catchUp(): boolean {
     if (this.#round.length === 0) this.#beginRound();
     if (this.#round.length === 0) return this.isBehind;
-    const stretch = this.#stretch;
+    const scan = this.#scan;
     const compacted = this.#history.compactedRevision;
-    if (stretch.cursor < compacted) {
+    if (scan.cursor < compacted) {
       for (const watcher of this.#round) if (watcher.state === 'catching') this.#dropIfCompacted(watcher, compacted);
-      stretch.begin(compacted);
-      this.#spot = this.#variant = 0;
+      scan.begin(compacted);
+      this.#group = this.#variant = 0;
     }
-    if (!stretch.isWhole) {
+    if (!scan.isWhole) {
       this.#roundSlices++;
-      stretch.step(this.#audience());
+      scan.step(this.#subscribers());
     }
-    if (!stretch.isWhole || !this.#sendSome(stretch.events)) return true;
-    stretch.sent();
-    this.#spot = this.#variant = 0;
+    if (!scan.isWhole || !this.#sendSome(scan.events)) return true;
+    scan.sent();
+    this.#group = this.#variant = 0;
     this.#settleRound();
     return this.isBehind;
   }
 
-  #audience(): Subscribers {
+  #subscribers(): Subscribers {
     const { bytesMax, sentBytesMax } = this.#limits;
     return {
       // Each watcher of the round may be sent all events that are read.
@@ -331,14 +331,14 @@ export class WatchHub implements ChangeListener {
         this.#behind.delete(watcher);
         this.#park(watcher);
       } else {
-        if (this.#round.length === 0) this.#stretch.begin(watcher.next);
+        if (this.#round.length === 0) this.#scan.begin(watcher.next);
         // A round looks up previous values either for all of its watchers or for none.
         else if (wantsPrevKvs(watcher) !== wantsPrevKvs(this.#round[0] as Watcher)) continue;
-        const { cursor } = this.#stretch;
+        const { cursor } = this.#scan;
         if (watcher.next < cursor || watcher.next > cursor + this.#limits.spreadMax) continue;
         this.#behind.delete(watcher);
         watcher.state = 'catching';
-        watcher.spot.catching.add(watcher);
+        watcher.group.catching.add(watcher);
         this.#round.push(watcher);
       }
     }
@@ -346,17 +346,17 @@ export class WatchHub implements ChangeListener {
   }
 
   #settleRound(): void {
-    const isRead = this.#stretch.cursor > this.#history.revision;
+    const isRead = this.#scan.cursor > this.#history.revision;
     const isOver = isRead || this.#roundSlices >= this.#limits.slicesMax;
     const staying: Watcher[] = [];
     for (const watcher of this.#round) {
       if (watcher.state !== 'catching') continue;
-      watcher.next = Math.max(watcher.next, this.#stretch.cursor);
+      watcher.next = Math.max(watcher.next, this.#scan.cursor);
       if (!isOver) {
         staying.push(watcher);
         continue;
       }
-      watcher.spot.catching.remove(watcher);
+      watcher.group.catching.remove(watcher);
       if (isRead) this.#synced(watcher);
       else this.#queue(watcher);
     }
@@ -364,10 +364,10 @@ export class WatchHub implements ChangeListener {
   }
 
   /** Sends the events of transaction `main` to synced watchers. */
-  #sendNews({ batch, spots, places, count }: Gathering, main: number): void {
+  #sendNews({ batch, groups, places, count }: EventCollector, main: number): void {
     this.#beginSending(batch);
     for (let i = 0; i < count; i++) {
-      const { synced } = spots[i] as Spot;
+      const { synced } = groups[i] as WatcherGroup;
       const variants = variantsOf(synced);
       for (let variant = 0; variants >>> variant !== 0; variant++)
         if (((variants >>> variant) & 1) === 1) this.#sendVariant(batch, synced, variant, places[i] as number[], main);
@@ -378,11 +378,11 @@ export class WatchHub implements ChangeListener {
   /**
    * Sends history to the watchers that are catching up. Returns false when the slice is over before everything is sent.
    */
-  #sendSome({ batch, spots, places, count }: Gathering): boolean {
+  #sendSome({ batch, groups, places, count }: EventCollector): boolean {
     this.#beginSending(batch);
-    for (; this.#spot < count; this.#spot++) {
-      const { catching } = spots[this.#spot] as Spot;
-      const here = places[this.#spot] as number[];
+    for (; this.#group < count; this.#group++) {
+      const { catching } = groups[this.#group] as WatcherGroup;
+      const here = places[this.#group] as number[];
       const variants = variantsOf(catching);
       for (; variants >>> this.#variant !== 0; this.#variant++) {
         if (((variants >>> this.#variant) & 1) === 0) continue;
@@ -466,8 +466,8 @@ export class WatchHub implements ChangeListener {
 
   #markSynced(watcher: Watcher): void {
     watcher.state = 'synced';
-    watcher.spot.synced.add(watcher);
-    this.#suspended?.add(watcher.spot);
+    watcher.group.synced.add(watcher);
+    this.#suspended?.add(watcher.group);
   }
 
   #dropIfCompacted(watcher: Watcher, compacted: number): void {
@@ -486,9 +486,9 @@ export class WatchHub implements ChangeListener {
     this.#behind.delete(watcher);
     watcher.state = 'ended';
     this.#watchers--;
-    const { spot } = watcher;
-    spot.watchers--;
-    if (spot.watchers === 0) this.#ranges.remove(spot);
+    const { group } = watcher;
+    group.watchers--;
+    if (group.watchers === 0) this.#ranges.remove(group);
   }
 }
 

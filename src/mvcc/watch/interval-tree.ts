@@ -7,7 +7,7 @@
  */
 import { type Bytes, compareBytes } from '../../base/bytes.js';
 import { mixHash } from '../../base/hash.js';
-import type { Spot } from './watcher.js';
+import type { WatcherGroup } from './watcher.js';
 
 class Node {
   left: Node | undefined = undefined;
@@ -16,10 +16,10 @@ class Node {
   furthest: Bytes | undefined;
 
   constructor(
-    readonly spot: Spot,
+    readonly group: WatcherGroup,
     readonly priority: number,
   ) {
-    this.furthest = spot.end;
+    this.furthest = group.end;
   }
 }
 
@@ -32,50 +32,50 @@ export class IntervalTree {
     return this.#size;
   }
 
-  insert(spot: Spot): void {
-    this.#root = insert(this.#root, new Node(spot, mixHash(++this.#inserted)));
+  insert(group: WatcherGroup): void {
+    this.#root = insert(this.#root, new Node(group, mixHash(++this.#inserted)));
     this.#size++;
   }
 
-  remove(spot: Spot): void {
-    this.#root = remove(this.#root, spot);
+  remove(group: WatcherGroup): void {
+    this.#root = remove(this.#root, group);
     this.#size--;
   }
 
-  /** The spot of exactly this range, if there is one. */
-  find(key: Bytes, end: Bytes | undefined): Spot | undefined {
+  /** The group of exactly this range, if there is one. */
+  find(key: Bytes, end: Bytes | undefined): WatcherGroup | undefined {
     let node = this.#root;
     while (node !== undefined) {
-      const order = compareRanges(key, end, node.spot.key, node.spot.end);
-      if (order === 0) return node.spot;
+      const order = compareRanges(key, end, node.group.key, node.group.end);
+      if (order === 0) return node.group;
       node = order < 0 ? node.left : node.right;
     }
     return undefined;
   }
 
-  all(): Spot[] {
-    const spots: Spot[] = [];
+  all(): WatcherGroup[] {
+    const groups: WatcherGroup[] = [];
     const collect = (node: Node | undefined) => {
       if (node === undefined) return;
-      spots.push(node.spot);
+      groups.push(node.group);
       collect(node.left);
       collect(node.right);
     };
     collect(this.#root);
-    return spots;
+    return groups;
   }
 
-  /** Writes the spots whose ranges contain `key` to `into[count...)`. Returns the new count. */
-  stab(key: Bytes, into: Spot[], count: number): number {
+  /** Writes the groups whose ranges contain `key` to `into[count...)`. Returns the new count. */
+  stab(key: Bytes, into: WatcherGroup[], count: number): number {
     return stab(this.#root, key, into, count);
   }
 }
 
-function stab(node: Node | undefined, key: Bytes, into: Spot[], count: number): number {
+function stab(node: Node | undefined, key: Bytes, into: WatcherGroup[], count: number): number {
   if (node === undefined || !isBefore(key, node.furthest)) return count;
   count = stab(node.left, key, into, count);
-  if (compareBytes(node.spot.key, key) > 0) return count;
-  if (isBefore(key, node.spot.end)) into[count++] = node.spot;
+  if (compareBytes(node.group.key, key) > 0) return count;
+  if (isBefore(key, node.group.end)) into[count++] = node.group;
   return stab(node.right, key, into, count);
 }
 
@@ -93,7 +93,7 @@ function compareRanges(keyA: Bytes, endA: Bytes | undefined, keyB: Bytes, endB: 
 }
 
 function settle(node: Node): Node {
-  let furthest = node.spot.end;
+  let furthest = node.group.end;
   if (node.left !== undefined && compareEnds(node.left.furthest, furthest) > 0) furthest = node.left.furthest;
   if (node.right !== undefined && compareEnds(node.right.furthest, furthest) > 0) furthest = node.right.furthest;
   node.furthest = furthest;
@@ -102,8 +102,8 @@ function settle(node: Node): Node {
 
 function insert(node: Node | undefined, added: Node): Node {
   if (node === undefined) return added;
-  const { spot } = added;
-  if (compareRanges(spot.key, spot.end, node.spot.key, node.spot.end) < 0) {
+  const { group } = added;
+  if (compareRanges(group.key, group.end, node.group.key, node.group.end) < 0) {
     const left = insert(node.left, added);
     node.left = left;
     if (left.priority <= node.priority) return settle(node);
@@ -119,11 +119,11 @@ function insert(node: Node | undefined, added: Node): Node {
   return settle(right);
 }
 
-function remove(node: Node | undefined, spot: Spot): Node | undefined {
+function remove(node: Node | undefined, group: WatcherGroup): Node | undefined {
   if (node === undefined) return undefined;
-  if (node.spot === spot) return merge(node.left, node.right);
-  if (compareRanges(spot.key, spot.end, node.spot.key, node.spot.end) < 0) node.left = remove(node.left, spot);
-  else node.right = remove(node.right, spot);
+  if (node.group === group) return merge(node.left, node.right);
+  if (compareRanges(group.key, group.end, node.group.key, node.group.end) < 0) node.left = remove(node.left, group);
+  else node.right = remove(node.right, group);
   return settle(node);
 }
 

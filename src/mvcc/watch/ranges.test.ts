@@ -5,8 +5,8 @@ import { type Bytes, compareBytes } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
 import { endOfKey } from '../../base/range-ends.js';
-import { endOfSpot, Ranges } from './ranges.js';
-import type { Spot } from './watcher.js';
+import { endOfGroup, Ranges } from './ranges.js';
+import type { WatcherGroup } from './watcher.js';
 
 /** Short keys of a few different bytes, including 0 and 255, so that ranges nest, touch and coincide. */
 function someKey(random: Random): Bytes {
@@ -26,22 +26,22 @@ function endOfPrefix(key: Bytes): Bytes | undefined {
 test('finds the same ranges as a comparison with all of them', () => {
   forSeeds(150, (random) => {
     const ranges = new Ranges();
-    const list = new Map<Spot, { key: Bytes; end: Bytes | undefined }>();
+    const list = new Map<WatcherGroup, { key: Bytes; end: Bytes | undefined }>();
     for (let step = 0; step < 120; step++) {
       if (random.below(3) > 0) {
         const key = someKey(random);
         const end = random.pick([endOfKey(key), endOfPrefix(key), someKey(random), undefined]);
         if (end !== undefined && compareBytes(key, end) >= 0) continue;
-        const spot = ranges.spotOf(key, end);
+        const group = ranges.groupOf(key, end);
         const same = [...list].find(([, each]) => String(each.key) === String(key) && String(each.end) === String(end));
-        equal(same?.[0] ?? spot, spot);
-        equal(list.has(spot), same !== undefined);
-        deepEqual([spot.key, endOfSpot(spot)], [key, end]);
-        list.set(spot, { key, end });
+        equal(same?.[0] ?? group, group);
+        equal(list.has(group), same !== undefined);
+        deepEqual([group.key, endOfGroup(group)], [key, end]);
+        list.set(group, { key, end });
       } else if (list.size > 0) {
-        const spot = random.pick([...list.keys()]);
-        ranges.remove(spot);
-        list.delete(spot);
+        const group = random.pick([...list.keys()]);
+        ranges.remove(group);
+        list.delete(group);
       }
       const key = someKey(random);
       const found = new Set(ranges.hits.slice(0, ranges.match(key)));
@@ -49,7 +49,7 @@ test('finds the same ranges as a comparison with all of them', () => {
         ([, range]) =>
           compareBytes(range.key, key) <= 0 && (range.end === undefined || compareBytes(key, range.end) < 0),
       );
-      deepEqual(found, new Set(expected.map(([spot]) => spot)));
+      deepEqual(found, new Set(expected.map(([group]) => group)));
       equal(ranges.size, list.size);
       deepEqual(new Set(ranges.all()), new Set(list.keys()));
     }

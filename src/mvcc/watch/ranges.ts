@@ -1,5 +1,5 @@
 /**
- * The index of watched ranges: it finds the spots whose ranges contain a key.
+ * The index of watched ranges: it finds the groups whose ranges contain a key.
  *
  * Most watchers watch a single key or a prefix, so these are in hash tables. One pass over the key yields the hash of
  * each of its prefixes, and a lookup is made only for lengths that are watched. The cost is that of hashing the key,
@@ -11,10 +11,10 @@ import { hashByte, hashBytes, hashStart, mixHash } from '../../base/hash.js';
 import { endOfKey, endOfPrefix } from '../../base/range-ends.js';
 import { SlotTable } from '../../base/slot-table.js';
 import { IntervalTree } from './interval-tree.js';
-import { type RangeKind, Spot } from './watcher.js';
+import { type RangeKind, WatcherGroup } from './watcher.js';
 
 /** The exclusive end of a watched range; undefined if it has none. */
-export function endOfSpot({ kind, key, end }: Spot): Bytes | undefined {
+export function endOfGroup({ kind, key, end }: WatcherGroup): Bytes | undefined {
   if (kind === 'other') return end;
   return kind === 'key' ? endOfKey(key) : endOfPrefix(key);
 }
@@ -38,8 +38,8 @@ function beginsWith(bytes: Bytes, prefix: Bytes, length: number): boolean {
 
 export class Ranges {
   /** Result of the last `match`, unordered. Only as many elements are valid as `match` returned. */
-  readonly hits: Spot[] = [];
-  readonly #spots: (Spot | undefined)[] = [];
+  readonly hits: WatcherGroup[] = [];
+  readonly #groups: (WatcherGroup | undefined)[] = [];
   readonly #freeSlots: number[] = [];
   readonly #keys = new SlotTable();
   readonly #prefixes = new SlotTable();
@@ -52,7 +52,7 @@ export class Ranges {
     return this.#keys.size + this.#prefixes.size + this.#others.size;
   }
 
-  /** Finds the spots whose ranges contain `key` and puts them into `hits`. Returns their number. */
+  /** Finds the groups whose ranges contain `key` and puts them into `hits`. Returns their number. */
   match(key: Bytes): number {
     let count = 0;
     let hash = hashStart;
@@ -62,66 +62,66 @@ export class Ranges {
       const length = lengths[i] as number;
       if (length > key.length) break;
       while (at < length) hash = hashByte(hash, key[at++] as number);
-      const spot = this.#lookUp(this.#prefixes, mixHash(hash), key, length);
-      if (spot !== undefined) this.hits[count++] = spot;
+      const group = this.#lookUp(this.#prefixes, mixHash(hash), key, length);
+      if (group !== undefined) this.hits[count++] = group;
     }
     if (this.#keys.size > 0) {
       while (at < key.length) hash = hashByte(hash, key[at++] as number);
-      const spot = this.#lookUp(this.#keys, mixHash(hash), key, key.length);
-      if (spot !== undefined) this.hits[count++] = spot;
+      const group = this.#lookUp(this.#keys, mixHash(hash), key, key.length);
+      if (group !== undefined) this.hits[count++] = group;
     }
     return this.#others.size === 0 ? count : this.#others.stab(key, this.hits, count);
   }
 
-  /** The spot of this range. Creates it if the range is not watched yet, with copies of the bytes. */
-  spotOf(key: Bytes, end: Bytes | undefined): Spot {
+  /** The group of this range. Creates it if the range is not watched yet, with copies of the bytes. */
+  groupOf(key: Bytes, end: Bytes | undefined): WatcherGroup {
     const kind = kindOf(key, end);
     if (kind === 'other') {
       const known = this.#others.find(key, end);
       if (known !== undefined) return known;
-      const spot = new Spot(kind, key.slice(), end?.slice(), -1);
-      this.#others.insert(spot);
-      return spot;
+      const group = new WatcherGroup(kind, key.slice(), end?.slice(), -1);
+      this.#others.insert(group);
+      return group;
     }
     const table = kind === 'key' ? this.#keys : this.#prefixes;
     const hash = hashBytes(key);
     const known = this.#lookUp(table, hash, key, key.length);
     if (known !== undefined) return known;
-    const slot = this.#freeSlots.pop() ?? this.#spots.length;
+    const slot = this.#freeSlots.pop() ?? this.#groups.length;
     // The end follows from the key, so only the key is stored.
-    const spot = new Spot(kind, key.slice(), undefined, slot);
-    this.#spots[slot] = spot;
+    const group = new WatcherGroup(kind, key.slice(), undefined, slot);
+    this.#groups[slot] = group;
     table.insert(hash, slot);
     if (kind === 'prefix') this.#countPrefix(key.length, 1);
-    return spot;
+    return group;
   }
 
-  /** All spots, unordered. */
-  all(): Spot[] {
-    const spots = this.#others.all();
-    for (const spot of this.#spots) if (spot !== undefined) spots.push(spot);
-    return spots;
+  /** All groups, unordered. */
+  all(): WatcherGroup[] {
+    const groups = this.#others.all();
+    for (const group of this.#groups) if (group !== undefined) groups.push(group);
+    return groups;
   }
 
-  /** Removes a spot that has no watchers left. */
-  remove(spot: Spot): void {
-    if (spot.slot < 0) {
-      this.#others.remove(spot);
+  /** Removes a group that has no watchers left. */
+  remove(group: WatcherGroup): void {
+    if (group.slot < 0) {
+      this.#others.remove(group);
       return;
     }
-    const hash = hashBytes(spot.key);
-    if (!removeSlot(this.#keys, hash, spot.slot)) {
-      removeSlot(this.#prefixes, hash, spot.slot);
-      this.#countPrefix(spot.key.length, -1);
+    const hash = hashBytes(group.key);
+    if (!removeSlot(this.#keys, hash, group.slot)) {
+      removeSlot(this.#prefixes, hash, group.slot);
+      this.#countPrefix(group.key.length, -1);
     }
-    this.#spots[spot.slot] = undefined;
-    this.#freeSlots.push(spot.slot);
+    this.#groups[group.slot] = undefined;
+    this.#freeSlots.push(group.slot);
   }
 
-  #lookUp(table: SlotTable, hash: number, key: Bytes, length: number): Spot | undefined {
+  #lookUp(table: SlotTable, hash: number, key: Bytes, length: number): WatcherGroup | undefined {
     for (let at = table.first(hash); at >= 0; at = table.next(hash, at)) {
-      const spot = this.#spots[table.slot(at)];
-      if (spot !== undefined && spot.key.length === length && beginsWith(key, spot.key, length)) return spot;
+      const group = this.#groups[table.slot(at)];
+      if (group !== undefined && group.key.length === length && beginsWith(key, group.key, length)) return group;
     }
     return undefined;
   }

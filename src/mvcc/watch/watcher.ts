@@ -1,12 +1,12 @@
 /**
- * Watchers and what they watch. A `Watcher` is one watch of one stream. A `Spot` is a watched range of keys, shared by
+ * Watchers and what they watch. A `Watcher` is one watch of one stream. A `WatcherGroup` is a watched range of keys, shared by
  * all watchers of exactly that range.
  *
  * A watcher is always in one place only. Moving it takes constant time, however many watchers there are.
  *
- *     synced     has been sent everything; is on its spot and is sent each change as it happens
+ *     synced     has been sent everything; is on its group and is sent each change as it happens
  *     behind     has history to catch up with; waits in the hub's queue
- *     catching   catches up in the current round; is on its spot
+ *     catching   catches up in the current round; is on its group
  *     parked     its stream is full; is on the stream and holds no events
  *     compacted  the next revision that it needs is gone; its id stays in use until the client cancels it
  *     ended      canceled, or its stream is closed
@@ -18,7 +18,7 @@ import type { EventBatch } from './event-batch.js';
 
 export type WatcherState = 'synced' | 'behind' | 'catching' | 'parked' | 'compacted' | 'ended';
 
-/** Watchers of the same variant on the same spot are sent the same bytes. */
+/** Watchers of the same variant on the same group are sent the same bytes. */
 export const variantBit = { noPut: 1, noDelete: 2, prevKv: 4 } as const;
 
 export class Watcher {
@@ -38,7 +38,7 @@ export class Watcher {
   constructor(
     readonly stream: WatchStream,
     readonly id: Int64,
-    readonly spot: Spot,
+    readonly group: WatcherGroup,
     /** The revision that the client asked for. 0 means "from now on". */
     readonly startRevision: number,
     /** Bits of `variantBit`. */
@@ -74,20 +74,20 @@ export class WatcherList {
 /** A range that contains only one key, or all keys with a prefix, or any other range. */
 export type RangeKind = 'key' | 'prefix' | 'other';
 
-export class Spot {
+export class WatcherGroup {
   readonly synced = new WatcherList();
   readonly catching = new WatcherList();
-  /** Number of watchers of this range, wherever they are. The spot is removed with the last one. */
+  /** Number of watchers of this range, wherever they are. The group is removed with the last one. */
   watchers = 0;
-  /** Index among the spots with events in the current transaction or slice, or -1. */
+  /** Index among the groups with events in the current transaction or slice, or -1. */
   touched = -1;
 
   constructor(
     readonly kind: RangeKind,
     readonly key: Bytes,
-    /** Exclusive. Undefined means "no end", or that it follows from the key: see `endOfSpot` in `ranges.ts`. */
+    /** Exclusive. Undefined means "no end", or that it follows from the key: see `endOfGroup` in `ranges.ts`. */
     readonly end: Bytes | undefined,
-    /** The slot of this spot in `Ranges`. */
+    /** The slot of this group in `Ranges`. */
     readonly slot: number,
   ) {}
 }

@@ -7,11 +7,11 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import { Slab } from '../../base/slab.js';
-import type { Terms } from '../../client/channel/call.js';
+import type { CallSettings } from '../../client/channel/call.js';
 import type { Dispatcher } from '../../client/channel/dispatcher.js';
 import type { Link } from '../../client/channel/link.js';
-import { repeatOf } from '../../client/channel/retry-policy.js';
 import { RequestCall } from '../../client/channel/request-call.js';
+import { retryDecisionOf } from '../../client/channel/retry-policy.js';
 import type { EtcdError } from '../../client/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
@@ -48,7 +48,7 @@ export class ForwardedCall extends RequestCall {
   /** More parts of a large message will follow. */
   #isInMessage = false;
 
-  constructor(dispatcher: Dispatcher, terms: Terms, client: ClientSide, route: Route, request: Bytes) {
+  constructor(dispatcher: Dispatcher, terms: CallSettings, client: ClientSide, route: Route, request: Bytes) {
     super(dispatcher, terms, request);
     this.#client = client;
     this.#route = route;
@@ -149,7 +149,7 @@ export class ForwardedCall extends RequestCall {
     if (this.#isAnswered || !hasTime) return this.fail(error);
     this.dispatcher.failed(
       this,
-      repeatOf(this.terms.traits.path, this.request, { code, text, isUntouched: call.isUntouched }),
+      retryDecisionOf(this.terms.traits.path, this.request, { code, text, isUntouched: call.isUntouched }),
       error,
     );
   }

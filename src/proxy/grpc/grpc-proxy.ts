@@ -119,7 +119,7 @@ export class GrpcProxy {
 
   /** How many watches there are, and how many of them the cluster sees. */
   get watches(): WatchStats {
-    return this.#services.watch.figures();
+    return this.#services.watch.stats();
   }
 
   /** Serves clients on this URL. Rejects if it cannot. */

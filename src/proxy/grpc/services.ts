@@ -1,5 +1,8 @@
 /** The methods of the proxy. What it has no own way for is passed on as it is. */
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import { Auth, Cluster, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
+import { Election } from '../../gen/v3electionpb/v3election_pb.js';
+import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 import type { Method, Services } from '../../wire/grpc/service.js';
 import { CachedMethod } from './cache/cached-method.js';
 import { RangeCache } from './cache/range-cache.js';
@@ -9,7 +12,6 @@ import { JoiningKeepAliveMethod } from './lease/keep-alive-method.js';
 import { linearized } from './linearized-range.js';
 import { NamespaceMapping } from './mapping.js';
 import { listBehindProxy, memberListMethod } from './member-list.js';
-import { forwardedMethods } from './methods.js';
 import { Namespace } from './namespace.js';
 import { NamespacedCaller } from './namespaced-caller.js';
 import type { Registration } from './registration.js';
@@ -87,3 +89,15 @@ const changesKeys = /^\/(etcdserverpb\.Lease\/LeaseRevoke|v3lockpb|v3electionpb)
 
 const mappingOf = ({ path, desc }: ForwardedMethod, namespace: Namespace | undefined) =>
   namespace === undefined || !withKeys.test(path) ? undefined : new NamespaceMapping(desc, namespace);
+
+/** They last until another client acts, so a proxy that stops does not wait for them. */
+const standing: ReadonlySet<string> = new Set(['Lock', 'Campaign', 'Observe']);
+
+const forwardedMethods: readonly ForwardedMethod[] = [KV, Lease, Cluster, Maintenance, Auth, Election, Lock]
+  .flatMap(({ typeName, methods }) => methods.map((desc) => ({ path: `/${typeName}/${desc.name}`, desc })))
+  .filter(({ desc }) => desc.methodKind !== 'bidi_streaming')
+  .map(({ path, desc }) => ({
+    ...{ path, desc },
+    kind: desc.methodKind === 'unary' ? 'unary' : 'serverStream',
+    standing: standing.has(desc.name),
+  }));

@@ -46,7 +46,7 @@ export interface HttpProxyOptions {
 }
 
 /** With long intervals, a proxy without members looks for them this often. */
-const impatientMs = 1000;
+const quickRefreshMs = 1000;
 const longMs = 30_000;
 const refreshMsMin = 100;
 
@@ -81,9 +81,12 @@ export class HttpProxy {
       // The members stay in use. etcd forgets them, and refuses all requests until a peer answers again.
       log.warn('failed to get cluster from remote peers', { 'peer-urls': this.#peerUrls, error: answer.why });
     }
-    const isImpatient = refreshMs >= longMs && this.#upstreams.available.length === 0;
+    const needsQuickRefresh = refreshMs >= longMs && this.#upstreams.available.length === 0;
     clearTimeout(this.#next);
-    this.#next = setTimeout(() => void this.refresh(), isImpatient ? impatientMs : Math.max(refreshMs, refreshMsMin));
+    this.#next = setTimeout(
+      () => void this.refresh(),
+      needsQuickRefresh ? quickRefreshMs : Math.max(refreshMs, refreshMsMin),
+    );
   }
 
   close(): void {

@@ -5,7 +5,7 @@ import { Resolver } from 'node:dns/promises';
 import { test } from 'node:test';
 import { NameServer } from '../../net/fixtures/name-server.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
-import { SrvPlaces } from './srv-endpoints.js';
+import { SrvEndpoints } from './srv-endpoints.js';
 
 const record = (name: string, priority = 0): SrvRecord => ({ name, port: 2379, priority, weight: 3 });
 
@@ -19,7 +19,7 @@ test('records are followed', async () => {
   dns.setServers([server.address]);
   const log = new RecordingLogger();
   const options = { domain: 'shop.test', srvName: '', log, dns };
-  const places = new SrvPlaces({ ...options, isInsecure: false });
+  const places = new SrvEndpoints({ ...options, isInsecure: false });
   const at = (host: string, priority = 0) => ({ host, port: 2379, priority, weight: 3, needsProof: true });
   deepEqual(await places.look(), [at('a'), at('b')]);
   equal(log.find('failed to validate discovered endpoints')?.error, '"http://plain:2379" is insecure');
@@ -29,7 +29,7 @@ test('records are followed', async () => {
   records['_etcd-client-ssl._tcp.shop.test'] = [record('b', 1), record('c')];
   deepEqual(await places.look(), [at('c'), at('b', 1)]);
 
-  const insecure = await new SrvPlaces({ ...options, isInsecure: true }).look();
+  const insecure = await new SrvEndpoints({ ...options, isInsecure: true }).look();
   deepEqual(
     insecure?.map(({ host, needsProof }) => [host, needsProof]),
     [
@@ -39,7 +39,7 @@ test('records are followed', async () => {
     ],
   );
   await rejects(
-    new SrvPlaces({ ...options, domain: 'none.test', isInsecure: false }).look(),
+    new SrvEndpoints({ ...options, domain: 'none.test', isInsecure: false }).look(),
     /^Error: dns lookup errors/,
   );
 });

@@ -7,7 +7,7 @@ import { addressOfUrl } from '../../net/address.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import type { Endpoint } from './remotes.js';
 
-export interface SrvPlacesOptions {
+export interface SrvEndpointsOptions {
   readonly domain: string;
   /** Appended to the names of the services. */
   readonly srvName: string;
@@ -17,11 +17,11 @@ export interface SrvPlacesOptions {
   readonly dns?: SrvResolver;
 }
 
-export class SrvPlaces {
-  readonly #options: SrvPlacesOptions;
+export class SrvEndpoints {
+  readonly #options: SrvEndpointsOptions;
   #known = '';
 
-  constructor(options: SrvPlacesOptions) {
+  constructor(options: SrvEndpointsOptions) {
     this.#options = options;
   }
 

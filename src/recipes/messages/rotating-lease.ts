@@ -8,7 +8,7 @@ import { abortable, EtcdError, type Leases, retry } from '../../client/index.js'
 /** The share of a key's time that its period may last. Keys live longer by that much at most. */
 const periodShare = 0.1;
 
-export class PassingLease {
+export class RotatingLease {
   readonly #leases: Leases;
   readonly #keepSeconds: number;
   /** That of the present period. */

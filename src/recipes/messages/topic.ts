@@ -23,7 +23,7 @@ import { Bookmark } from './bookmark.js';
 import { Cursor } from './cursor.js';
 import { newMessageKey } from './message-key.js';
 import { type Message, messagesOf, type Reading, watchFor } from './messages.js';
-import { PassingLease } from './rotating-lease.js';
+import { RotatingLease } from './rotating-lease.js';
 
 export interface TopicOptions {
   /** How long messages are kept for subscribers that are not there, or far behind. Default: an hour. */
@@ -56,12 +56,12 @@ const defaultRetentionSeconds = 3600;
 export class Topic<Value> {
   readonly #keys: Namespace;
   readonly #messages: Collection<Value, Value>;
-  readonly #lease: PassingLease;
+  readonly #lease: RotatingLease;
 
   constructor(etcd: Namespace, name: string, { keepSeconds, retentionSeconds = keepSeconds }: TopicOptions) {
     this.#keys = etcd.namespace(`${name}/`);
     this.#messages = this.#keys.collection<Value>('messages/');
-    this.#lease = new PassingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
+    this.#lease = new RotatingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
 
   /**
@@ -77,9 +77,9 @@ export class Topic<Value> {
   }
 
   async #put(key: string, value: Value, options: { lease: bigint; signal: AbortSignal | undefined }): Promise<number> {
-    const spot = this.#messages.at(key);
+    const ref = this.#messages.at(key);
     // If the key exists, an earlier attempt has succeeded, but its answer was lost.
-    const txn = this.#keys.txn().if(spot.version.equals(0)).then(spot.put(value, options)).else(spot.get());
+    const txn = this.#keys.txn().if(ref.version.equals(0)).then(ref.put(value, options)).else(ref.get());
     const done = await txn.commit({ signal: options.signal });
     return done.succeeded ? done.revision : (done.results[0]?.createRevision ?? done.revision);
   }

@@ -29,7 +29,7 @@ export interface PresenceOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-export interface PresenceTerms<Value> extends PresenceOptions {
+export interface PresenceSpec<Value> extends PresenceOptions {
   readonly key: string;
   readonly value: Value;
   encode(value: Value): string;
@@ -45,7 +45,7 @@ export interface PresenceEvents {
 }
 
 /** One life of the key. */
-interface Stay {
+interface Incarnation {
   readonly lease: Lease;
   readonly createRevision: number;
   /** The key is known to have existed then. */
@@ -58,15 +58,15 @@ const pauseMsMax = 5_000;
 
 export class Presence<Value> extends EventEmitter<PresenceEvents> implements AsyncDisposable {
   readonly #keys: Namespace;
-  readonly #terms: PresenceTerms<Value>;
+  readonly #terms: PresenceSpec<Value>;
   /** What others should see. */
   #value: Value;
   /** Undefined while the key is lost. */
-  #stay: Stay | undefined;
+  #stay: Incarnation | undefined;
   readonly #left = new AbortController();
   #over: Promise<void> = Promise.resolve();
 
-  private constructor(keys: Namespace, terms: PresenceTerms<Value>) {
+  private constructor(keys: Namespace, terms: PresenceSpec<Value>) {
     super();
     this.#keys = keys;
     this.#terms = terms;
@@ -74,7 +74,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Resolves when others can see the key, however long that takes. Rejects if the cluster refuses it. */
-  static async begin<Value>(keys: Namespace, terms: PresenceTerms<Value>): Promise<Presence<Value>> {
+  static async begin<Value>(keys: Namespace, terms: PresenceSpec<Value>): Promise<Presence<Value>> {
     const presence = new Presence(keys, terms);
     const signal = signalOf(terms);
     signal?.throwIfAborted();
@@ -95,9 +95,9 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     this.#value = value;
     if (this.#stay === undefined) return;
     const { lease } = this.#stay;
-    const spot = this.#keys.at(this.#terms.key);
-    const put = spot.put(this.#terms.encode(value), { lease });
-    await this.#keys.txn().if(spot.lease.equals(lease.id)).then(put).commit(limits);
+    const ref = this.#keys.at(this.#terms.key);
+    const put = ref.put(this.#terms.encode(value), { lease });
+    await this.#keys.txn().if(ref.lease.equals(lease.id)).then(put).commit(limits);
   }
 
   /**
@@ -119,15 +119,15 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** An abort of `signal` ends this attempt, and nobody sees the key. */
-  async #enter(signal?: AbortSignal): Promise<Stay> {
+  async #enter(signal?: AbortSignal): Promise<Incarnation> {
     const { key, encode } = this.#terms;
     const lease = await this.#freshLease(signal ?? this.#left.signal);
     const value = this.#value;
     try {
-      const spot = this.#keys.at(key);
-      const put = spot.put(encode(value), { lease });
+      const ref = this.#keys.at(key);
+      const put = ref.put(encode(value), { lease });
       // The key may be left from a process that has died. Then it was created earlier.
-      const { results, revision } = await this.#keys.txn().then(put, spot.get()).commit({ signal });
+      const { results, revision } = await this.#keys.txn().then(put, ref.get()).commit({ signal });
       this.#stay = { lease, createRevision: results[1]?.createRevision ?? revision, revision };
       if (value !== this.#value) await this.set(this.#value, { signal });
       return this.#stay;
@@ -156,8 +156,8 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Resolves after the process has left. */
-  async #remain(first: Stay): Promise<void> {
-    for (let stay: Stay | undefined = first; stay !== undefined; stay = await this.#return()) {
+  async #remain(first: Incarnation): Promise<void> {
+    for (let stay: Incarnation | undefined = first; stay !== undefined; stay = await this.#return()) {
       if (stay !== first) void this.#tell(() => this.emit('returned'));
       const cause = await this.#loss(stay);
       this.#stay = undefined;
@@ -169,7 +169,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Resolves to the reason when the key is gone, or should go. */
-  async #loss({ lease, createRevision, revision }: Stay): Promise<unknown> {
+  async #loss({ lease, createRevision, revision }: Incarnation): Promise<unknown> {
     const { key } = this.#terms;
     const signal = anyOf(lease.signal, this.#left.signal);
     try {
@@ -181,7 +181,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Tries until it succeeds. Resolves to undefined if the process leaves before that. */
-  async #return(): Promise<Stay | undefined> {
+  async #return(): Promise<Incarnation | undefined> {
     const { signal } = this.#left;
     for (let pauseMs = pauseMsMin; !signal.aborted; pauseMs = Math.min(pauseMs * 2, pauseMsMax)) {
       try {

@@ -24,7 +24,7 @@ export interface Taken {
 }
 
 /** With `also`, the item is finished. Without, it goes back to its place in the queue, at once or when it is due. */
-export type Ending = { readonly also: readonly Operation<unknown>[] } | { readonly dueMs?: number | undefined };
+export type ItemOutcome = { readonly also: readonly Operation<unknown>[] } | { readonly dueMs?: number | undefined };
 
 export interface ReleaseOptions extends CallOptions {
   /** Nobody gets the item again before this time has passed. Default: somebody may get it at once. */
@@ -33,13 +33,13 @@ export interface ReleaseOptions extends CallOptions {
 
 /** Carries out the end of an item. That goes on when a caller stops waiting, and the next caller waits for the same. */
 class Settlement {
-  ending: Ending = {};
+  ending: ItemOutcome = {};
   readonly #keys: Namespace;
   readonly #entry: WaitQueueEntry;
-  readonly #settle: (ending: Ending) => Promise<void>;
+  readonly #settle: (ending: ItemOutcome) => Promise<void>;
   #settled: Promise<void> | undefined;
 
-  constructor(keys: Namespace, entry: WaitQueueEntry, settle: (ending: Ending) => Promise<void>) {
+  constructor(keys: Namespace, entry: WaitQueueEntry, settle: (ending: ItemOutcome) => Promise<void>) {
     this.#keys = keys;
     this.#entry = entry;
     this.#settle = settle;
@@ -68,7 +68,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
   constructor(
     { entry, pair, attempt }: Taken,
     { keys, codec }: { readonly keys: Namespace; readonly codec: Codec<never, Value> },
-    settle: (ending: Ending) => Promise<void>,
+    settle: (ending: ItemOutcome) => Promise<void>,
   ) {
     const settlement = new Settlement(keys, entry, settle);
     super({ entry, leave: (limits) => settlement.wait(limits) });

@@ -25,7 +25,7 @@ import {
 } from '../../client/index.js';
 import { numbered } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
-import { type Ending, itemLost, type Taken } from './item.js';
+import { type ItemOutcome, itemLost, type Taken } from './item.js';
 
 export const priorityMin = -50_000;
 export const priorityMax = 49_999;
@@ -66,7 +66,7 @@ export class QueueLayout {
     this.#name = name;
   }
 
-  /** Without an item, the keys of this and the other shelves are prefixes. */
+  /** Without an item, the keys of this and the other sections are prefixes. */
   ready(item = ''): string {
     return `${this.#name}/ready/${item}`;
   }
@@ -101,7 +101,7 @@ export class QueueLayout {
     return `${order}/${digits(index, 3)}-${randomUUID()}`;
   }
 
-  /** The item of a key on any shelf. */
+  /** The item of a key on any section. */
   itemOf(key: string): string {
     return key.split('/').slice(-3).join('/');
   }
@@ -141,7 +141,7 @@ export class QueueLayout {
     return { entry, pair, attempt: 1 + (done.results[0]?.version ?? 0) };
   }
 
-  async settle(taken: Taken, ending: Ending): Promise<void> {
+  async settle(taken: Taken, ending: ItemOutcome): Promise<void> {
     try {
       await this.#settle(taken, ending);
     } catch (cause) {
@@ -152,7 +152,7 @@ export class QueueLayout {
     }
   }
 
-  async #settle({ entry, pair }: Taken, ending: Ending): Promise<void> {
+  async #settle({ entry, pair }: Taken, ending: ItemOutcome): Promise<void> {
     const { lease, exists, key } = entry;
     const item = this.itemOf(key);
     const attempts = this.#attempts(item);
@@ -195,7 +195,7 @@ export class QueueLayout {
 
   /** Items that have lost their workers are ready again. Resolves to false if there were none. */
   async moveOrphans(signal: AbortSignal): Promise<boolean> {
-    const keysOf = (shelf: string) => this.#keys.at(numbered(shelf)).list({ keysOnly: true });
+    const keysOf = (section: string) => this.#keys.at(numbered(section)).list({ keysOnly: true });
     const txn = this.#keys.txn().then(keysOf(this.taken()), keysOf(this.worker()));
     const done = await retry(() => txn.commit({ signal }), signal);
     check(done.succeeded, 'a transaction without conditions succeeds');

@@ -17,13 +17,13 @@ import { type QueueLayout, togetherMax } from './layout.js';
 export type Window = Range;
 
 /** What one look at a queue has found. */
-export interface Look {
+export interface Scan {
   readonly ready: readonly Pair[];
   readonly revision: number;
 }
 
 /** What a look at the whole queue has found. */
-export interface WholeLook extends Look {
+export interface FullScan extends Scan {
   readonly window: Window | undefined;
   /** Items whose time has come. */
   readonly due: readonly Pair[];
@@ -48,17 +48,17 @@ export class QueueMonitor {
     this.#layout = layout;
   }
 
-  async lookAhead(window: Window, limit: number, signal: AbortSignal): Promise<Look> {
+  async lookAhead(window: Window, limit: number, signal: AbortSignal): Promise<Scan> {
     const { pairs, revision } = await firstOwn(this.#keys, window, { isOwn: this.#layout.isOwn, limit, signal });
     return { ready: pairs, revision };
   }
 
   /** Looks at everything that can come before `end`. Without it, looks at the whole queue, and finds a new window. */
-  async lookAround(limit: number, nowMs: number, signal: AbortSignal, end?: string): Promise<WholeLook> {
+  async lookAround(limit: number, nowMs: number, signal: AbortSignal, end?: string): Promise<FullScan> {
     const [keys, layout] = [this.#keys, this.#layout];
     const ready = { ...numbered(layout.ready()), ...(end !== undefined && { to: end }) };
     const due = { ...numbered(layout.later()), to: layout.later(nowMs + 1) };
-    const sample = (shelf: string) => keys.at(numbered(shelf)).list({ limit: sampleKeys, keysOnly: true });
+    const sample = (section: string) => keys.at(numbered(section)).list({ limit: sampleKeys, keysOnly: true });
     const txn = keys
       .txn()
       .then(
@@ -108,7 +108,7 @@ export class QueueMonitor {
   /** Resolves when there may be something to take that was not there at `revision`. */
   async untilNews(revision: number, signal: AbortSignal): Promise<void> {
     const dueMs = await this.#nextDue(signal);
-    // The shelves stand in this order. What comes before them, such as the line of workers, is no news.
+    // The sections stand in this order. What comes before them, such as the line of workers, is no news.
     const watch = this.#keys.watch(
       { from: this.#layout.later(), to: this.#layout.worker('~') },
       { revision: revision + 1, signal },
@@ -121,7 +121,7 @@ export class QueueMonitor {
         if (!this.#layout.isOwn(key)) continue;
         const item = this.#layout.itemOf(key);
         const isAdded = type === 'put' && (key === this.#layout.ready(item) || key.startsWith(this.#layout.later()));
-        // An item that leaves together with its worker is done, or on its way to another shelf.
+        // An item that leaves together with its worker is done, or on its way to another section.
         const isOrphaned = type === 'delete' && key === this.#layout.worker(item) && item !== moved;
         if (isAdded || isOrphaned) return;
         if (type === 'delete' && key === this.#layout.taken(item)) moved = item;

@@ -1,7 +1,7 @@
 // Proves: items come out in their order, each once while all workers live, and again when a worker dies.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { OvertakenChannel } from '../../client/fixtures/reordering-channel.js';
+import { ReorderingChannel } from '../../client/fixtures/reordering-channel.js';
 import { Collection, Etcd, LockEndedError } from '../../client/index.js';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { untilThere } from '../fixtures/until-there.js';
@@ -38,7 +38,7 @@ test('smaller priorities come first', async () => {
 });
 
 test('an item goes back if its worker gives up while it is being taken, although the lease lives on', async () => {
-  const channel = new OvertakenChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  const channel = new ReorderingChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
   await using client = new Etcd(channel);
   await using lease = await client.lease(60);
   await queue(etcd, 'unwanted').add('a');

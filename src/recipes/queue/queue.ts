@@ -14,15 +14,15 @@ import {
   signalOf,
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
-import { explained } from '../error-context.js';
+import { withErrorContext } from '../error-context.js';
 import { checkAddOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { dueAfter, restMs } from './delay.js';
 import type { Item } from './item.js';
 import { fitting, priorityMax, priorityMin, QueueLayout } from './layout.js';
 import { QueueMonitor } from './monitor.js';
-import { Start, type StartCondition } from './start-gate.js';
-import { Worker, type Workplace } from './worker.js';
+import { type StartCondition, StartGate } from './start-gate.js';
+import { Worker, type WorkerContext } from './worker.js';
 
 export interface AddOptions extends Limits {
   /** Items with a smaller number come first, those with the same in the order in which they were added. Default: 0. */
@@ -42,13 +42,13 @@ export type JsonQueueOptions<Written, Read = Written> = QueueOptions &
 
 /** `Written` is what `add` takes, and `Read` is the `value` of an item. */
 export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
-  readonly #place: Workplace<Read>;
+  readonly #place: WorkerContext<Read>;
   readonly #codec: Codec<Written, Read>;
 
   constructor(keys: Namespace, name: string, codec: Codec<Written, Read>, { startsWhen }: QueueOptions) {
     const layout = new QueueLayout(keys, name);
     const monitor = new QueueMonitor(keys, layout);
-    this.#place = { keys, name, codec, layout, monitor, start: new Start(keys, name, layout, startsWhen) };
+    this.#place = { keys, name, codec, layout, monitor, start: new StartGate(keys, name, layout, startsWhen) };
     this.#codec = codec;
   }
 
@@ -84,7 +84,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     };
     for (let added = 0; added < all.length; ) {
       const progress = added === 0 ? '' : `, after the first ${added} of ${all.length} items were added`;
-      added += await explained(`queue '${name}'${progress}`, addSome(all.slice(added)));
+      added += await withErrorContext(`queue '${name}'${progress}`, addSome(all.slice(added)));
     }
   }
 
@@ -162,7 +162,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
 
   /** Lets the workers begin that wait for `startsWhen`. */
   start(limits: Limits = {}): Promise<void> {
-    return this.#explained(this.#place.start.tell(signalOf(limits)));
+    return this.#explained(this.#place.start.open(signalOf(limits)));
   }
 
   /** Returns the number of items that nobody works on, without those that are delayed. */
@@ -171,7 +171,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   #explained<Result>(call: Promise<Result>): Promise<Result> {
-    return explained(`queue '${this.#place.name}'`, call);
+    return withErrorContext(`queue '${this.#place.name}'`, call);
   }
 }
 

@@ -12,7 +12,7 @@ type Deprecated = 'told';
  */
 export type StartCondition = 'manual' | { readonly size: number } | { readonly item: string } | Deprecated;
 
-export class Start {
+export class StartGate {
   readonly #keys: Namespace;
   readonly #key: string;
   readonly #layout: QueueLayout;
@@ -28,17 +28,17 @@ export class Start {
   }
 
   /** Whether the queue has started. Only a restore of the cluster takes that back. */
-  async has(signal: AbortSignal): Promise<boolean> {
+  async isOpen(signal: AbortSignal): Promise<boolean> {
     return this.#condition === undefined || (await retry(() => this.#keys.count(this.#key, { signal }), signal)) > 0;
   }
 
-  async tell(signal?: AbortSignal): Promise<void> {
+  async open(signal?: AbortSignal): Promise<void> {
     await retry(() => this.#keys.put(this.#key, '', { signal }), signal);
   }
 
   /** Resolves when the queue has started. One worker waits here for all, and starts it if the condition holds. */
-  async come(signal: AbortSignal): Promise<void> {
-    while (!(await this.has(signal))) if (await this.#isReached(signal)) await this.tell(signal);
+  async waitUntilOpen(signal: AbortSignal): Promise<void> {
+    while (!(await this.isOpen(signal))) if (await this.#isReached(signal)) await this.open(signal);
   }
 
   /** Resolves to true when the condition holds, or to false when somebody else has started the queue. */

@@ -1,7 +1,7 @@
 /** The lease of a worker. If it serves nothing else, it ends with the last item that was taken with it. */
 import { defaultTtlSeconds, type Lease, type LockOptions, type Namespace, retry } from '../../client/index.js';
 
-export class Shift {
+export class WorkerLease {
   readonly lease: Lease;
   readonly #isOwn: boolean;
   #users = 1;
@@ -11,9 +11,9 @@ export class Shift {
     this.#isOwn = isOwn;
   }
 
-  static async begin(etcd: Namespace, { lease, ttlSeconds, signal }: LockOptions): Promise<Shift> {
-    if (lease !== undefined) return new Shift(lease, false);
-    return new Shift(await retry(() => etcd.lease(ttlSeconds ?? defaultTtlSeconds, { signal }), signal), true);
+  static async begin(etcd: Namespace, { lease, ttlSeconds, signal }: LockOptions): Promise<WorkerLease> {
+    if (lease !== undefined) return new WorkerLease(lease, false);
+    return new WorkerLease(await retry(() => etcd.lease(ttlSeconds ?? defaultTtlSeconds, { signal }), signal), true);
   }
 
   /** Returns a function for leaving again, which counts once however often it is called. */

@@ -15,17 +15,17 @@ import { childOf } from '../names.js';
 import { Item, type Taken } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';
-import { Shift } from './worker-lease.js';
-import type { Start } from './start-gate.js';
+import type { StartGate } from './start-gate.js';
+import { WorkerLease } from './worker-lease.js';
 
 /** What a worker needs to know of its queue. */
-export interface Workplace<Value> {
+export interface WorkerContext<Value> {
   readonly codec: Codec<never, Value>;
   readonly keys: Namespace;
   readonly name: string;
   readonly layout: QueueLayout;
   readonly monitor: QueueMonitor;
-  readonly start: Start;
+  readonly start: StartGate;
 }
 
 /** Workers that are in each other's way choose among so many items at most. */
@@ -36,8 +36,8 @@ const overlookedMs = 1_000;
 const lookingShare = 1 / 20;
 
 export class Worker<Value> {
-  readonly #place: Workplace<Value>;
-  readonly #shift: Shift;
+  readonly #place: WorkerContext<Value>;
+  readonly #workerLease: WorkerLease;
   /** One for all items: Node keeps a little of each signal that was made of a lasting one. */
   readonly #ended: AbortSignal;
   /** A restore may take the start back, but that also ends this worker's lease. */
@@ -48,26 +48,26 @@ export class Worker<Value> {
   /** A worker that is alone takes the first item. The more often others are faster, the more items it chooses among. */
   #choice = 1;
 
-  private constructor(place: Workplace<Value>, shift: Shift, signal: AbortSignal | undefined) {
+  private constructor(place: WorkerContext<Value>, workerLease: WorkerLease, signal: AbortSignal | undefined) {
     this.#place = place;
-    this.#shift = shift;
-    this.#ended = anyOf(shift.lease.signal, signal);
+    this.#workerLease = workerLease;
+    this.#ended = anyOf(workerLease.lease.signal, signal);
   }
 
-  static async begin<Value>(place: Workplace<Value>, options: LockOptions): Promise<Worker<Value>> {
-    return new Worker(place, await Shift.begin(place.keys, options), options.signal);
+  static async begin<Value>(place: WorkerContext<Value>, options: LockOptions): Promise<Worker<Value>> {
+    return new Worker(place, await WorkerLease.begin(place.keys, options), options.signal);
   }
 
   /** Whether a call has failed because the lease has ended. The cluster may know that before this process does. */
   hasLostLease(cause: unknown): boolean {
-    const { signal } = this.#shift.lease;
+    const { signal } = this.#workerLease.lease;
     if (signal.aborted && cause === signal.reason) return true;
     return cause instanceof LockEndedError || (cause instanceof EtcdError && cause.is('leaseNotFound'));
   }
 
   /** The lease ends with the last item. */
   leave(): Promise<void> {
-    return this.#shift.leave();
+    return this.#workerLease.leave();
   }
 
   /** Waits for an item if there is none. */
@@ -75,7 +75,7 @@ export class Worker<Value> {
     const { start } = this.#place;
     const ended = this.#ended;
     ended.throwIfAborted();
-    this.#hasStarted ||= await start.has(ended);
+    this.#hasStarted ||= await start.isOpen(ended);
     const found = this.#hasStarted ? await this.#takeFirst(ended) : undefined;
     return found instanceof Item ? found : this.#waitInLine(ended);
   }
@@ -83,12 +83,12 @@ export class Worker<Value> {
   /** Of all workers without work, only the first in a line watches the queue. */
   async #waitInLine(signal: AbortSignal): Promise<Item<Value>> {
     const { keys, name, monitor, start } = this.#place;
-    const { lease } = this.#shift;
+    const { lease } = this.#workerLease;
     const idle = `${name}/idle`;
     const line = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
     const turn = await line.wait('', { lease, signal });
     try {
-      if (!this.#hasStarted) await start.come(signal);
+      if (!this.#hasStarted) await start.waitUntilOpen(signal);
       this.#hasStarted = true;
       for (;;) {
         const found = await this.#takeFirst(signal);
@@ -136,13 +136,13 @@ export class Worker<Value> {
 
   async #take(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
     const { layout } = this.#place;
-    const shift = this.#shift;
+    const workerLease = this.#workerLease;
     // The lease may live long, so an item that nobody wants any more is given back.
     const giveBack = (unwanted: Taken | undefined) => unwanted && layout.settle(unwanted, {});
-    const taken = await abortable(layout.take(pair, shift.lease), signal, giveBack);
+    const taken = await abortable(layout.take(pair, workerLease.lease), signal, giveBack);
     this.#choice = taken === undefined ? Math.min(this.#choice * 2, choiceMax) : Math.max(this.#choice - 1, 1);
     if (taken === undefined) return undefined;
-    const leave = shift.join();
+    const leave = workerLease.join();
     return new Item(taken, this.#place, (ending) => layout.settle(taken, ending).finally(leave));
   }
 }

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Change, Mirror, Namespace } from '../../client/index.js';
 import { type Assignment, Assignments } from './assignments.js';
-import { inboxKey, taskSpots } from './task-keys.js';
+import { inboxKey, taskRefs } from './task-keys.js';
 
 /** Transactions that are under way at a time. */
 const sendingMax = 64;
@@ -82,7 +82,7 @@ export class Dispatcher {
   async #claim({ task: id, worker }: Assignment): Promise<boolean> {
     const lease = this.#board.get(`workers/${worker}`)?.lease;
     if (lease === undefined) return false;
-    const { task, claim, tries } = taskSpots(this.#keys, id);
+    const { task, claim, tries } = taskRefs(this.#keys, id);
     const offer = this.#keys.at(`board/workers/${worker}`);
     const inbox = this.#keys.at(inboxKey(worker, id));
     const txn = this.#keys

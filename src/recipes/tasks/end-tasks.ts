@@ -1,6 +1,6 @@
 /** Ends tasks, whoever works on them. */
 import { type Namespace, retry } from '../../client/index.js';
-import { endTask, taskSpots } from './task-keys.js';
+import { endTask, taskRefs } from './task-keys.js';
 
 export interface Ended {
   readonly id: string;
@@ -12,9 +12,9 @@ export interface Ended {
 }
 
 /** If the task has ended already, its result stays. */
-export async function endForAll(keys: Namespace, ended: Ended, signal: AbortSignal | undefined): Promise<void> {
+export async function endTasks(keys: Namespace, ended: Ended, signal: AbortSignal | undefined): Promise<void> {
   const { id, submitted, outcome, lease } = ended;
-  const { task, claim } = taskSpots(keys, id);
+  const { task, claim } = taskRefs(keys, id);
   const look = keys.txn().then(task.get(), claim.get());
   for (;;) {
     const [pair, claimed] = (await retry(() => look.commit({ signal }), signal)).results;

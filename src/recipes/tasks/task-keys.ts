@@ -14,7 +14,7 @@ import type { KeyRef, Namespace, Operation, Pair } from '../../client/index.js';
 
 type Ref = KeyRef<string | Uint8Array, Uint8Array>;
 
-export interface TaskSpots {
+export interface TaskRefs {
   readonly task: Ref;
   readonly claim: Ref;
   readonly tries: Ref;
@@ -22,7 +22,7 @@ export interface TaskSpots {
   readonly result: Ref;
 }
 
-export function taskSpots(keys: Namespace, id: string): TaskSpots {
+export function taskRefs(keys: Namespace, id: string): TaskRefs {
   return {
     task: keys.at(`board/tasks/${id}`),
     claim: keys.at(`board/claims/${id}`),
@@ -56,7 +56,7 @@ export function endTask(
   outcome: string,
   lease: bigint,
 ): readonly Operation<unknown>[] {
-  const { task, claim, tries, progress, result } = taskSpots(keys, id);
+  const { task, claim, tries, progress, result } = taskRefs(keys, id);
   const left = worker === undefined ? [task, tries] : [task, tries, claim, progress, keys.at(inboxKey(worker, id))];
-  return [result.put(outcome, { lease }), ...left.map((spot) => spot.delete())];
+  return [result.put(outcome, { lease }), ...left.map((ref) => ref.delete())];
 }

@@ -1,9 +1,9 @@
 /** A task that somebody has submitted. */
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
-import type { PassingLease } from '../messages/rotating-lease.js';
+import type { RotatingLease } from '../messages/rotating-lease.js';
 import { limitOf } from '../time-limit.js';
-import { endForAll } from './end-tasks.js';
-import { failure, type Outcome, taskSpots } from './task-keys.js';
+import { endTasks } from './end-tasks.js';
+import { failure, type Outcome, taskRefs } from './task-keys.js';
 
 /** The work has thrown, or the task was cancelled or given up. */
 export class TaskFailedError extends Error {
@@ -24,12 +24,12 @@ export interface ResultOptions<Progress> extends Limits {
 
 export class Task<Result, Progress> {
   readonly #keys: Namespace;
-  readonly #resultLease: PassingLease;
+  readonly #resultLease: RotatingLease;
 
   constructor(
     keys: Namespace,
     readonly id: string,
-    resultLease: PassingLease,
+    resultLease: RotatingLease,
   ) {
     this.#keys = keys;
     this.#resultLease = resultLease;
@@ -57,7 +57,7 @@ export class Task<Result, Progress> {
 
   /** Nobody should wait for a result that was there once, or never will be. */
   async #checkKnown(signal: AbortSignal | undefined): Promise<void> {
-    const { task, result } = taskSpots(this.#keys, this.id);
+    const { task, result } = taskRefs(this.#keys, this.id);
     const txn = this.#keys.txn().then(task.get(), result.get());
     const { results } = await retry(() => txn.commit({ signal }), signal);
     if (results.every((pair) => pair === undefined))
@@ -68,6 +68,6 @@ export class Task<Result, Progress> {
   async cancel(limits: Limits = {}): Promise<void> {
     const signal = limitOf(this.#keys, limits);
     const outcome = failure('it was cancelled');
-    await this.#resultLease.use((lease) => endForAll(this.#keys, { id: this.id, outcome, lease }, signal), signal);
+    await this.#resultLease.use((lease) => endTasks(this.#keys, { id: this.id, outcome, lease }, signal), signal);
   }
 }

@@ -2,13 +2,13 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
-import { PassingLease } from '../messages/rotating-lease.js';
+import { RotatingLease } from '../messages/rotating-lease.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
 import { Presence, type PresenceOptions } from '../presence/presence.js';
 import { Dispatcher } from './dispatcher.js';
 import { Task } from './task.js';
-import { encodeInput, taskSpots } from './task-keys.js';
+import { encodeInput, taskRefs } from './task-keys.js';
 import { type TaskHandler, Worker } from './worker.js';
 
 export interface TasksOptions {
@@ -40,18 +40,18 @@ const defaultRetentionSeconds = 3600;
 
 export class Tasks<Input, Result, Progress> {
   readonly #keys: Namespace;
-  readonly #resultLease: PassingLease;
+  readonly #resultLease: RotatingLease;
 
   constructor(etcd: Namespace, name: string, { keepSeconds, retentionSeconds = keepSeconds }: TasksOptions) {
     this.#keys = etcd.namespace(`${name}/`);
-    this.#resultLease = new PassingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
+    this.#resultLease = new RotatingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
 
   /** Resolves when the task is stored. From then on it is done, whatever happens to this process. */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Task<Result, Progress>> {
     const id = options.id === undefined ? newId() : checkedName(options.id, 'the id of a task');
     const signal = signalOf(options);
-    const { task, result } = taskSpots(this.#keys, id);
+    const { task, result } = taskRefs(this.#keys, id);
     const isNew = [task.version.equals(0), result.version.equals(0)];
     const txn = this.#keys
       .txn()

@@ -11,11 +11,11 @@ import {
   retry,
   signalOf,
 } from '../../client/index.js';
-import type { PassingLease } from '../messages/rotating-lease.js';
+import type { RotatingLease } from '../messages/rotating-lease.js';
 import type { Presence } from '../presence/presence.js';
 import { limitOf } from '../time-limit.js';
-import { endForAll } from './end-tasks.js';
-import { endTask, failure, inputOf, type Outcome, taskSpots } from './task-keys.js';
+import { endTasks } from './end-tasks.js';
+import { endTask, failure, inputOf, type Outcome, taskRefs } from './task-keys.js';
 
 /** A task, as whoever works on it has it. */
 export interface AssignedTask<Input, Progress> {
@@ -41,7 +41,7 @@ export interface WorkerParts<Input, Result, Progress> {
   readonly name: string;
   /** Its value is the number of tasks that the worker takes at a time. */
   readonly presence: Presence<number>;
-  readonly resultLease: PassingLease;
+  readonly resultLease: RotatingLease;
   readonly attemptsMax: number;
   readonly work: TaskHandler<Input, Result, Progress>;
   /** Takes part in giving tasks to workers, until the signal is aborted. */
@@ -49,13 +49,13 @@ export interface WorkerParts<Input, Result, Progress> {
 }
 
 /** What came of the work. */
-interface Made {
+interface HandlerResult {
   /** An `Outcome` as JSON. */
   readonly outcome: string;
   readonly hasFailed: boolean;
 }
 
-const failed = (error: string): Made => ({ outcome: failure(error), hasFailed: true });
+const failed = (error: string): HandlerResult => ({ outcome: failure(error), hasFailed: true });
 
 /** A task that is being worked on. */
 interface Running {
@@ -138,7 +138,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
 
   async #complete(id: string, claimed: Pair, signal: AbortSignal): Promise<void> {
     const { keys } = this.#parts;
-    const { task, tries, claim, progress } = taskSpots(keys, id);
+    const { task, tries, claim, progress } = taskRefs(keys, id);
     // We may have done it already, but so slowly that it was given to somebody again.
     await this.#storing.get(id);
     const look = keys.txn().then(task.get(), tries.get());
@@ -152,7 +152,8 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     };
     const made = await this.#make({ id, input: inputOf<Input>(pair), attempt, signal, report });
     if (signal.aborted) return;
-    const store = (made: Made) => this.#store(made, pair.createRevision, { id, claimed: claimed.createRevision });
+    const store = (made: HandlerResult) =>
+      this.#store(made, pair.createRevision, { id, claimed: claimed.createRevision });
     const storing = store(made).catch((cause: Error) => store(failed(`its result cannot be stored: ${cause.message}`)));
     const over = storing.catch(() => {}).then(() => void this.#storing.delete(id));
     this.#storing.set(id, over);
@@ -163,21 +164,21 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
    * Work that computes for long keeps this process from renewing its lease, so others may have the task by now. A result
    * counts nevertheless, and theirs is no longer needed.
    */
-  #store({ outcome, hasFailed }: Made, submitted: number, { id, claimed }: { id: string; claimed: number }) {
+  #store({ outcome, hasFailed }: HandlerResult, submitted: number, { id, claimed }: { id: string; claimed: number }) {
     const { keys, name: worker, resultLease } = this.#parts;
     const { signal } = this.#gone;
     return resultLease.use(async (lease) => {
-      const isOurs = taskSpots(keys, id).claim.createRevision.equals(claimed);
+      const isOurs = taskRefs(keys, id).claim.createRevision.equals(claimed);
       const txn = keys
         .txn()
         .if(isOurs)
         .then(...endTask(keys, { id, worker }, outcome, lease));
       const { succeeded } = await retry(() => txn.commit({ signal }), signal);
-      if (!succeeded && !hasFailed) await endForAll(keys, { id, submitted, outcome, lease }, signal);
+      if (!succeeded && !hasFailed) await endTasks(keys, { id, submitted, outcome, lease }, signal);
     }, signal);
   }
 
-  async #make(task: AssignedTask<Input, Progress>): Promise<Made> {
+  async #make(task: AssignedTask<Input, Progress>): Promise<HandlerResult> {
     const { work, attemptsMax } = this.#parts;
     if (task.attempt > attemptsMax) return failed(`${attemptsMax} workers have died or were cut off while they had it`);
     try {

@@ -13,7 +13,7 @@ import { rule } from '../checker.js';
 import type { SimHost } from '../host.js';
 import { op } from '../random-client.js';
 import type { EtcdIssue } from '../scenario.js';
-import type { Stage } from '../scripted-cluster.js';
+import type { ScriptedCluster } from '../scripted-cluster.js';
 
 /** Removes the deletions at the compacted revision, which a compaction must keep. */
 function dropDeletions({ values, compactedRevision }: Store): void {
@@ -39,21 +39,21 @@ function dropDeletionsAfterSteps({ assembled: { store } }: SimHost, when: () => 
  * Puts and deletes keys, compacts up to the last deletion, and lets the power fail meanwhile: at the first disk call,
  * in the next round at the second, and so on. `check` is called with the revision before each crash.
  */
-function crashDuringCompactions(stage: Stage, check: (revision: number) => void): void {
-  const client = stage.clientOf(stage.leader);
+function crashDuringCompactions(cluster: ScriptedCluster, check: (revision: number) => void): void {
+  const client = cluster.clientOf(cluster.leader);
   for (let call = 1; call <= callsOfCompaction; call++) {
-    const { leader } = stage;
-    stage.write(leader, 3);
+    const { leader } = cluster;
+    cluster.write(leader, 3);
     for (let i = 0; i < 3; i++) client.delete(`k${i}`);
-    stage.answered();
+    cluster.answered();
     const { disk } = leader.world;
     disk.crashAtCall = disk.calls + call;
-    const { revision } = stage.checker;
+    const { revision } = cluster.checker;
     client.kv.compact(revision, true);
-    stage.run(1500);
+    cluster.run(1500);
     if (leader.up) leader.powerFails('drop');
     leader.start();
-    stage.settle();
+    cluster.settle();
     check(revision);
   }
 }
@@ -67,10 +67,10 @@ export const compactions: readonly EtcdIssue[] = [
   {
     issue: 17780,
     holds: 'the revision never decreases after a crash during a compaction',
-    stage: alone,
-    play(stage) {
-      crashDuringCompactions(stage, (before) => {
-        const { revision } = stage.hostOf(stage.leader).assembled.member;
+    cluster: alone,
+    play(cluster) {
+      crashDuringCompactions(cluster, (before) => {
+        const { revision } = cluster.hostOf(cluster.leader).assembled.member;
         rule(revision >= before, () => `revision ${revision} comes after ${before}`);
       });
     },
@@ -88,33 +88,33 @@ export const compactions: readonly EtcdIssue[] = [
   {
     issue: 18089,
     holds: 'a watch from the compacted revision receives a deletion at that revision',
-    stage: { size: 1 },
+    cluster: { size: 1 },
     fault: (host) => dropDeletionsAfterSteps(host, () => host.assembled.store.compactor.idle),
     seen: /events from 5 to 6: found k=v .* wanted k gone 5/,
-    play(stage) {
-      const client = stage.clientOf(stage.leader);
+    play(cluster) {
+      const client = cluster.clientOf(cluster.leader);
       for (let i = 0; i < 3; i++) client.put('k');
       client.delete('k');
-      stage.answered();
-      const deleted = stage.checker.revision;
+      cluster.answered();
+      const deleted = cluster.checker.revision;
       client.put('k');
-      stage.answered();
+      cluster.answered();
       client.kv.compact(deleted, true);
-      stage.answered();
+      cluster.answered();
       const watch = client.watch(deleted);
-      stage.settle();
+      cluster.settle();
       rule(watch.events === 2, () => `${watch.events} events instead of a deletion and a put`);
     },
   },
   {
     issue: 19179,
     holds: 'a deletion at the compacted revision survives a compaction that resumes after a crash',
-    stage: alone,
-    play(stage) {
-      const client = stage.clientOf(stage.leader);
-      crashDuringCompactions(stage, () => {
-        client.watch(Math.max(1, stage.checker.model.store.compacted));
-        stage.settle();
+    cluster: alone,
+    play(cluster) {
+      const client = cluster.clientOf(cluster.leader);
+      crashDuringCompactions(cluster, () => {
+        client.watch(Math.max(1, cluster.checker.model.store.compacted));
+        cluster.settle();
       });
     },
     fault(host) {
@@ -144,16 +144,16 @@ export const compactions: readonly EtcdIssue[] = [
       };
     },
     seen: /what entry \d+ changes on member/,
-    play(stage) {
-      const client = stage.clientOf(stage.follower);
-      stage.write(stage.leader, 20);
-      client.kv.compact(stage.checker.revision, true);
-      stage.answered();
+    play(cluster) {
+      const client = cluster.clientOf(cluster.follower);
+      cluster.write(cluster.leader, 20);
+      client.kv.compact(cluster.checker.revision, true);
+      cluster.answered();
       const [key, value] = [utf8('k'), utf8('v')];
       for (const revision of [10n, 0n, 1000n]) {
         const read = op('requestRange', { key, rangeEnd: noBytes, revision });
         client.kv.txn(create(TxnRequestSchema, { success: [op('requestPut', { key, value }), read] }));
-        stage.answered();
+        cluster.answered();
       }
     },
   },

@@ -18,30 +18,30 @@ export const crashes: readonly EtcdIssue[] = [
     holds: 'the applied index never becomes durable before the values of its entries',
     fault: 'recordsAhead',
     seen: /what entry \d+ changes on member/,
-    play(stage) {
-      const { follower } = stage;
-      const client = stage.clientOf(stage.leader);
+    play(cluster) {
+      const { follower } = cluster;
+      const client = cluster.clientOf(cluster.leader);
       // A slow disk makes it likely that the power fails during a commit.
       follower.diskMs = 25;
       for (let round = 0; round < 12; round++) {
         for (let i = 0; i < 30; i++) client.put(`k${i % 5}`, `${round}`);
-        stage.run(20 + stage.random.below(150));
-        stage.powerFails(follower, 'tear');
-        stage.answered();
+        cluster.run(20 + cluster.random.below(150));
+        cluster.powerFails(follower, 'tear');
+        cluster.answered();
       }
     },
   },
   {
     issue: 14370,
     holds: 'a single member acknowledges a write only once it is durable',
-    stage: { size: 1 },
+    cluster: { size: 1 },
     fault: 'reportedBeforeDurable',
     seen: /lost entry .* which was durable/,
-    play(stage) {
+    play(cluster) {
       for (let round = 0; round < 5; round++) {
-        stage.write(stage.leader, 1);
-        stage.powerFails(stage.leader, 'drop');
-        stage.settle();
+        cluster.write(cluster.leader, 1);
+        cluster.powerFails(cluster.leader, 'drop');
+        cluster.settle();
       }
     },
   },
@@ -52,24 +52,24 @@ export const crashes: readonly EtcdIssue[] = [
       committer.record = () => {};
     },
     seen: /what entry \d+ changes on member/,
-    play(stage) {
+    play(cluster) {
       for (let round = 0; round < 5; round++) {
-        const { follower } = stage;
-        const host = stage.hostOf(follower);
-        stage.write(stage.leader, 5);
-        stage.until(
-          () => host.assembled.member.applied === stage.checker.lastIndex,
+        const { follower } = cluster;
+        const host = cluster.hostOf(follower);
+        cluster.write(cluster.leader, 5);
+        cluster.until(
+          () => host.assembled.member.applied === cluster.checker.lastIndex,
           'the follower to apply all entries',
         );
         let done = false;
-        stage.reach(host, () =>
+        cluster.reach(host, () =>
           defragment(host, () => {
             done = true;
           }),
         );
-        stage.until(() => done, 'the end of a defragmentation');
-        stage.powerFails(follower, 'drop');
-        stage.settle();
+        cluster.until(() => done, 'the end of a defragmentation');
+        cluster.powerFails(follower, 'drop');
+        cluster.settle();
       }
     },
   },

@@ -14,28 +14,28 @@ export const leases: readonly EtcdIssue[] = [
       member.proposeAsLeader = (field, bytes, waiter) => member.propose(field, bytes, 0, bytes.length, waiter);
     },
     seen: /lease \d+ ends at/,
-    play(stage) {
+    play(cluster) {
       for (let id = 1n; id <= 4n; id++) {
-        const { leader } = stage;
-        stage.clientOf(leader).leases.grant(id, 5);
-        stage.settle();
+        const { leader } = cluster;
+        cluster.clientOf(leader).leases.grant(id, 5);
+        cluster.settle();
         leader.sleep();
-        stage.until(() => stage.leader !== leader, 'a new leader');
+        cluster.until(() => cluster.leader !== leader, 'a new leader');
         // The lease has expired by the old leader's clock. By the new leader's it has not, and it has just been
         // renewed.
-        stage.run(4500);
-        stage.clientOf(stage.leader).leases.keepAlive(id);
-        stage.answered();
+        cluster.run(4500);
+        cluster.clientOf(cluster.leader).leases.keepAlive(id);
+        cluster.answered();
         leader.wake();
-        stage.run(1000);
-        stage.settle();
+        cluster.run(1000);
+        cluster.settle();
       }
     },
   },
   {
     issue: 20590,
     holds: 'a renewal does not succeed when the lease is revoked meanwhile',
-    stage: { size: 1, member: { leaseCheckpointMs: 500, leaseCheckpointPersist: true } },
+    cluster: { size: 1, member: { leaseCheckpointMs: 500, leaseCheckpointPersist: true } },
     /** Looks up the lease only once, before the renewal waits for the log. */
     fault({ assembled: { leases: store }, server }) {
       const { lessor } = server.services;
@@ -47,19 +47,19 @@ export const leases: readonly EtcdIssue[] = [
       };
     },
     seen: /a revoked lease has 600 seconds/,
-    play(stage) {
-      const host = stage.hostOf(stage.leader);
-      const client = stage.clientOf(stage.leader);
+    play(cluster) {
+      const host = cluster.hostOf(cluster.leader);
+      const client = cluster.clientOf(cluster.leader);
       client.leases.grant(7n, 600);
       // By then a checkpoint of the remaining time has been recorded, and a renewal has to reset it through the log.
-      stage.run(3000);
+      cluster.run(3000);
       client.leases.revoke(7n);
       const call = host.call('/etcdserverpb.Lease/LeaseKeepAlive');
-      stage.reach(host, () =>
+      cluster.reach(host, () =>
         call.write(toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: 7n }))),
       );
       rule(call.sent.length === 0, () => 'the renewal did not wait');
-      stage.until(() => call.sent.length > 0, 'a response to the renewal');
+      cluster.until(() => call.sent.length > 0, 'a response to the renewal');
       const { TTL } = fromBinary(LeaseKeepAliveResponseSchema, call.sent[0] ?? noBytes);
       rule(TTL === 0n, () => `a revoked lease has ${TTL} seconds`);
     },

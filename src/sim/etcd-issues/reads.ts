@@ -11,20 +11,20 @@ export const reads: readonly EtcdIssue[] = [
       Object.defineProperty(member.node.raft, 'committedInTerm', { get: () => true });
     },
     seen: /revision \d+ is from before \d+/,
-    play(stage) {
-      const { follower: next, network } = stage;
-      const known = stage.checker.lastIndex;
+    play(cluster) {
+      const { follower: next, network } = cluster;
+      const known = cluster.checker.lastIndex;
       // The next leader has every entry, but does not learn that they are committed.
       network.tampering.arrives = (message) => [
         message.to === next.id ? { ...message, commit: Math.min(message.commit, known) } : message,
       ];
-      stage.write(stage.leader, 5);
+      cluster.write(cluster.leader, 5);
       // Slow disks delay the commit of its own first entry.
-      for (const machine of stage.machines) machine.diskMs = 30;
-      stage.leader.enter((host) => host.assembled.member.transferLeader(next.id));
-      stage.until(() => stage.hostOf(next).assembled.member.isLeader, 'a new leader');
-      stage.clientOf(next).readAll();
-      stage.answered();
+      for (const machine of cluster.machines) machine.diskMs = 30;
+      cluster.leader.enter((host) => host.assembled.member.transferLeader(next.id));
+      cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
+      cluster.clientOf(next).readAll();
+      cluster.answered();
       network.tampering = {};
     },
   },
@@ -39,32 +39,32 @@ export const reads: readonly EtcdIssue[] = [
         acknowledge.call(readOnly, from, readOnly.heartbeatContext() ?? context);
     },
     seen: /revision \d+ is from before \d+/,
-    play(stage) {
-      const { leader, follower: slow, network } = stage;
+    play(cluster) {
+      const { leader, follower: slow, network } = cluster;
       const late: Message[] = [];
       network.tampering.arrives = (message) => {
         const isLate = message.type === messageType.heartbeatResp && message.from === slow.id;
         if (isLate && message.context !== undefined) late.push(message);
         return isLate ? [] : [message];
       };
-      const client = stage.clientOf(leader);
+      const client = cluster.clientOf(leader);
       client.readAll();
-      stage.until(
+      cluster.until(
         () => !client.waiting && late.length > 0,
         'a read that one member confirms in time and the other late',
       );
       leader.sleep();
-      stage.cutOff(leader);
-      stage.until(() => stage.leader !== leader, 'a new leader');
-      stage.write(stage.leader, 5);
+      cluster.cutOff(leader);
+      cluster.until(() => cluster.leader !== leader, 'a new leader');
+      cluster.write(cluster.leader, 5);
       leader.wake();
       client.readAll();
-      stage.run(5);
-      rule(stage.hostOf(leader).assembled.member.isLeader, () => 'the old leader has already stepped down');
+      cluster.run(5);
+      rule(cluster.hostOf(leader).assembled.member.isLeader, () => 'the old leader has already stepped down');
       leader.enter((host) => {
         for (const message of late) host.received(message);
       });
-      stage.run(50);
+      cluster.run(50);
       network.tampering = {};
       network.openAll();
     },

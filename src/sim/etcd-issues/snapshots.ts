@@ -15,15 +15,15 @@ export const snapshots: readonly EtcdIssue[] = [
       leases.load = () => true;
     },
     seen: /what entry \d+ changes on member/,
-    play(stage) {
-      const { follower } = stage;
-      stage.fallBehind(follower, () => {
-        stage.clientOf(stage.leader).leases.grant(7n, 600);
-        stage.answered();
+    play(cluster) {
+      const { follower } = cluster;
+      cluster.fallBehind(follower, () => {
+        cluster.clientOf(cluster.leader).leases.grant(7n, 600);
+        cluster.answered();
       });
-      stage.network.openAll();
-      stage.settle();
-      for (const machine of stage.machines) stage.clientOf(machine).put('k', 'v', 7n);
+      cluster.network.openAll();
+      cluster.settle();
+      for (const machine of cluster.machines) cluster.clientOf(machine).put('k', 'v', 7n);
     },
   },
   {
@@ -43,25 +43,25 @@ export const snapshots: readonly EtcdIssue[] = [
         });
     },
     seen: /a process ended itself/,
-    play(stage) {
-      const { follower } = stage;
-      stage.fallBehind(follower);
+    play(cluster) {
+      const { follower } = cluster;
+      cluster.fallBehind(follower);
       // The disk is so slow that the leader times out several times, and sends a newer snapshot each time.
       follower.diskMs = 8000;
-      stage.network.openAll();
+      cluster.network.openAll();
       for (let seconds = 0; seconds < 50; seconds++) {
-        stage.run(1000);
-        stage.write(stage.leader, 5);
+        cluster.run(1000);
+        cluster.write(cluster.leader, 5);
       }
-      rule(stage.network.snapshots > 1, () => 'no second snapshot arrived');
+      rule(cluster.network.snapshots > 1, () => 'no second snapshot arrived');
       follower.diskMs = 0.3;
-      stage.settle();
+      cluster.settle();
     },
   },
   {
     issue: 20271,
     holds: 'a defragmentation does not touch a store that a snapshot is replacing',
-    stage: { compactionBatchLimit: 1, member: { compactionSleepMs: 100 } },
+    cluster: { compactionBatchLimit: 1, member: { compactionSleepMs: 100 } },
     /**
      * This was a fault of our own: callers that waited for a compaction were notified when the store had just been
      * emptied.
@@ -75,26 +75,26 @@ export const snapshots: readonly EtcdIssue[] = [
       };
     },
     seen: /the database of the recovered snapshot exists/,
-    play(stage) {
-      const { follower } = stage;
-      const host = stage.hostOf(follower);
-      stage.write(stage.leader, 100);
-      stage.settle();
-      stage.clientOf(stage.leader).kv.compact(stage.checker.revision - 1, false);
-      stage.until(() => !host.assembled.store.compactor.idle, 'a compaction');
+    play(cluster) {
+      const { follower } = cluster;
+      const host = cluster.hostOf(follower);
+      cluster.write(cluster.leader, 100);
+      cluster.settle();
+      cluster.clientOf(cluster.leader).kv.compact(cluster.checker.revision - 1, false);
+      cluster.until(() => !host.assembled.store.compactor.idle, 'a compaction');
       // The defragmentation waits for the compaction, which the snapshot interrupts.
       let done = false;
-      stage.reach(host, () =>
+      cluster.reach(host, () =>
         defragment(host, () => {
           done = true;
         }),
       );
-      stage.fallBehind(follower);
+      cluster.fallBehind(follower);
       rule(!done, () => 'the compaction ended before the snapshot arrived');
-      stage.network.openAll();
-      stage.until(() => done, 'the end of the defragmentation');
-      stage.powerFails(follower, 'keep');
-      stage.settle();
+      cluster.network.openAll();
+      cluster.until(() => done, 'the end of the defragmentation');
+      cluster.powerFails(follower, 'keep');
+      cluster.settle();
     },
   },
 ];

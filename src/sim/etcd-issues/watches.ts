@@ -5,17 +5,17 @@ import { rule } from '../checker.js';
 import type { SimHost } from '../host.js';
 import { op } from '../random-client.js';
 import type { EtcdIssue } from '../scenario.js';
-import type { Stage } from '../scripted-cluster.js';
+import type { ScriptedCluster } from '../scripted-cluster.js';
 import { WatchClient } from '../watch-client.js';
 
 const everyKey = { key: '', end: '' };
 const watchPath = '/etcdserverpb.Watch/Watch';
 
 /** Opens a watch on a call that the script controls, so that it can inspect the responses and stop reading them. */
-function watchByHand(stage: Stage, host: SimHost, next: number) {
-  const watch = new WatchClient(stage.checker, everyKey, next);
+function watchByHand(cluster: ScriptedCluster, host: SimHost, next: number) {
+  const watch = new WatchClient(cluster.checker, everyKey, next);
   const call = host.call(watchPath);
-  stage.reach(host, () => watch.open(host, call));
+  cluster.reach(host, () => watch.open(host, call));
   return { watch, call };
 }
 
@@ -32,36 +32,36 @@ function watchersOf({ assembled: { hub } }: SimHost): Watcher[] {
 }
 
 /** Cuts a member off and restores it from a snapshot, while a watch on it stays open. */
-function watchAcrossSnapshot(stage: Stage): void {
-  const { follower } = stage;
-  const watch = stage.clientOf(follower).watch();
-  stage.settle();
-  stage.write(stage.leader, 5);
-  stage.settle();
-  stage.fallBehind(follower);
-  const { received } = stage.checker;
-  stage.network.openAll();
-  stage.settle();
-  rule(stage.checker.received > received, () => 'no snapshot was needed');
+function watchAcrossSnapshot(cluster: ScriptedCluster): void {
+  const { follower } = cluster;
+  const watch = cluster.clientOf(follower).watch();
+  cluster.settle();
+  cluster.write(cluster.leader, 5);
+  cluster.settle();
+  cluster.fallBehind(follower);
+  const { received } = cluster.checker;
+  cluster.network.openAll();
+  cluster.settle();
+  rule(cluster.checker.received > received, () => 'no snapshot was needed');
   rule(watch.events === 85, () => `${watch.events} events of 85`);
 }
 
 /** A client knows a new revision from other members, and watches from there on a member that is behind. */
-function watchAhead(stage: Stage): void {
-  const { follower } = stage;
-  const host = stage.hostOf(follower);
-  stage.fallBehind(follower);
-  const next = stage.checker.revision + 10;
-  const { watch, call } = watchByHand(stage, host, next);
+function watchAhead(cluster: ScriptedCluster): void {
+  const { follower } = cluster;
+  const host = cluster.hostOf(follower);
+  cluster.fallBehind(follower);
+  const next = cluster.checker.revision + 10;
+  const { watch, call } = watchByHand(cluster, host, next);
   // Long enough for idle watches to receive progress notifications.
-  stage.run(12_000);
-  stage.network.openAll();
-  stage.settle();
-  stage.run(12_000);
+  cluster.run(12_000);
+  cluster.network.openAll();
+  cluster.settle();
+  cluster.run(12_000);
   // The first response confirms the watch.
   rule(call.sent.length === 1, () => `${call.sent.length - 1} answers before revision ${next}`);
-  stage.write(stage.leader, 15);
-  stage.settle();
+  cluster.write(cluster.leader, 15);
+  cluster.settle();
   watch.listen();
   rule(watch.events === 6, () => `${watch.events} events of 6`);
 }
@@ -79,23 +79,23 @@ export const watches: readonly EtcdIssue[] = [
   {
     issue: 15220,
     holds: 'requested progress is reported after all events up to it',
-    stage: { size: 1 },
+    cluster: { size: 1 },
     fault({ assembled: { hub } }) {
       hub.areAllCurrent = () => true;
     },
     seen: /events from 2 to 21: found , wanted k0/,
-    play(stage) {
-      const host = stage.hostOf(stage.leader);
-      stage.write(stage.leader, 20);
-      const { watch, call } = watchByHand(stage, host, 2);
+    play(cluster) {
+      const host = cluster.hostOf(cluster.leader);
+      cluster.write(cluster.leader, 20);
+      const { watch, call } = watchByHand(cluster, host, 2);
       // The request arrives in the same turn as the watch, which has not read its history yet.
-      stage.reach(host, () => watch.askProgress());
-      stage.settle();
+      cluster.reach(host, () => watch.askProgress());
+      cluster.settle();
       watch.listen();
       rule(watch.caughtUp, () => 'the watch has not received all events');
       const answers = call.sent.length;
-      stage.reach(host, () => watch.askProgress());
-      stage.until(() => call.sent.length > answers, 'progress after the watch has received all events');
+      cluster.reach(host, () => watch.askProgress());
+      cluster.until(() => call.sent.length > answers, 'progress after the watch has received all events');
       watch.listen();
     },
   },
@@ -118,7 +118,7 @@ export const watches: readonly EtcdIssue[] = [
   {
     issue: 17247,
     holds: 'the events of a transaction are sent once, whether the watch is synced or catches up',
-    stage: { size: 1 },
+    cluster: { size: 1 },
     /** Reads every value twice, except for the first of each transaction. */
     fault({ values }) {
       const { scan } = values;
@@ -126,22 +126,22 @@ export const watches: readonly EtcdIssue[] = [
         scan.call(values, main, sub, end, (...value) => visit(...value) && (value[1] === 0 || visit(...value)));
     },
     seen: /events from .* found a=0 .*, b=0 .*, b=0 .*, wanted/,
-    play(stage) {
-      const client = stage.clientOf(stage.leader);
+    play(cluster) {
+      const client = cluster.clientOf(cluster.leader);
       for (let round = 0; round < 10; round++) {
         const put = (key: string) => op('requestPut', { key: utf8(key), value: utf8(`${round}`) });
         client.kv.txn({ success: [put('a'), put('b'), put('c')] });
         // Some watches receive the transaction as it happens, others read it from the store.
-        client.watch(round % 2 === 0 ? 0 : 1 + stage.random.below(stage.checker.revision));
-        stage.run(stage.random.below(5));
+        client.watch(round % 2 === 0 ? 0 : 1 + cluster.random.below(cluster.checker.revision));
+        cluster.run(cluster.random.below(5));
       }
-      stage.settle();
+      cluster.settle();
     },
   },
   {
     issue: 17529,
     holds: 'a slow watch is told that its history was compacted',
-    stage: { size: 1 },
+    cluster: { size: 1 },
     /**
      * The watcher cannot be notified while its stream is full, and is then treated as if it had received everything.
      */
@@ -154,20 +154,20 @@ export const watches: readonly EtcdIssue[] = [
       };
     },
     seen: /events from 7 to 27: found k0=v0 2\/27/,
-    play(stage) {
-      const { leader } = stage;
-      const host = stage.hostOf(leader);
-      stage.write(leader, 5);
-      const { watch, call } = watchByHand(stage, host, 2);
-      stage.settle();
+    play(cluster) {
+      const { leader } = cluster;
+      const host = cluster.hostOf(leader);
+      cluster.write(leader, 5);
+      const { watch, call } = watchByHand(cluster, host, 2);
+      cluster.settle();
       watch.listen();
       call.writable = false;
-      stage.write(leader, 20);
-      stage.clientOf(leader).kv.compact(stage.checker.revision - 2, true);
-      stage.answered();
-      stage.reach(host, () => call.drain());
-      stage.write(leader, 1);
-      stage.settle();
+      cluster.write(leader, 20);
+      cluster.clientOf(leader).kv.compact(cluster.checker.revision - 2, true);
+      cluster.answered();
+      cluster.reach(host, () => call.drain());
+      cluster.write(leader, 1);
+      cluster.settle();
       watch.listen();
       rule(watch.compactions === 1, () => 'the watch was not told that events were compacted');
     },

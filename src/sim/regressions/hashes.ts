@@ -7,7 +7,7 @@ export const hashes: readonly Scenario[] = [
   {
     holds: 'a compaction of a store without live keys raises no CORRUPT alarm',
     // Slow compactions and frequent checks, so that hashes are compared while members have dropped different values.
-    stage: { compactionBatchLimit: 1, member: { compactionSleepMs: 100, corruptCheckMs: 130 } },
+    cluster: { compactionBatchLimit: 1, member: { compactionSleepMs: 100, corruptCheckMs: 130 } },
     /** Hashes of a store without live keys are compared like any others. */
     fault({ server }) {
       const { hashing } = server.services;
@@ -16,19 +16,19 @@ export const hashes: readonly Scenario[] = [
         hashKv.call(hashing, revision, (answer) => done(answer.ok ? { ...answer, ofNothing: false } : answer));
     },
     seen: /alarms: found CORRUPT/,
-    play(stage) {
-      const { leader, follower } = stage;
-      const client = stage.clientOf(leader);
-      stage.write(leader, 20);
+    play(cluster) {
+      const { leader, follower } = cluster;
+      const client = cluster.clientOf(leader);
+      cluster.write(leader, 20);
       for (let i = 0; i < 7; i++) client.delete(`k${i}`);
-      stage.settle();
+      cluster.settle();
       // The follower begins its compaction later than the others.
       follower.sleep();
-      client.kv.compact(stage.checker.revision, false);
-      stage.run(500);
+      client.kv.compact(cluster.checker.revision, false);
+      cluster.run(500);
       follower.wake();
-      stage.settle();
-      const alarms = stage.hostOf(leader).assembled.alarms.list(AlarmType.NONE);
+      cluster.settle();
+      const alarms = cluster.hostOf(leader).assembled.alarms.list(AlarmType.NONE);
       same('alarms', alarms.map(({ alarm }) => AlarmType[alarm]).join(), '');
     },
   },

@@ -19,17 +19,17 @@ export const leases: readonly Scenario[] = [
         });
     },
     seen: /the leader forwards a renewal to itself/,
-    play(stage) {
-      const { leader } = stage;
-      const host = stage.hostOf(leader);
-      stage.clientOf(leader).leases.grant(lease, 600);
-      stage.settle();
+    play(cluster) {
+      const { leader } = cluster;
+      const host = cluster.hostOf(leader);
+      cluster.clientOf(leader).leases.grant(lease, 600);
+      cluster.settle();
       // Without a quorum the leader cannot confirm that it still leads, so the renewal has to wait.
-      stage.cutOff(leader);
-      stage.until(() => !host.assembled.leaseTasks.leadership.isSure, 'the last confirmation to expire');
+      cluster.cutOff(leader);
+      cluster.until(() => !host.assembled.leaseTasks.leadership.isSure, 'the last confirmation to expire');
       const { lessor } = host.server.services;
       const results: string[] = [];
-      stage.reach(host, () =>
+      cluster.reach(host, () =>
         lessor.renew(lease, { renewed: () => results.push('renewed'), failed: (error) => results.push(error) }),
       );
       rule(host.assembled.member.isLeader && results.length === 0, () => 'the renewal does not wait at the leader');
@@ -43,29 +43,29 @@ export const leases: readonly Scenario[] = [
   },
   {
     holds: 'a renewal clears a checkpoint that is proposed but not yet applied',
-    stage: { member: { leaseCheckpointMs: 5000 } },
+    cluster: { member: { leaseCheckpointMs: 5000 } },
     /** A renewal looks only at the checkpoints that have been applied. */
     fault({ assembled: { leaseTasks } }) {
       Object.defineProperty(leaseTasks, 'hasPendingCheckpoint', { get: () => false });
     },
     seen: /lease 7 ends at/,
-    play(stage) {
-      const { leader, follower: next } = stage;
-      const { member, leases: store } = stage.hostOf(leader).assembled;
-      const client = stage.clientOf(leader);
+    play(cluster) {
+      const { leader, follower: next } = cluster;
+      const { member, leases: store } = cluster.hostOf(leader).assembled;
+      const client = cluster.clientOf(leader);
       client.leases.grant(lease, 12);
-      stage.settle();
-      stage.until(() => member.pendingProposals > 0, 'the proposal of a checkpoint');
+      cluster.settle();
+      cluster.until(() => member.pendingProposals > 0, 'the proposal of a checkpoint');
       rule(
         store.checkpointedSecondsOf(store.slotOf(lease)) === 0,
         () => 'the checkpoint was applied before the renewal',
       );
       client.leases.keepAlive(lease);
-      stage.until(() => !client.waiting && member.pendingProposals === 0, 'the renewal and the checkpoint');
+      cluster.until(() => !client.waiting && member.pendingProposals === 0, 'the renewal and the checkpoint');
       // The next leader starts from the checkpoint, if there is one. The judge knows what the renewal promised.
       leader.enter(() => member.transferLeader(next.id));
-      stage.until(() => stage.hostOf(next).assembled.member.isLeader, 'a new leader');
-      stage.until(() => !stage.checker.model.leases.has(lease), 'the end of the lease');
+      cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
+      cluster.until(() => !cluster.checker.model.leases.has(lease), 'the end of the lease');
     },
   },
 ];

@@ -8,7 +8,7 @@ const snapFolder = '/data/member/snap';
 export const snapshots: readonly Scenario[] = [
   {
     holds: 'the database of an accepted snapshot is not purged because of a newer one that raft has not seen',
-    stage: { snapshotsMax: 1 },
+    cluster: { snapshotsMax: 1 },
     /** Databases are purged by count, like snapshot files. */
     fault({ snaps, id }, { machines }) {
       const { purge } = snaps;
@@ -20,10 +20,10 @@ export const snapshots: readonly Scenario[] = [
       };
     },
     seen: /a process ended itself/,
-    play(stage) {
-      const { follower } = stage;
-      const host = stage.hostOf(follower);
-      stage.fallBehind(follower);
+    play(cluster) {
+      const { follower } = cluster;
+      const host = cluster.hostOf(follower);
+      cluster.fallBehind(follower);
       // The databases are stored, but raft does not get their messages.
       const { received } = host;
       const held: Message[] = [];
@@ -32,19 +32,19 @@ export const snapshots: readonly Scenario[] = [
         else received.call(host, message);
       };
       const indexOf = (message: Message | undefined) => message?.snapshot?.metadata.index ?? 0;
-      stage.network.openAll();
-      stage.until(() => held.length > 0, 'a snapshot');
-      stage.write(stage.leader, 40);
-      stage.until(() => indexOf(held.at(-1)) > indexOf(held[0]), 'a newer snapshot');
-      stage.cutOff(follower);
+      cluster.network.openAll();
+      cluster.until(() => held.length > 0, 'a snapshot');
+      cluster.write(cluster.leader, 40);
+      cluster.until(() => indexOf(held.at(-1)) > indexOf(held[0]), 'a newer snapshot');
+      cluster.cutOff(follower);
       const [older, newer] = [indexOf(held[0]), indexOf(held.at(-1))];
       rule(host.databases.has(older) && host.databases.has(newer), () => 'the follower does not have both databases');
       host.received = received;
-      stage.reach(host, () => {
+      cluster.reach(host, () => {
         for (const message of held.slice(0, 1)) host.received(message);
       });
-      stage.until(() => host.assembled.member.applied === older, 'the older snapshot to be restored');
-      stage.powerFails(follower, 'drop');
+      cluster.until(() => host.assembled.member.applied === older, 'the older snapshot to be restored');
+      cluster.powerFails(follower, 'drop');
     },
   },
 ];

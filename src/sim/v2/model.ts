@@ -14,7 +14,7 @@ import { type Request, RequestSchema } from '../../gen/etcdserverpb/etcdserver_p
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import { memberDefaults } from '../../member/options.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
-import { keeperLease, storeLease } from '../../v2/marker-leases.js';
+import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { changed, nodeText, type PlainEvent, type PlainNodes, type PlainWrite, removed } from './plain-nodes.js';
 
@@ -81,7 +81,7 @@ export class V2Model {
   /** Writes count only while all members that have started keep the store. */
   #isKept(leases: Leases): boolean {
     const started = this.#members.list().filter(({ name }) => name !== '');
-    return leases.has(storeLease) && started.every(({ id }) => leases.has(keeperLease(id)));
+    return leases.has(storeLease) && started.every(({ id }) => leases.has(memberMarker(id)));
   }
 
   #apply(request: Request): void {

@@ -40,7 +40,7 @@ interface Waiter {
   host: SimHost | undefined;
 }
 
-type Judged = (response: HttpResponse) => void;
+type ResponseCheck = (response: HttpResponse) => void;
 
 export class V2Users {
   readonly #cluster: SimCluster;
@@ -49,7 +49,7 @@ export class V2Users {
   readonly #waiters: readonly Waiter[];
   readonly #open = new Map<SimHost, number>();
   /** Responses of a turn. They are judged when the judge has seen what the process did in that turn. */
-  #heard: { readonly host: SimHost; readonly checker: () => void }[] = [];
+  #heard: { readonly host: SimHost; readonly verify: () => void }[] = [];
   readonly #acknowledged = new Set<number>();
   #values = 0;
   #clocksAreRight = true;
@@ -83,7 +83,7 @@ export class V2Users {
     if (host.assembled.member.isApplying) return;
     const heard = this.#heard.filter((each) => each.host === host);
     this.#heard = this.#heard.filter((each) => each.host !== host);
-    for (const { checker } of heard) checker();
+    for (const { verify } of heard) verify();
     this.#checkClock();
     this.#wait();
   }
@@ -236,21 +236,21 @@ export class V2Users {
   }
 
   /** Sends a request that must be answered soon. */
-  #ask(host: SimHost, method: string, path: string, query: string, checker: Judged): void {
+  #ask(host: SimHost, method: string, path: string, query: string, verify: ResponseCheck): void {
     this.#open.set(host, (this.#open.get(host) ?? 0) + 1);
     this.#send(host, method, path, query, (response) => {
       const left = (this.#open.get(host) ?? 0) - 1;
       if (left > 0) this.#open.set(host, left);
       else this.#open.delete(host);
-      checker(response);
+      verify(response);
     });
   }
 
-  #send(host: SimHost, method: string, path: string, query: string, checker: Judged): void {
+  #send(host: SimHost, method: string, path: string, query: string, verify: ResponseCheck): void {
     const head = { method, path: `/v2/keys${path}`, query, host: '', headers: {}, secure: false };
     this.#cluster.reach(host, () =>
       ask(host.server.http.client, { ...head, body: utf8('') }, (response) =>
-        this.#heard.push({ host, checker: () => checker(response) }),
+        this.#heard.push({ host, verify: () => verify(response) }),
       ),
     );
   }

@@ -33,12 +33,12 @@ interface Headline {
   readonly short: Text;
   readonly todo: Text;
   /** The name of the one number, the value that it is, and what it is measured against. */
-  readonly one: readonly [name: Text, value: string, about?: Text];
+  readonly keyMetric: readonly [name: Text, value: string, about?: Text];
 }
 
 const freeDisk = {
   todo: 'Make room on the disk of {name}',
-  one: ['Free disk', 'freeBytes', 'of {diskBytes}'],
+  keyMetric: ['Free disk', 'freeBytes', 'of {diskBytes}'],
 } as const;
 const memory = { short: 'low memory', todo: 'Give {name} more memory' } as const;
 const failingBackup = { short: 'backup fails', todo: 'Find out why backups fail' } as const;
@@ -47,38 +47,38 @@ const repair = { short: '{name}: repair', todo: 'Let {name} finish its repair' }
 /** Those that are urgent enough to be the verdict. */
 const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   diskFull: { short: 'disk full', ...freeDisk },
-  diskWasFull: { short: 'disk full', todo: freeDisk.todo, one: ['Database', 'dataBytes'] },
+  diskWasFull: { short: 'disk full', todo: freeDisk.todo, keyMetric: ['Database', 'dataBytes'] },
   diskLow: { short: 'disk nearly full', ...freeDisk },
   certificateExpired: {
     short: 'certificate expired',
     todo: 'Replace the certificate',
-    one: ['Expired for', 'agoSeconds'],
+    keyMetric: ['Expired for', 'agoSeconds'],
   },
   certificateExpires: {
     short: 'certificate expires',
     todo: 'Replace the certificate',
-    one: ['Valid for', 'leftSeconds'],
+    keyMetric: ['Valid for', 'leftSeconds'],
   },
-  repairNoSpace: { short: 'disk full', todo: freeDisk.todo, one: ['Free disk', 'freeBytes'] },
-  repairWaiting: { ...repair, one: ['Received', 'receivedBytes'] },
-  repairReceiving: { ...repair, one: ['Received', 'receivedBytes', 'of about {totalBytes}'] },
-  repairLoading: { ...repair, one: ['Received', 'receivedBytes'] },
-  repairCatchingUp: { ...repair, one: ['Writes to catch up', 'n'] },
-  damaged: { short: '{name}: damage', todo: 'Check the disk of {name}', one: ['Damaged files', 'n'] },
-  memoryHigh: { ...memory, one: ['Memory', 'usedBytes', 'of {limitBytes}'] },
-  heapHigh: { ...memory, one: ['Heap', 'usedBytes', 'of {limitBytes}'] },
+  repairNoSpace: { short: 'disk full', todo: freeDisk.todo, keyMetric: ['Free disk', 'freeBytes'] },
+  repairWaiting: { ...repair, keyMetric: ['Received', 'receivedBytes'] },
+  repairReceiving: { ...repair, keyMetric: ['Received', 'receivedBytes', 'of about {totalBytes}'] },
+  repairLoading: { ...repair, keyMetric: ['Received', 'receivedBytes'] },
+  repairCatchingUp: { ...repair, keyMetric: ['Writes to catch up', 'n'] },
+  damaged: { short: '{name}: damage', todo: 'Check the disk of {name}', keyMetric: ['Damaged files', 'n'] },
+  memoryHigh: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },
+  heapHigh: { ...memory, keyMetric: ['Heap', 'usedBytes', 'of {limitBytes}'] },
   descriptorsHigh: {
     short: 'too many files',
     todo: 'Let {name} open more files',
-    one: ['Open files', 'n', 'of {limit}'],
+    keyMetric: ['Open files', 'n', 'of {limit}'],
   },
-  backupNeverWorked: { ...failingBackup, one: ['Without a backup', 'agoSeconds'] },
-  backupFailing: { ...failingBackup, one: ['Last good backup', 'agoSeconds'] },
-  backupLate: { short: 'no backup', todo: 'Find out why backups fail', one: ['Without a backup', 'agoSeconds'] },
+  backupNeverWorked: { ...failingBackup, keyMetric: ['Without a backup', 'agoSeconds'] },
+  backupFailing: { ...failingBackup, keyMetric: ['Last good backup', 'agoSeconds'] },
+  backupLate: { short: 'no backup', todo: 'Find out why backups fail', keyMetric: ['Without a backup', 'agoSeconds'] },
   backupUnverified: {
     short: 'backup unverified',
     todo: 'Find out why backups fail',
-    one: ['Not verified for', 'agoSeconds'],
+    keyMetric: ['Not verified for', 'agoSeconds'],
   },
 };
 
@@ -86,16 +86,16 @@ export function advisedVerdict(finding: Advised): Verdict | undefined {
   const headline = headlines[finding.kind];
   if (headline === undefined) return undefined;
   const [{ title, text, steps }, values] = [noteOf(finding), shown(finding)];
-  const [name, value, about] = headline.one;
-  const [figure = '–', unit = ''] = String(values[value]).split(' ');
+  const [name, value, about] = headline.keyMetric;
+  const [amount = '–', unit = ''] = String(values[value]).split(' ');
   // Clients do not notice a member that repairs itself.
-  const isFelt = finding.level === 'broken' && !finding.kind.startsWith('repair');
+  const affectsClients = finding.level === 'broken' && !finding.kind.startsWith('repair');
   return {
-    mood: isFelt ? 'bad' : 'warn',
+    severity: affectsClients ? 'bad' : 'warn',
     short: t(headline.short, values),
     title,
     text,
-    one: [t(name), figure, unit, about === undefined ? '' : t(about, values)],
+    keyMetric: [t(name), amount, unit, about === undefined ? '' : t(about, values)],
     remedy: { title: t(headline.todo, values), steps },
   };
 }

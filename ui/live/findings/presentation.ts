@@ -23,13 +23,13 @@ export interface Remedy {
 }
 
 export interface Verdict {
-  readonly mood: 'ok' | 'warn' | 'bad';
+  readonly severity: 'ok' | 'warn' | 'bad';
   /** Two words beside the name of the page. */
   readonly short: string;
   readonly title: string;
   readonly text: string;
-  /** Name, figure, unit, and what it is measured against. */
-  readonly one: readonly [name: string, figure: string, unit: string, about: string];
+  /** Name, amount, unit, and what it is measured against. */
+  readonly keyMetric: readonly [name: string, amount: string, unit: string, about: string];
   readonly remedy?: Remedy;
 }
 
@@ -51,15 +51,19 @@ export interface Note {
 }
 
 /** Undefined if another finding says it better. */
-export type Trouble<Kind extends keyof Details> = (finding: Detailed<Kind>, facts: Facts) => Verdict | undefined;
+export type FindingPresenter<Kind extends keyof Details> = (
+  finding: Detailed<Kind>,
+  facts: Facts,
+) => Verdict | undefined;
 
 export const listed = (members: readonly Member[]): string => members.map(nameOf).join(', ');
 export const isSilent = ({ state }: Member): boolean => state === 'silent';
 
 type Reachable = Pick<MemberState, 'peerUrls'> | undefined;
 
-export const reaching = (member: Reachable): string => `curl ${quoted(`${member?.peerUrls[0] ?? ''}/version`)}`;
-export const starting = (member: Reachable): readonly Step[] => [
+export const reachabilityCommand = (member: Reachable): string =>
+  `curl ${quoted(`${member?.peerUrls[0] ?? ''}/version`)}`;
+export const startSteps = (member: Reachable): readonly Step[] => [
   { text: t('See whether it runs, on its machine:'), command: 'systemctl status quorate' },
-  { text: t('If it does, the others must reach it. From one of them:'), command: reaching(member) },
+  { text: t('If it does, the others must reach it. From one of them:'), command: reachabilityCommand(member) },
 ];

@@ -3,42 +3,42 @@
 import { fullestOf } from '../../api/membership';
 import { t } from '../../app/texts';
 import { duration, size, sizeParts } from '../../components/format';
-import type { Remedy, Step, Trouble, Verdict } from './presentation';
+import type { FindingPresenter, Remedy, Step, Verdict } from './presentation';
 
-export const noSpace: Trouble<'noSpace'> = ({ revision }, { cluster }) => {
+export const noSpace: FindingPresenter<'noSpace'> = ({ revision }, { cluster }) => {
   const fullest = fullestOf(cluster.members);
   return {
-    mood: 'bad',
+    severity: 'bad',
     short: t('no space'),
     title: t('Out of space. Writes are refused.'),
     text: t('Reads go on, and keys can be deleted. Old history can be freed.'),
-    one: spaceUsed(fullest?.sizeBytes ?? 0, fullest?.quotaBytes ?? 0),
+    keyMetric: spaceUsed(fullest?.sizeBytes ?? 0, fullest?.quotaBytes ?? 0),
     remedy: freeing(revision, { text: t('Take writes again.'), command: 'quoratectl alarm disarm' }),
   };
 };
 
-export const nearlyFull: Trouble<'nearlyFull'> = ({ sizeBytes, quotaBytes, revision }) => ({
-  mood: 'warn',
+export const nearlyFull: FindingPresenter<'nearlyFull'> = ({ sizeBytes, quotaBytes, revision }) => ({
+  severity: 'warn',
   short: t('nearly full'),
   title: t('Nearly out of space.'),
   text: t('At the quota, all writes are refused.'),
-  one: spaceUsed(sizeBytes, quotaBytes),
+  keyMetric: spaceUsed(sizeBytes, quotaBytes),
   remedy: freeing(revision),
 });
 
-export const filling: Trouble<'filling'> = ({ seconds, sizeBytes, quotaBytes, revision }) => {
+export const filling: FindingPresenter<'filling'> = ({ seconds, sizeBytes, quotaBytes, revision }) => {
   const time = duration(seconds);
   return {
-    mood: 'warn',
+    severity: 'warn',
     short: t('full in {time}', { time }),
     title: t('Out of space in {time}.', { time }),
     text: t('That is if it goes on as in the last 30 s. At the quota, all writes are refused.'),
-    one: spaceUsed(sizeBytes, quotaBytes),
+    keyMetric: spaceUsed(sizeBytes, quotaBytes),
     remedy: freeing(revision),
   };
 };
 
-const spaceUsed = (sizeBytes: number, quotaBytes: number): Verdict['one'] => [
+const spaceUsed = (sizeBytes: number, quotaBytes: number): Verdict['keyMetric'] => [
   t('Space used'),
   ...sizeParts(sizeBytes),
   t('of the quota of {quota}', { quota: size(quotaBytes) }),

@@ -6,9 +6,9 @@ import { quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
 import { ms, whole } from '../../components/format';
 import { quoted } from '../../keys/quoted';
-import { isSilent, type Trouble } from './presentation';
+import { type FindingPresenter, isSilent } from './presentation';
 
-export const slowDisk: Trouble<'slowDisk'> = ({ members }, { cluster, leader }) => {
+export const slowDisk: FindingPresenter<'slowDisk'> = ({ members }, { cluster, leader }) => {
   const member = members.find(({ id }) => id === leader?.id) ?? members[0];
   if (member === undefined) return undefined;
   const [name, leads] = [namesOf(members), member.id === leader?.id];
@@ -17,13 +17,13 @@ export const slowDisk: Trouble<'slowDisk'> = ({ members }, { cluster, leader }) 
   const voters = votersAmong(cluster.members);
   const isNeededForQuorum = voters.filter((each) => !isSlow(each)).length < quorumOf(voters.length);
   return {
-    mood: 'warn',
+    severity: 'warn',
     short: t('{name}: slow disk', { name }),
     title: t('The disk of {name} is slow.', { name }),
     text: isNeededForQuorum
       ? t('Each write waits for it.')
       : t('Writes go on as fast as the disks of the others. If one of them fails, each write waits for this one.'),
-    one: [t('Disk sync'), ms(member.syncMs ?? null), 'ms', t('should be below 10 ms')],
+    keyMetric: [t('Disk sync'), ms(member.syncMs ?? null), 'ms', t('should be below 10 ms')],
     remedy: {
       title: t('Give {name} a disk that keeps up', { name }),
       steps: [
@@ -42,14 +42,14 @@ export const slowDisk: Trouble<'slowDisk'> = ({ members }, { cluster, leader }) 
   };
 };
 
-export const lagging: Trouble<'lagging'> = ({ member: { id, name } }, { leader }) => {
+export const lagging: FindingPresenter<'lagging'> = ({ member: { id, name } }, { leader }) => {
   const last = leader?.view?.followers.find((each) => each.id === id);
   return {
-    mood: 'warn',
+    severity: 'warn',
     short: t('{name} behind', { name }),
     title: t('{name} is far behind.', { name }),
     text: t('Writes go on at full speed, but they have one copy fewer.'),
-    one: [t('{name} is behind by', { name }), behindOf(last, leader), '', t('writes')],
+    keyMetric: [t('{name} is behind by', { name }), behindOf(last, leader), '', t('writes')],
     remedy: {
       title: t('Give {name} a disk and a network that keep up', { name }),
       steps: [

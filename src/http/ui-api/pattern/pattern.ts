@@ -4,7 +4,7 @@
  *
  * The search is in several steps of the program at once. Each such set of steps is a state, and it is worked out when a
  * key first leads to it. Later keys only follow the arrows from state to state. Some patterns have new states for ever,
- * and each may take 0.1 ms. So a search has an `Effort`, and can pause in the middle of a key.
+ * and each may take 0.1 ms. So a search has an `StepBudget`, and can pause in the middle of a key.
  */
 import { type Bytes, equalBytes } from '../../../base/bytes.js';
 import { letterBytes, strayOffset, symbolCount } from './letters.js';
@@ -26,12 +26,12 @@ const statesMax = 500;
 const bytesPerStep = 64;
 
 /** What a search may spend before it pauses, in steps of the program. 1,000 steps take up to 0.4 ms. */
-export interface Effort {
+export interface StepBudget {
   left: number;
 }
 
 /** A key that was read up to the byte `at`. */
-interface Place {
+interface ResumePoint {
   readonly key: Bytes;
   readonly at: number;
   /** Where the last letter with several bytes ends. */
@@ -64,7 +64,7 @@ class Pattern {
   readonly #states = new Map<string, State>();
   #begin: State;
   /** Where the last search paused. */
-  #paused: Place | undefined;
+  #paused: ResumePoint | undefined;
 
   constructor(program: Program) {
     this.#program = program;
@@ -72,7 +72,7 @@ class Pattern {
   }
 
   /** Undefined if the effort did not suffice. Asked for the same key again, it goes on where it paused. */
-  isIn(key: Bytes, effort: Effort): boolean | undefined {
+  isIn(key: Bytes, effort: StepBudget): boolean | undefined {
     const paused = this.#paused;
     this.#paused = undefined;
     const isSame = paused !== undefined && equalBytes(paused.key, key);

@@ -7,7 +7,7 @@
  */
 import type { Caller, Stream } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
-import { Backoff, isPassing } from '../../../client/retry.js';
+import { Backoff, isTransient } from '../../../client/retry.js';
 import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 import { wantsLogin } from '../identity.js';
 
@@ -110,7 +110,7 @@ export class Renewals {
 
   #ended(error: EtcdError | undefined): void {
     this.#stream = undefined;
-    if (error !== undefined && !isPassing(error)) {
+    if (error !== undefined && !isTransient(error)) {
       // All requests have the same token, and their clients must log in again before the leases end.
       for (const refused of [...this.#sent].slice(0, wantsLogin(error) ? undefined : 1)) {
         this.#sent.delete(refused);

@@ -8,7 +8,7 @@
 import type { Bytes } from '../../../base/bytes.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
 import type { Span } from '../span.js';
-import type { EventBatch, Wanted } from './event-batch.js';
+import type { EventBatch, EventFilter } from './event-batch.js';
 import type { Feed } from './feed.js';
 
 /** The client's stream. */
@@ -25,7 +25,7 @@ export interface WatcherStream {
   reached(watcher: ClientWatcher, revision: number): void;
 }
 
-export interface Question extends Omit<Wanted, 'within'> {
+export interface WatchSpec extends Omit<EventFilter, 'within'> {
   readonly span: Span;
   readonly from: number;
   readonly progressNotify: boolean;
@@ -33,7 +33,7 @@ export interface Question extends Omit<Wanted, 'within'> {
   readonly bytesMax: number;
 }
 
-export class ClientWatcher implements Wanted {
+export class ClientWatcher implements EventFilter {
   readonly id: Int64;
   readonly span: Span;
   readonly noPut: boolean;
@@ -48,7 +48,7 @@ export class ClientWatcher implements Wanted {
   within: Span | undefined = undefined;
   isBehind = false;
 
-  constructor(stream: WatcherStream, question: Question) {
+  constructor(stream: WatcherStream, question: WatchSpec) {
     this.#stream = stream;
     this.id = question.id;
     this.span = question.span;

@@ -1,7 +1,7 @@
 /** One watch stream of a client: the watches that it has created, and the responses to its requests, in their order. */
 import type { Bytes } from '../../../base/bytes.js';
 import { EtcdError } from '../../../client/errors.js';
-import { isPassing } from '../../../client/retry.js';
+import { isTransient } from '../../../client/retry.js';
 import type { ResponseHeader } from '../../../gen/api.js';
 import { errors, statusText } from '../../../wire/errors.js';
 import { type Call, grpcCode } from '../../../wire/grpc/service.js';
@@ -10,7 +10,7 @@ import type { Int64 } from '../../../wire/proto/int64.js';
 import { encode } from '../../../wire/proto/table-codec.js';
 import { requiresLeader } from '../identity.js';
 import { Span } from '../span.js';
-import { ClientWatcher, type Question, type WatcherStream } from './client-watcher.js';
+import { ClientWatcher, type WatcherStream, type WatchSpec } from './client-watcher.js';
 import type { JoinedWatches, WatchClient } from './joined-watches.js';
 import { WatchAnswer } from './watch-answer.js';
 
@@ -47,7 +47,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
     const step = this.#step();
     const { startRevision, noPut, noDelete, prevKv, progressNotify, fragment } = request;
     if (startRevision < 0) return this.#ready(step, () => this.#refuse(errors.compacted.text));
-    const question: Question = {
+    const question: WatchSpec = {
       id: request.watchId,
       span: new Span(request.key.slice(), request.rangeEnd.slice()),
       from: startRevision,
@@ -61,7 +61,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
   }
 
   /** The client may read the keys. `header` has the present revision. */
-  #begin(question: Question, header: ResponseHeader | undefined): void {
+  #begin(question: WatchSpec, header: ResponseHeader | undefined): void {
     this.#joined.header = header;
     if (question.span.isEmpty) return this.#refuse(errors.watchRangeEmpty.text, header);
     const id = this.#idFor(question.id);
@@ -75,7 +75,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
 
   #refused(cause: unknown): void {
     if (!(cause instanceof EtcdError)) throw cause;
-    if (!isPassing(cause)) return this.#refuse(statusText(cause));
+    if (!isTransient(cause)) return this.#refuse(statusText(cause));
     // Its client tries again, perhaps through another proxy.
     this.interrupt(cause.text);
   }

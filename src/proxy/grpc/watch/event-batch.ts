@@ -12,7 +12,7 @@ import type { Span } from '../span.js';
 import { WatchAnswer } from './watch-answer.js';
 
 /** What a watcher wants of the events in its feed. */
-export interface Wanted {
+export interface EventFilter {
   readonly id: Int64;
   /** Undefined if it wants all keys of the feed. */
   readonly within: Span | undefined;
@@ -50,7 +50,7 @@ export class EventBatch {
    * The responses with what this watcher wants from revision `from` on. There is none if it wants nothing, and several if
    * they would be longer than `bytesMax`.
    */
-  responsesFor(wanted: Wanted, from: number, bytesMax: number): readonly Bytes[] {
+  responsesFor(wanted: EventFilter, from: number, bytesMax: number): readonly Bytes[] {
     const { id, within, noPut, noDelete, prevKv } = wanted;
     const since = from > this.first ? from : 0;
     const name = `${id} ${since} ${noPut} ${noDelete} ${prevKv} ${bytesMax} ${within?.name ?? ''}`;
@@ -63,7 +63,11 @@ export class EventBatch {
     return responses;
   }
 
-  #encode({ id: watchId, within, noPut, noDelete, prevKv }: Wanted, from: number, bytesMax: number): readonly Bytes[] {
+  #encode(
+    { id: watchId, within, noPut, noDelete, prevKv }: EventFilter,
+    from: number,
+    bytesMax: number,
+  ): readonly Bytes[] {
     const events: Event[] = [];
     for (const event of this.#events) {
       if (revisionOf(event) < from || (event.type === EventEventType.DELETE ? noDelete : noPut)) continue;

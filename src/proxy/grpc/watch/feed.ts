@@ -1,6 +1,6 @@
 /** One watch of the cluster. It serves all clients that watch its keys, or some of them. */
 import type { Init } from '../../../base/message-table.js';
-import type { Served } from '../../../client/watch/stream.js';
+import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchCreateRequest, WatchResponse } from '../../../gen/api.js';
 import type { Span } from '../span.js';
 import type { ClientWatcher } from './client-watcher.js';
@@ -21,7 +21,7 @@ export interface FeedEvents {
 
 let feeds = 0;
 
-export class Feed implements Served {
+export class Feed implements StreamWatch {
   /** Feeds that began earlier have lower ones. */
   readonly number = feeds++;
   readonly span: Span;

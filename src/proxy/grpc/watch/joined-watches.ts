@@ -15,7 +15,7 @@
 import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import { type EtcdError, isClientClosed } from '../../../client/errors.js';
-import { Backoff, isPassing } from '../../../client/retry.js';
+import { Backoff, isTransient } from '../../../client/retry.js';
 import { WatchCompactedError } from '../../../client/watch/compacted.js';
 import { WatchStream } from '../../../client/watch/stream.js';
 import type { ResponseHeader, WatchResponse } from '../../../gen/api.js';
@@ -221,7 +221,7 @@ export class JoinedWatches implements FeedEvents, Shared {
     if (isClientClosed(cause)) return;
     for (const feed of this.#idle) this.#forget(feed);
     for (const feed of this.feeds) feed.lost();
-    if (cause !== undefined && !isPassing(cause) && cause.code !== grpcCode.canceled) {
+    if (cause !== undefined && !isTransient(cause) && cause.code !== grpcCode.canceled) {
       for (const feed of this.feeds) this.#refused(feed, cause);
       return;
     }

@@ -77,7 +77,7 @@ export class JoiningWatchMethod implements Method {
     this.#windows.tick();
   }
 
-  figures(): WatchStats {
+  stats(): WatchStats {
     const feeds = [...this.#joined.all()].flatMap((joined) => joined.feeds);
     const sizes = feeds.map((feed) => feed.watchers.size);
     return {

@@ -12,7 +12,7 @@ import {
   type MessageShape,
   toBinary,
 } from '@bufbuild/protobuf';
-import { calmClock } from '../client/fixtures/calm-clock.js';
+import { processClock } from '../client/fixtures/process-clock.js';
 import { UnaryClient } from '../client/unary.js';
 import {
   MemberAddRequestSchema,
@@ -40,7 +40,7 @@ import type { EmbedOptions } from './embed-options.js';
 import { untilJoinable } from './fixtures/until-joinable.js';
 
 // All members are in this process, so it must not matter if it stands still for a while.
-calmClock();
+processClock();
 
 async function freeUrls(count: number): Promise<string[]> {
   const port = await freePorts(count);

@@ -3,7 +3,7 @@ import { equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../base/bytes.js';
-import { calmClock } from '../client/fixtures/calm-clock.js';
+import { processClock } from '../client/fixtures/process-clock.js';
 import { UnaryClient } from '../client/unary.js';
 import {
   MemberAddRequestSchema,
@@ -17,7 +17,7 @@ import { type EmbeddedMember, startMember } from './embed.js';
 import { untilJoinable } from './fixtures/until-joinable.js';
 
 // All members are in this process, so it must not matter if it stands still for a while.
-calmClock();
+processClock();
 
 const freeUrl = async () => `https://127.0.0.1:${await freePort()}`;
 

@@ -47,11 +47,11 @@ import { RequestIds } from './request-ids.js';
 import { Roster } from './roster.js';
 import { SkippedEntries } from './skipped-entries.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
+import { timedDump } from './snapshot/database-dump.js';
 import { beginDump } from './snapshot/dump.js';
 import { Restoring } from './snapshot/restoring.js';
 import { SnapshotSends } from './snapshot/snapshot-sends.js';
 import { StateCommitter } from './snapshot/state-committer.js';
-import { timedDump } from './snapshot/timed-dump.js';
 import { WatchTimes } from './watch-times.js';
 import type { World } from './world.js';
 

@@ -18,7 +18,7 @@ import { appliedKey, buckets, carriedV2Key, readRecordedNumber, termKey } from '
 import { MemoryValues } from '../mvcc/memory-values.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import { escaped } from '../v2/json-bytes.js';
-import { storeLease } from '../v2/keeping.js';
+import { storeLease } from '../v2/marker-leases.js';
 import { isValidPath, Node, permanent, privateRoot } from '../v2/node.js';
 import { isFault, V2Store } from '../v2/store.js';
 import { confChangeType, type Entry, entryType } from '../wire/raftpb/types.js';

@@ -23,7 +23,7 @@ import { StoreLoader } from '../mvcc/loader.js';
 import { PlainIndex } from '../mvcc/plain-index.js';
 import { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import { storeLease } from '../v2/keeping.js';
+import { storeLease } from '../v2/marker-leases.js';
 import { V2Store } from '../v2/store.js';
 import type { MemberOptions } from './options.js';
 import { loadMembers } from './recorded-members.js';

@@ -14,8 +14,8 @@ import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/p
 import type { Outcome } from '../apply/outcome.js';
 import { keyOverheadBytes } from '../apply/quota.js';
 import { type RequestField, requestField } from '../apply/request-field.js';
+import { CallPermission } from '../auth/call-permission.js';
 import type { Caller } from '../auth/caller.js';
-import { LastingPermission } from '../auth/lasting-permission.js';
 import { type Bytes, concatBytes, utf8 } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { type LeaseId, noLease } from '../base/ids.js';
@@ -110,9 +110,9 @@ export class Acquisition {
   }
 
   /** The caller's permission to read these keys, for as long as the call lasts. */
-  permission(key: Bytes, end: Bytes): LastingPermission {
+  permission(key: Bytes, end: Bytes): CallPermission {
     const { guard } = this.parts.answers;
-    return new LastingPermission(guard, this.#caller, (caller) => guard.read(caller, key, end));
+    return new CallPermission(guard, this.#caller, (caller) => guard.read(caller, key, end));
   }
 
   /** Identifies the caller; undefined if the call was refused. */

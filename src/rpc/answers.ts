@@ -6,10 +6,10 @@
  */
 
 import { answerBytesMax } from '../apply/outcome.js';
+import { CallPermission } from '../auth/call-permission.js';
 import type { Caller, Identity } from '../auth/caller.js';
 import { type Demand, methodDemands } from '../auth/demands.js';
 import { type Guard, openGuard, type Refusal } from '../auth/guard.js';
-import { LastingPermission } from '../auth/lasting-permission.js';
 import type { LocalLogins } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';
 import { noMember } from '../base/ids.js';
@@ -112,11 +112,11 @@ export class Answers {
    * The caller's permission for as long as the call lasts; undefined if the call was refused. `judge` asks the guard what
    * the call needs.
    */
-  lasting(call: Call, judge: (caller: Caller) => Refusal): LastingPermission | undefined {
+  lasting(call: Call, judge: (caller: Caller) => Refusal): CallPermission | undefined {
     const caller = this.callerOf(call);
     if (caller === undefined) return undefined;
     const refusal = judge(caller);
-    if (refusal === undefined) return new LastingPermission(this.guard, caller, judge, this.guard.revision);
+    if (refusal === undefined) return new CallPermission(this.guard, caller, judge, this.guard.revision);
     refuse(call, refusal);
     return undefined;
   }

@@ -5,7 +5,7 @@
  *       +---(none)--> watch for a put under the name --> watch that key
  */
 
-import type { LastingPermission } from '../auth/lasting-permission.js';
+import type { CallPermission } from '../auth/call-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { endOfKey, rangeEndOfPrefix } from '../base/range-ends.js';
@@ -31,7 +31,7 @@ export class Observer extends StandingCall implements WatchSink {
   readonly #acquisition: Acquisition;
   readonly #call: Call;
   readonly #prefix: Bytes;
-  readonly #permission: LastingPermission;
+  readonly #permission: CallPermission;
   readonly #stream: WatchStream;
   #watching: 'anyPut' | 'leader' | 'nothing' = 'nothing';
 

@@ -14,7 +14,7 @@ import { buckets } from '../mvcc/buckets.js';
 import { FewServers } from '../server/fixtures/few-servers.js';
 import { askV2, serveV2 } from '../server/fixtures/v2-member.js';
 import { internalLeases } from '../v2/internal-leases.js';
-import { keeperLease, storeLease } from '../v2/keeping.js';
+import { memberMarker, storeLease } from '../v2/marker-leases.js';
 
 const { leaseGrant, leaseRevoke, leaseKeepAlive, leaseTimeToLive, leaseLeases } = Lease.method;
 const notFound = 'etcdserver: requested lease not found';
@@ -33,7 +33,7 @@ test('no request reaches an internal lease', () => {
   const servers = withV2Key(1);
   const { id, parts } = servers.member(1);
   deepEqual(servers.request(1, leaseLeases, {}).answers[0]?.leases, []);
-  for (const ID of [storeLease, keeperLease(id)]) {
+  for (const ID of [storeLease, memberMarker(id)]) {
     const put = { request: { case: 'requestPut', value: { key, lease: ID } } } as const;
     const nested = { request: { case: 'requestTxn' as const, value: { success: [put] } } };
     const refusals = [
@@ -76,7 +76,7 @@ test('no client can grant one, also where v2 is not used, but similar ids are fr
   const servers = new FewServers(1);
   const similar = storeLease + 77n;
   equal(servers.request(1, leaseGrant, { ID: storeLease, TTL: 60n }).refusal, exists);
-  equal(servers.request(1, leaseGrant, { ID: keeperLease(servers.member(1).id), TTL: 60n }).refusal, exists);
+  equal(servers.request(1, leaseGrant, { ID: memberMarker(servers.member(1).id), TTL: 60n }).refusal, exists);
   equal(servers.request(1, leaseGrant, { ID: similar, TTL: BigInt(ttlSecondsMax) }).refusal, exists);
   equal(servers.request(1, leaseGrant, { ID: similar, TTL: 60n }).refusal, '');
   equal(servers.request(1, KV.method.put, { key, lease: similar }).refusal, '');
@@ -102,7 +102,7 @@ test('root can give up a store that every member has lost', () => {
   member.values.scanRecords(buckets.v2, (each) => keys.push(each.slice()));
   for (const each of keys) member.values.deleteRecord(buckets.v2, each);
   member.restart();
-  servers.until(() => !member.parts.leases.has(keeperLease(member.id)), 'the report of the loss');
+  servers.until(() => !member.parts.leases.has(memberMarker(member.id)), 'the report of the loss');
   const revoke = (user: string) => servers.request(1, leaseRevoke, { ID: storeLease }, servers.login(1, user)).refusal;
   equal(revoke('ada'), 'etcdserver: permission denied');
   equal(revoke('root'), '');

@@ -10,16 +10,16 @@ import { txnRefusal } from '../apply/permissions.js';
 import { putCost, txnCost } from '../apply/quota.js';
 import { requestField } from '../apply/request-field.js';
 import { beginRequest } from '../apply/request-span.js';
+import type { CallPermission } from '../auth/call-permission.js';
 import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
-import type { LastingPermission } from '../auth/lasting-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import { Budget, finish } from '../base/work.js';
 import type { LeaseStore } from '../lease/store.js';
 import type { InternalLeases } from '../v2/internal-leases.js';
-import { markBits } from '../v2/keeping.js';
+import { markBits } from '../v2/marker-leases.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
@@ -221,7 +221,7 @@ class TxnMethod extends WriteMethod {
     if (permission !== undefined) this.#answer(call, outcome, beganMs, permission);
   }
 
-  #answer(call: Call, outcome: Outcome, beganMs: number, permission?: LastingPermission): void {
+  #answer(call: Call, outcome: Outcome, beganMs: number, permission?: CallPermission): void {
     new WriteReply(this.parts, call, false).applied(outcome, permission);
     this.#seconds ??= this.#counters.requestSeconds.of('ReadonlyTxn true');
     const tookMs = this.answers.front.nowMs() - beganMs;

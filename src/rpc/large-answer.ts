@@ -5,7 +5,7 @@
 
 import { isDeferred, type Piece } from '../apply/answer-body.js';
 import { answerBytesMax } from '../apply/outcome.js';
-import type { LastingPermission } from '../auth/lasting-permission.js';
+import type { CallPermission } from '../auth/call-permission.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
@@ -24,14 +24,14 @@ export class LargeAnswer implements BackgroundTask {
   readonly #pieces: Piece[];
   readonly #ranges: DeferredRanges | undefined;
   readonly #taskQueue: TaskQueue;
-  readonly #permission: LastingPermission | undefined;
+  readonly #permission: CallPermission | undefined;
   #next = 0;
 
   private constructor(
     call: Call,
     pieces: Piece[],
     { store, taskQueue }: LargeAnswerParts,
-    permission?: LastingPermission,
+    permission?: CallPermission,
   ) {
     const deferred = pieces.filter(isDeferred);
     this.#ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
@@ -42,7 +42,7 @@ export class LargeAnswer implements BackgroundTask {
   }
 
   /** The answer to a write has no `permission`, because the client must learn that the write has happened. */
-  static send(call: Call, pieces: Piece[], parts: LargeAnswerParts, permission?: LastingPermission): void {
+  static send(call: Call, pieces: Piece[], parts: LargeAnswerParts, permission?: CallPermission): void {
     let length = 0;
     for (const piece of pieces) length += piece.length;
     if (length > answerBytesMax) return refuseTooLarge(call, length);

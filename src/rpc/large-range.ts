@@ -6,7 +6,7 @@
  * memory at a time.
  */
 import { answerBytesMax } from '../apply/outcome.js';
-import type { LastingPermission } from '../auth/lasting-permission.js';
+import type { CallPermission } from '../auth/call-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import type { RangeCursor } from '../mvcc/range-cursor.js';
@@ -28,7 +28,7 @@ export class LargeRange implements BackgroundTask {
   readonly #answers: Answers;
   readonly #taskQueue: TaskQueue;
   readonly #revision: number;
-  readonly #permission: LastingPermission;
+  readonly #permission: CallPermission;
   /** The client's request. Log lines about slow calls are made from it. */
   readonly request: Bytes;
   #begun = false;
@@ -40,7 +40,7 @@ export class LargeRange implements BackgroundTask {
   constructor(
     call: Call,
     cursor: RangeCursor,
-    parts: { readonly answers: Answers; readonly taskQueue: TaskQueue; readonly permission: LastingPermission },
+    parts: { readonly answers: Answers; readonly taskQueue: TaskQueue; readonly permission: CallPermission },
     { revision, request }: { readonly revision: number; readonly request: Bytes },
   ) {
     this.#call = call;

@@ -5,7 +5,7 @@
  * As in etcd, each message has 32 KiB and says how many bytes remain. The database is generated as fast as the client
  * reads, so only a few pieces are in memory.
  */
-import type { LastingPermission } from '../auth/lasting-permission.js';
+import type { CallPermission } from '../auth/call-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
 import { printBytes, printDuration } from '../base/go-text.js';
@@ -77,7 +77,7 @@ class SnapshotMethod implements Method {
 class SnapshotStream implements BackgroundTask {
   readonly #call: Call;
   readonly #parts: SnapshotParts;
-  readonly #permission: LastingPermission;
+  readonly #permission: CallPermission;
   readonly #version: string;
   readonly #sum = sha256();
   #dump: DatabaseDump | undefined;
@@ -86,7 +86,7 @@ class SnapshotStream implements BackgroundTask {
   /** Negative until the database is planned. */
   #remaining = -1;
 
-  constructor(call: Call, parts: SnapshotParts, permission: LastingPermission) {
+  constructor(call: Call, parts: SnapshotParts, permission: CallPermission) {
     this.#call = call;
     this.#parts = parts;
     this.#permission = permission;

@@ -15,7 +15,7 @@ import { endOfKey } from '../base/range-ends.js';
 import type { MemberFront } from '../member/front.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
-import { endOfSpot } from '../mvcc/watch/ranges.js';
+import { endOfGroup } from '../mvcc/watch/ranges.js';
 import { variantBit, type Watcher, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
 import { type ErrorName, errors, statusText } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
@@ -89,7 +89,7 @@ class ClientWatch implements WatchSink {
       this.#forbidden.clear();
       const caller = this.guard.present(this.caller ?? callerOf(this.call, '', 0));
       for (const each of this.stream.watchers.values()) {
-        const refusal = typeof caller === 'string' ? caller : this.guard.read(caller, each.spot.key, rangeEndOf(each));
+        const refusal = typeof caller === 'string' ? caller : this.guard.read(caller, each.group.key, rangeEndOf(each));
         if (refusal !== undefined) this.#forbidden.set(each, refusal);
       }
     }
@@ -272,8 +272,8 @@ function isOpenEnd(rangeEnd: Bytes): boolean {
 }
 
 /** The range end as clients send it, for a range that the hub stores. */
-function rangeEndOf({ spot }: Watcher): Bytes {
-  return endOfSpot(spot) ?? smallestKey;
+function rangeEndOf({ group }: Watcher): Bytes {
+  return endOfGroup(group) ?? smallestKey;
 }
 
 /** etcd reports every other error as a lack of permission. */

@@ -6,8 +6,8 @@
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { RequestField } from '../apply/request-field.js';
+import type { CallPermission } from '../auth/call-permission.js';
 import type { Caller } from '../auth/caller.js';
-import type { LastingPermission } from '../auth/lasting-permission.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import type { MemberFront, ProposalWaiter } from '../member/front.js';
@@ -46,7 +46,7 @@ export class WriteReply implements ProposalWaiter {
   }
 
   /** `permission` is that of a transaction that only reads. */
-  applied(outcome: Outcome, permission?: LastingPermission): void {
+  applied(outcome: Outcome, permission?: CallPermission): void {
     const { call } = this;
     const { answers, store } = this.parts;
     switch (outcome.kind) {

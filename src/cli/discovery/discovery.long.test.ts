@@ -3,7 +3,7 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
 import { Channel } from '../../client/channel/channel.js';
-import { calmClock } from '../../client/fixtures/calm-clock.js';
+import { processClock } from '../../client/fixtures/process-clock.js';
 import { authService } from '../../gen/api.js';
 import { RegistryClient } from '../../host/bootstrap/discovery/registry-client.js';
 import { startMember } from '../../host/embed.js';
@@ -14,7 +14,7 @@ import { startOf } from '../server/server-config.js';
 import { quorate } from './discovery.js';
 
 // The service is in this process, so it must not matter if it stands still for a while.
-calmClock();
+processClock();
 
 const run = (...words: string[]) => outcomeOf((output) => runCommand(quorate, ['discovery', ...words], output));
 

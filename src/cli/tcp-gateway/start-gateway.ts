@@ -13,7 +13,7 @@ import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { loopText } from '../../proxy/tcp/dialer.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';
 import type { Endpoint } from '../../proxy/tcp/remotes.js';
-import { SrvPlaces } from '../../proxy/tcp/srv-places.js';
+import { SrvEndpoints } from '../../proxy/tcp/srv-endpoints.js';
 import { TcpGateway } from '../../proxy/tcp/tcp-gateway.js';
 import type { FlagValues, Output } from '../command-tree.js';
 import { defaultLogSettings } from '../server/log-settings.js';
@@ -44,7 +44,7 @@ export async function startGateway(flags: FlagValues, output: Output): Promise<n
 async function run(settings: GatewaySettings, log: Logger): Promise<void> {
   const { domain, srvName, isInsecure, ca, retryDelayMs } = settings;
   const dialing = new SecureDialing({ ca }, log);
-  const srv = domain === '' ? undefined : new SrvPlaces({ domain, srvName, isInsecure, log });
+  const srv = domain === '' ? undefined : new SrvEndpoints({ domain, srvName, isInsecure, log });
   if (srv !== undefined) dialing.requireDomain(domain);
   const endpoints = (await srv?.look()) ?? settings.endpoints;
   const address = await resolveAddress(settings.address).catch(() => {

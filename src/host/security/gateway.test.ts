@@ -14,7 +14,7 @@ import { NameServer } from '../../net/fixtures/name-server.js';
 import { listen } from '../../net/fixtures/test-server.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { Endpoint } from '../../proxy/tcp/remotes.js';
-import { SrvPlaces } from '../../proxy/tcp/srv-places.js';
+import { SrvEndpoints } from '../../proxy/tcp/srv-endpoints.js';
 import { TcpGateway } from '../../proxy/tcp/tcp-gateway.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 
@@ -81,7 +81,7 @@ test('CVE-2020-15114: while it runs', async () => {
     await using nameServer = await NameServer.start(names);
     const dns = new Resolver();
     dns.setServers([nameServer.address]);
-    const srv = new SrvPlaces({ domain: 'loop.test', srvName: '', isInsecure: true, log, dns });
+    const srv = new SrvEndpoints({ domain: 'loop.test', srvName: '', isInsecure: true, log, dns });
     const bySrv = (await srv.look()) ?? [];
     for (const loop of [at('127.0.0.1', port), at('localhost', port), at('::ffff:127.0.0.1', port), ...bySrv]) {
       log.lines.length = 0;

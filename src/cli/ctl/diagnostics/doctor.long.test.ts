@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { utf8 } from '../../../base/bytes.js';
-import { calmClock } from '../../../client/fixtures/calm-clock.js';
+import { processClock } from '../../../client/fixtures/process-clock.js';
 import { connect } from '../../../client/index.js';
 import { openStopped } from '../../../disk/offline/scratch-values.js';
 import { committed } from '../../../disk/values/stored-values.js';
@@ -21,7 +21,7 @@ import { outcomeOf } from '../../fixtures/outcome.js';
 import { run } from '../quoratectl.js';
 
 // The doctor gives each member two seconds to answer, and all of them are in this process.
-calmClock();
+processClock();
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-doctor-'));
 const running = new Map<string, EmbeddedMember>();

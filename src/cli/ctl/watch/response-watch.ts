@@ -3,7 +3,7 @@ import type { Init } from '../../../base/message-table.js';
 import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { Feed } from '../../../client/feed.js';
-import { Backoff, isPassing } from '../../../client/retry.js';
+import { Backoff, isTransient } from '../../../client/retry.js';
 import { Position } from '../../../client/watch/position.js';
 import { refusalOf } from '../../../client/watch/stream.js';
 import { type WatchCreateRequest, type WatchRequest, type WatchResponse, watchService } from '../../../gen/api.js';
@@ -50,7 +50,7 @@ export class ResponseWatch implements StreamEvents<WatchResponse> {
 
   ended(error: EtcdError | undefined): void {
     if (this.#responses.hasEnded) return;
-    if (error !== undefined && !isPassing(error)) return this.#responses.end(error);
+    if (error !== undefined && !isTransient(error)) return this.#responses.end(error);
     setTimeout(() => {
       this.#stream = this.#open();
     }, this.#backoff.delayMs());

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../../base/logger.js';
 import { Channel } from '../../../client/channel/channel.js';
-import { calmClock } from '../../../client/fixtures/calm-clock.js';
+import { processClock } from '../../../client/fixtures/process-clock.js';
 import { authService, clusterService } from '../../../gen/api.js';
 import { ofServer, testCa } from '../../../net/fixtures/tls-files.js';
 import { type EmbeddedMember, startMember } from '../../embed.js';
@@ -15,7 +15,7 @@ import type { TokenDiscovery } from './by-token.js';
 import { RegistryClient } from './registry-client.js';
 
 // All members are in this process, so it must not matter if it stands still for a while.
-calmClock();
+processClock();
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-discovery-'));
 after(() => rmSync(dir, { recursive: true }));

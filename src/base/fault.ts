@@ -1,4 +1,4 @@
-/** Words errors of the operating system as Go does, and therefore etcd. */
+/** Formats operating system errors as Go, and therefore etcd, does. */
 
 const words: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',

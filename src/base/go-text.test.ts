@@ -61,7 +61,7 @@ test('quoted text keeps what can be read, and bytes that are no text', () => {
   equal(quoteBytes(bytes), '"\\xffAé\\xe2\\x82"');
 });
 
-test('sizes print as in Go, which rounds halves to the even neighbour', () => {
+test('sizes print as in Go, which rounds half to even', () => {
   const cases: readonly (readonly [number, string])[] = [
     [0, '0 B'],
     [999, '999 B'],

@@ -196,5 +196,5 @@ export function printBytes(bytes: number): string {
   return `${unit > 0 && rounded < 10 ? rounded.toFixed(1) : nearestInteger(rounded)} ${sizeUnits[unit]}`;
 }
 
-/** Go rounds halves to the even neighbour. */
+/** Go rounds half to even. */
 const nearestInteger = (value: number): number => (value % 2 === 0.5 ? Math.floor(value) : Math.round(value));

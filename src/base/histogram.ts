@@ -16,10 +16,10 @@ export class Histogram {
 
   observe(value: number): void {
     const bounds = this.bounds;
-    let place = 0;
+    let bucket = 0;
     // The search starts at the lowest bound because most measured times are short.
-    while (place < bounds.length && value > (bounds[place] as number)) place++;
-    this.counts[place] = (this.counts[place] as number) + 1;
+    while (bucket < bounds.length && value > (bounds[bucket] as number)) bucket++;
+    this.counts[bucket] = (this.counts[bucket] as number) + 1;
     this.sum += value;
   }
 

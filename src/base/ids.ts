@@ -1,4 +1,5 @@
-import type { Brand } from './brand.js';
+/** Marks `T` at compile time, so that one kind of id cannot be passed for another. */
+type Brand<T, Name extends string> = T & { readonly __name: Name };
 
 /** The id of a raft member, unsigned 64 bits. It is printed as lower-case hex without leading zeros. */
 export type MemberId = Brand<bigint, 'MemberId'>;

@@ -12,7 +12,7 @@ export function* sortedIndexes(
 ): Work<Uint32Array> {
   let from = new Uint32Array(count);
   let to = new Uint32Array(count);
-  for (let place = 0; place < count; place++) from[place] = place;
+  for (let index = 0; index < count; index++) from[index] = index;
   for (let width = 1; width < count; width *= 2) {
     for (let left = 0; left < count; left += 2 * width) {
       const middle = Math.min(left + width, count);

@@ -21,7 +21,7 @@ export function nearest(name: string, candidates: Iterable<string>): string | un
 /** `listenClientUrls` and `LISTEN_CLIENT_URLS` are the same name as `listen-client-urls`. */
 const plain = (name: string): string => name.replace(/[-_.\s]/g, '').toLowerCase();
 
-/** Counts the letters to insert, to delete, to replace, and to swap with their neighbour (Damerau and Levenshtein). */
+/** Counts the letters to insert, to delete, to replace, and to transpose (Damerau and Levenshtein). */
 export function typingErrors(from: string, to: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: to.length + 1 }, (_, i) => i);

@@ -7,19 +7,19 @@ interface Rules {
   readonly absent?: Readonly<Record<string, readonly string[]>>;
 }
 
-const verdictsMax = 256;
+const cachedMax = 256;
 
 /** Returns a function that throws a `TypeError`. `what` names the call. */
 export function checkOf(what: string, rules: Rules): (options: object) => void {
-  const verdicts = new Map<string, string>();
+  const adviceCache = new Map<string, string>();
   return (options) => {
     if (typeof options !== 'object')
       throw new TypeError(`the options of ${what} must be an object, not a ${typeof options}`);
     if (options instanceof AbortSignal) throw new TypeError(`${what} takes options: pass the signal as { signal }`);
     for (const name in options) {
-      const advice = verdicts.get(name) ?? adviceFor(name, rules);
+      const advice = adviceCache.get(name) ?? adviceFor(name, rules);
       if (advice !== '') throw new TypeError(`${what} has no option '${name}': ${advice}`);
-      if (verdicts.size < verdictsMax) verdicts.set(name, advice);
+      if (adviceCache.size < cachedMax) adviceCache.set(name, advice);
     }
   };
 }
@@ -36,7 +36,7 @@ function adviceFor(name: string, { names, absent = {} }: Rules): string {
 
 const plainOf = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '');
 
-/** One letter is missing, added or wrong, or two are swapped. Short names have too many innocent neighbours. */
+/** One letter is missing, added or wrong, or two are swapped. Short names would match too many unrelated ones. */
 function isTypoOf(given: string, right: string): boolean {
   if (right.length < 5) return false;
   let at = 0;

@@ -1,5 +1,5 @@
 /**
- * Durations since somebody last looked, precise enough to show a median. `Histogram` keeps all of them since the start,
+ * Durations since the last read, precise enough to show a median. `Histogram` keeps all of them since the start,
  * in the coarse buckets that etcd exports.
  *
  * Buckets are a microsecond wide at first. From 32 µs on, each doubling is divided into 16 of them. The middle of a
@@ -11,7 +11,7 @@ const bitsOfStep = 4;
 const stepsEach = 1 << bitsOfStep;
 /** The longest duration that fits into a 31-bit number of microseconds: 36 minutes. */
 const microsecondsMax = 2 ** 31 - 1;
-const places = stepsEach * (31 - bitsOfStep + 1);
+const buckets = stepsEach * (31 - bitsOfStep + 1);
 
 export interface TimesTaken {
   readonly count: number;
@@ -21,15 +21,15 @@ export interface TimesTaken {
 }
 
 export class RecentTimes {
-  readonly #counts = new Uint32Array(places);
+  readonly #counts = new Uint32Array(buckets);
   #count = 0;
 
   /** Costs a few nanoseconds, and allocates nothing. */
   observe(tookMs: number): void {
     const microseconds = Math.min(tookMs * 1000, microsecondsMax) | 0;
     const shift = Math.max(0, 31 - bitsOfStep - Math.clz32(microseconds));
-    const place = (shift << bitsOfStep) + (microseconds >> shift);
-    this.#counts[place] = (this.#counts[place] as number) + 1;
+    const bucket = (shift << bitsOfStep) + (microseconds >> shift);
+    this.#counts[bucket] = (this.#counts[bucket] as number) + 1;
     this.#count++;
   }
 
@@ -45,15 +45,15 @@ export class RecentTimes {
 
   /** The duration that `rank` of the observations do not exceed. */
   #at(rank: number): number {
-    let place = 0;
+    let bucket = 0;
     let seen = this.#counts[0] as number;
-    while (seen < rank) seen += this.#counts[++place] as number;
-    return middleOf(place) / 1000;
+    while (seen < rank) seen += this.#counts[++bucket] as number;
+    return middleOf(bucket) / 1000;
   }
 }
 
 /** The middle of a bucket, in microseconds. */
-function middleOf(place: number): number {
-  const shift = Math.max(0, (place >> bitsOfStep) - 1);
-  return ((place - (shift << bitsOfStep)) << shift) + (1 << shift) / 2;
+function middleOf(bucket: number): number {
+  const shift = Math.max(0, (bucket >> bitsOfStep) - 1);
+  return ((bucket - (shift << bitsOfStep)) << shift) + (1 << shift) / 2;
 }

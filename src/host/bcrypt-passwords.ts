@@ -13,7 +13,7 @@ import type { PasswordTask, Priority } from './password-worker.js';
 
 /** Source: bcrypt in Go. A cost of 10 takes some 50 ms. */
 export const bcryptCosts = { min: 4, max: 31, default: 10 };
-/** A client that waits for more passwords than this is told to slow down. */
+/** A client that waits for more passwords than this is refused. */
 const waitingMax = 100;
 /** A client with this many is a flood even if its passwords are right. */
 const floodMin = waitingMax / 2;

@@ -80,7 +80,7 @@ test('a member of a cluster without listenPeerUrls causes a warning', async (t) 
   ]);
 });
 
-test('a member serves over TLS, and only clients with a certificate if it names their authority', async (t) => {
+test('a member serves over TLS, and only clients with a certificate if it names their CA', async (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-embed-'));
   t.after(() => rmSync(dir, { recursive: true }));
   const cert = join(dir, 'server.crt');

@@ -1,19 +1,15 @@
 /** The member behind `startMember`, with its server. */
-import { Counters } from '../base/counters.js';
 import { silentLogger } from '../base/logger.js';
 import { takeDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
-import { diskStorage } from '../disk/disk-storage.js';
-import { repairDirectory } from '../disk/repair-directory.js';
-import { memoryStorage, type Storage } from '../disk/storage.js';
-import { memberDefaults, requestDefaults, requestTimeoutMsOf } from '../member/options.js';
+import { memberDefaults, requestDefaults } from '../member/options.js';
 import type { Server } from '../server/server.js';
 import { bcryptCosts } from './bcrypt-passwords.js';
-import { type BootstrapContext, bootstrapCluster } from './bootstrap/bootstrap.js';
 import { tokensOf } from './credentials/auth-token.js';
 import type { EmbeddedMember } from './embed.js';
 import { defaultClientUrls, type EmbedOptions, readOptions } from './embed-options.js';
-import { type Host, startHost } from './host.js';
+import { startHost } from './host.js';
+import { type HostSettings, hostOptionsOf } from './host-options.js';
 
 /** Advertised by a member that runs alone. Nothing listens there. */
 const somePeerUrl = 'http://localhost:2380';
@@ -30,78 +26,46 @@ export async function startEmbedded(
     log = silentLogger,
   } = options;
   const { listenPeerUrls = '', advertisePeerUrls = listenPeerUrls || somePeerUrl } = options;
-  const counters = new Counters();
   const urls = listenClientUrls.split(',');
   const peerUrls = advertisePeerUrls.split(',');
-  const { electionMs, learnersMax, autoRepair } = { ...memberDefaults, ...options.member };
-  const bootstrap = (context: BootstrapContext) =>
-    bootstrapCluster({
+  let lock: DataDirLock | undefined;
+  const settings: HostSettings = {
+    member: {
+      ...memberDefaults,
+      usersByCertificate: options.tls?.requestCert === true,
+      ...options.member,
       name,
+      clientUrls: urls,
+    },
+    cluster: () => ({
       initialCluster: options.initialCluster ?? peerUrls.map((url) => `${name}=${url}`).join(),
       token: options.initialClusterToken ?? 'etcd-cluster',
       discovery: options.discovery,
-      advertisePeerUrls: peerUrls,
       state: options.initialClusterState ?? 'new',
-      learnersMax,
-      requestTimeoutMs: requestTimeoutMsOf(electionMs),
-      log,
-      ...context,
-    });
-  let lock: DataDirLock | undefined;
-  const openRepairs = async () => {
-    if (dir === 'memory') return undefined;
-    lock = await takeDataDir(dir, log);
-    return repairDirectory({ dir, walDir: '', unsafeNoFsync: false, isEnabled: autoRepair, log });
-  };
-  const open = async (identity: () => Promise<Storage['identity']>): Promise<Storage> => {
-    if (dir === 'memory') return memoryStorage(await identity());
-    return diskStorage(
-      {
-        dir,
-        servesV2: options.member?.servesV2,
-        walDir: '',
-        unsafeNoFsync: false,
-        walsMax: 5,
-        snapshotsMax: 5,
-        log,
-        counters: counters.disk,
-      },
-      identity,
-    );
-  };
-  const host: Host = await startHost(
-    {
-      member: {
-        ...memberDefaults,
-        usersByCertificate: options.tls?.requestCert === true,
-        ...options.member,
-        name,
-        clientUrls: urls,
-      },
-      bootstrap,
-      openRepairs,
-      openStorage: open,
-      isBackground: options.isBackground ?? false,
-      backup: options.backup && { ...options.backup, walDir: '' },
-      urls: {
-        dataDir: dir,
-        advertisePeerUrls: peerUrls,
-        listenPeerUrls: listenPeerUrls === '' ? [] : listenPeerUrls.split(','),
-        advertiseClientUrls: urls,
-        listenClientUrls: urls,
-        listenMetricsUrls: [],
-        listenClientHttpUrls: [],
-      },
-      tls: { client: options.tls, peer: options.peerTls },
-      ...requestDefaults,
-      bcryptCost: bcryptCosts.default,
-      tokens: options.authToken === undefined ? undefined : tokensOf(options.authToken, log),
-      counters,
-      grpc: {},
-      endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },
+    }),
+    disk: dir === 'memory' ? undefined : { walDir: '', unsafeNoFsync: false, walsMax: 5, snapshotsMax: 5 },
+    async lockDataDir() {
+      lock = await takeDataDir(dir, log);
     },
-    log,
-  ).catch((cause: unknown) => {
+    isBackground: options.isBackground ?? false,
+    backup: options.backup && { ...options.backup, walDir: '' },
+    urls: {
+      dataDir: dir,
+      advertisePeerUrls: peerUrls,
+      listenPeerUrls: listenPeerUrls === '' ? [] : listenPeerUrls.split(','),
+      advertiseClientUrls: urls,
+      listenClientUrls: urls,
+      listenMetricsUrls: [],
+      listenClientHttpUrls: [],
+    },
+    tls: { client: options.tls, peer: options.peerTls },
+    ...requestDefaults,
+    bcryptCost: bcryptCosts.default,
+    tokens: options.authToken === undefined ? undefined : tokensOf(options.authToken, log),
+    grpc: {},
+    endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },
+  };
+  const host = await startHost(hostOptionsOf(settings, log), log).catch((cause: unknown) => {
     lock?.release();
     throw cause;
   });

@@ -15,7 +15,7 @@ const types: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 };
 
-/** Nobody can ask for a file outside of the folder, because a name has no slash and only one dot. */
+/** A request cannot reach outside the folder, because a name has no slash and only one dot. */
 const fileName = /^[\w-]+\.[a-z]+$/;
 
 export function builtPage(canChange: boolean, folder = builtFolder): Page {

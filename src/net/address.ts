@@ -1,4 +1,4 @@
-/** Parses listen URLs, and words the errors of listening as Go does. */
+/** Parses listen URLs, and formats listen errors as Go does. */
 import { existsSync, statSync, unlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { canonicalHost, isWildcard, joinHostPort } from '../base/ip.js';
@@ -35,7 +35,7 @@ export function printAddress({ host, port, path }: NetAddress): string {
   return path === '' ? joinHostPort(host || '::', port) : path;
 }
 
-/** The same text for all places that are one socket. */
+/** The same text for all addresses of one socket. */
 export const addressKey = (address: NetAddress): string =>
   printAddress(isWildcard(address.host) ? { ...address, host: '' } : address);
 

@@ -1,5 +1,5 @@
 // Proves: connections never use up the descriptors reserved for files. A port over its share closes the connection that
-// was silent longest, then the newest. Health probes are answered even if clients hold all places. The log reports it
+// was silent longest, then the newest. Health probes are answered even if clients hold all slots. The log reports it
 // once a minute.
 import { deepEqual, equal, match, rejects, throws } from 'node:assert/strict';
 import { once } from 'node:events';
@@ -57,7 +57,7 @@ test('the connection that was silent longest is closed first, then the newest', 
   equal(places(came(connections, [0, 1])), '-o');
 });
 
-test('health probes are answered when callers hold all places, and further callers are closed', async () => {
+test('health probes are answered when callers hold all slots, and further callers are closed', async () => {
   let closed = 0;
   const connections = new Connections(
     () => 2,

@@ -8,7 +8,7 @@
  *
  * When a port exceeds its share, it closes the oldest connection that has never sent anything. If all have, it closes
  * the newest one. Client ports accept a few visitors beyond their share, so that health probes are always answered.
- * gRPC clients cannot use these places.
+ * gRPC clients cannot use these slots.
  *
  * Source: etcd reserves 150 descriptors (`reservedInternalFDNum`) and leaves all further connections, including probes,
  * in the kernel's queue.
@@ -91,7 +91,7 @@ export class Connections {
 }
 
 export interface DescriptorShares {
-  /** Number of descriptors that the process may open. 0 if the system does not tell. */
+  /** Number of descriptors that the process may open. 0 if unknown. */
   readonly limit: number;
   /** Number of open files of the kind that grows with the data. */
   files(): number;

@@ -20,7 +20,7 @@ export interface DialOptions extends HostPort {
   readonly path?: string | undefined;
   readonly tls?: SecureOptions | undefined;
   readonly proxy?: ProxyServer | undefined;
-  /** Verifies a proxy whose URL begins with `https`. Default: by the authorities that Node trusts. */
+  /** Verifies a proxy whose URL begins with `https`. Default: by the CAs that Node trusts. */
   readonly proxyTls?: SecureOptions | undefined;
   /** The connection ends at an HTTP proxy, which passes on requests. Otherwise the proxy is asked for a tunnel. */
   readonly isForwarded?: boolean;
@@ -87,7 +87,7 @@ async function dialProxy({ host, port, protocol }: ProxyServer, options: DialOpt
   }
 }
 
-/** The name that the server is told (SNI) must be in ASCII, and have no final dot. */
+/** The server name (SNI) must be in ASCII, and have no final dot. */
 function tlsTo(host: string, tls: SecureOptions): SecureOptions {
   const { servername = parseIp(host) === undefined ? host : '' } = tls;
   return { ...tls, host, servername: asciiName(servername).replace(/\.$/, '') };

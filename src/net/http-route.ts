@@ -104,7 +104,7 @@ export class RouteAgent extends Agent {
     };
     const sent = request(options, answered);
     if (dialing === undefined) return sent;
-    // A request tells nobody that it was destroyed until it has a socket.
+    // A destroyed request emits no event until it has a socket.
     sent.destroy = (error) => {
       dialing?.abort(error);
       return Object.getPrototypeOf(sent).destroy.call(sent, error);

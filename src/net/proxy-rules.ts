@@ -67,7 +67,7 @@ function matches(entry: string, target: Ip | string, targetPort: number): boolea
   return target.endsWith(`.${domain}`) || (target === domain && !/^\*?\./.test(host));
 }
 
-/** The header with which an HTTP proxy is told who we are. */
+/** The header with the credentials for an HTTP proxy. */
 export function loginHeader({ login }: ProxyServer): Readonly<Record<string, string>> {
   if (login === undefined) return {};
   return { 'Proxy-Authorization': `Basic ${Buffer.from(`${login.user}:${login.password}`).toString('base64')}` };

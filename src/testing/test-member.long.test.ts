@@ -131,7 +131,7 @@ test('no space is left for writes', async () => {
   await etcd.put('a', '3');
 });
 
-test('a secure member is trusted by its authority alone', async () => {
+test('a secure member is trusted by its CA alone', async () => {
   await using member = await testMember({ secure: true });
   match(member.url, /^https:/);
   await member.client.put('a', '1');

@@ -10,7 +10,7 @@ export interface TestMemberOptions {
 export interface TestMember extends AsyncDisposable {
   /** For the program that you test, whatever client it uses. */
   readonly url: string;
-  /** The certificate of the authority behind a secure member, as PEM. Otherwise it is undefined. */
+  /** The certificate of the CA behind a secure member, as PEM. Otherwise it is undefined. */
   readonly ca: string | undefined;
   /** For the test itself. Faults of the network do not reach it. */
   readonly client: Etcd;

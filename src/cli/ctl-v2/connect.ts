@@ -6,8 +6,8 @@ import { urlAddress, urlOf } from '../../base/urls.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { askPassword } from '../ctl/ask-password.js';
 import { Cluster } from './client/cluster.js';
-import { ClusterUnavailable, Unanswered } from './client/errors.js';
-import type { Access, Asked } from './client/exchange.js';
+import { ClusterUnavailable, NoResponse } from './client/errors.js';
+import type { Access, ApiRequest } from './client/exchange.js';
 import { listMembers } from './client/members.js';
 import { exitCode, Failure, refused, reported } from './failure.js';
 import type { Session } from './session.js';
@@ -34,7 +34,7 @@ export async function openGivenCluster(session: Session): Promise<Cluster> {
     ...accessOf(session),
     login: await loginOf(session),
     onRequest: session.isOn('debug')
-      ? (asked: Asked, url: string) => session.output.err(curlCommand(asked, url))
+      ? (apiRequest: ApiRequest, url: string) => session.output.err(curlCommand(apiRequest, url))
       : undefined,
   };
   return new Cluster(endpoints, access, session.durationMs('timeout'));
@@ -68,7 +68,7 @@ function noPublishedUrls(endpoints: readonly string[]): Failure {
 
 function isDisconnected(cause: unknown): boolean {
   if (cause instanceof ClusterUnavailable) return cause.faults.every(isDisconnected);
-  return cause instanceof Unanswered && cause.isConnection;
+  return cause instanceof NoResponse && cause.isConnection;
 }
 
 /** The value of a flag, or else of its variable. */
@@ -120,7 +120,7 @@ function dialingWith(files: Record<'ca' | 'cert' | 'key', string | undefined>): 
   }
 }
 
-const curlCommand = ({ method, body }: Asked, url: string): string =>
+const curlCommand = ({ method, body }: ApiRequest, url: string): string =>
   `cURL Command: curl -X ${method} ${url}${body === undefined ? '' : ` -d ${quote(body)}`}\n`;
 
 async function loginOf(session: Session): Promise<string | undefined> {

@@ -1,8 +1,8 @@
 /** One run of a command that talks to a cluster: its arguments and flags, the members, and where its answer goes. */
 import { parseBoolean, parseDurationMs, parseInteger } from '../../base/go-text.js';
 import type { CommandFlag, Output } from '../command-tree.js';
-import type { Asking, Cluster } from './client/cluster.js';
-import type { Asked, Reply } from './client/exchange.js';
+import type { Cluster, SendOptions } from './client/cluster.js';
+import type { ApiRequest, Reply } from './client/exchange.js';
 import type { GivenFlags } from './command-line/read-flags.js';
 import { openCluster } from './connect.js';
 
@@ -55,9 +55,9 @@ export class Session {
   }
 
   /** Sends a request that may take as long as `--total-timeout` says. */
-  async ask(asked: Asked, asking: Asking = {}): Promise<Reply> {
+  async ask(apiRequest: ApiRequest, options: SendOptions = {}): Promise<Reply> {
     const cluster = await this.cluster();
-    return cluster.ask(asked, { signal: this.timeLimit(), ...asking });
+    return cluster.ask(apiRequest, { signal: this.timeLimit(), ...options });
   }
 
   timeLimit(): AbortSignal {

@@ -2,14 +2,19 @@
 import type { Init, Method, Table } from '../../base/message-table.js';
 import type { ResponseHeader } from '../../gen/api.js';
 import { headerFields } from './fields.js';
-import { messageFormats, type Shown } from './printable.js';
+import { messageFormats, type Printable } from './printable.js';
 import type { Session } from './session.js';
 
-interface Headed {
+interface WithHeader {
   readonly header?: ResponseHeader | undefined;
 }
 
-export function shownDone<T extends Headed>(table: Table<T>, response: T, text: string, isHex: boolean): Shown {
+export function formatConfirmation<T extends WithHeader>(
+  table: Table<T>,
+  response: T,
+  text: string,
+  isHex: boolean,
+): Printable {
   return {
     simple: () => `${text}\n`,
     fields: () => headerFields(response.header, isHex),
@@ -18,11 +23,11 @@ export function shownDone<T extends Headed>(table: Table<T>, response: T, text: 
 }
 
 /** Makes a call and shows that it is done. */
-export async function perform<Request, Response extends Headed>(
+export async function perform<Request, Response extends WithHeader>(
   session: Session,
   method: Method<Request, Response>,
   request: Init<Request>,
   text: string,
 ): Promise<void> {
-  session.show(shownDone(method.response, await session.call(method, request), text, session.isHex));
+  session.show(formatConfirmation(method.response, await session.call(method, request), text, session.isHex));
 }

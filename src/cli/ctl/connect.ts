@@ -8,7 +8,7 @@ import type { Session } from './session.js';
 
 export type Identity = Pick<ChannelOptions, 'user' | 'password' | 'authToken'>;
 
-/** `identity` takes the place of the user that the flags name. */
+/** `identity` overrides the user that the flags name. */
 export async function openChannel(session: Session, identity?: Identity): Promise<Channel> {
   const options: ChannelOptions = {
     endpoints: await endpointsOf(session),

@@ -34,7 +34,7 @@ export const badArguments = (text: string): Failure => new Failure(text, exitCod
 export const badFeature = (text: string): Failure => new Failure(text, exitCode.badFeature);
 export const invalidInput = (text: string): Failure => new Failure(text, exitCode.invalidInput);
 
-/** No member has answered, or not in time. The message then tells what was tried. */
+/** No member has answered, or not in time. The message then says what was tried. */
 export function isUnanswered(cause: unknown): cause is EtcdError {
   if (!(cause instanceof EtcdError)) return false;
   return cause.code === grpcCode.deadlineExceeded || (cause.code === grpcCode.unavailable && cause.error === undefined);

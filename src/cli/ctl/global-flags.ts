@@ -1,7 +1,9 @@
 /** The flags that every command accepts. `quoratectl options` lists them, other help texts do not. */
-import type { CommandFlag } from '../command-tree.js';
+import { flagTable } from '../command-help.js';
+import type { Command, CommandFlag } from '../command-tree.js';
 import { duration, int, on, text, texts } from '../flags.js';
 import { formatFlag, formats } from '../formats.js';
+import { groups } from './groups.js';
 
 const flags: readonly CommandFlag[] = [
   texts('endpoints', 'gRPC endpoints', '127.0.0.1:2379'),
@@ -34,3 +36,14 @@ const flags: readonly CommandFlag[] = [
 ];
 
 export const globalFlags: readonly CommandFlag[] = flags.map((flag) => ({ ...flag, hidden: true }));
+
+export const optionsCommand: Command = {
+  use: 'options',
+  short: 'Show the global command-line flags',
+  group: groups.utility,
+  flags: [],
+  async run(_args, _flags, output) {
+    output.out(`The following options can be passed to any command:\n\n${flagTable(globalFlags).join('\n')}\n`);
+    return 0;
+  },
+};

@@ -10,7 +10,7 @@ import { EtcdError } from '../../client/errors.js';
 import { authService } from '../../gen/api.js';
 import type { Identity } from './connect.js';
 import { isUnanswered } from './failure.js';
-import { type LoginPlace as Place, SlowLogin, whileAnswering } from './slow-login.js';
+import { type LoginOptions as CallTarget, SlowLogin, whileAnswering } from './slow-login.js';
 
 const localLogin = { ...authService.authenticate, path: localLoginPath };
 
@@ -40,49 +40,53 @@ export class MemberCalls {
   async call<Request, Response>(
     method: Method<Request, Response>,
     request: Init<Request>,
-    options: CallOptions & Pick<Place, 'loginMs'>,
+    options: CallOptions & Pick<CallTarget, 'loginMs'>,
   ): Promise<Response> {
     if (this.#account === undefined) return this.#channel.call(method, request, options);
     const endpoints = options.endpoint === undefined ? this.#channel.endpoints : [options.endpoint];
     const calls = endpoints.map((endpoint) =>
-      this.#callAt({ ...options, endpoint }, (place) => this.#channel.call(method, request, place)),
+      this.#callAt({ ...options, endpoint }, (via) => this.#channel.call(method, request, via)),
     );
     return Promise.any(calls).catch(({ errors }: AggregateError) => {
       throw errors.find((cause) => !isUnanswered(cause)) ?? errors[0];
     });
   }
 
-  async #callAt<Response>(place: Place, call: (place: Place) => Promise<Response>, isRetry = false): Promise<Response> {
-    const { token, refusal } = await whileAnswering(this.#channel, place, { requireLeader: false }, (each) =>
+  async #callAt<Response>(
+    via: CallTarget,
+    call: (via: CallTarget) => Promise<Response>,
+    isRetry = false,
+  ): Promise<Response> {
+    const { token, refusal } = await whileAnswering(this.#channel, via, { requireLeader: false }, (each) =>
       this.#logIn(each),
     );
     try {
-      if (token === undefined) return await whileAnswering(this.#channel, place, { requireLeader: true }, call);
-      return await call({ ...place, token });
+      if (token === undefined) return await whileAnswering(this.#channel, via, { requireLeader: true }, call);
+      return await call({ ...via, token });
     } catch (cause) {
       if (refusal !== undefined && (isUnanswered(cause) || cause instanceof SlowLogin)) throw refusal;
       // The member has restarted, or auth was enabled.
       const isEnded = token !== undefined && cause instanceof EtcdError && cause.is('invalidAuthToken', 'userEmpty');
       if (!isEnded) throw cause;
-      this.#logins.delete(place.endpoint);
+      this.#logins.delete(via.endpoint);
       // Behind a load balancer, each connection may reach another member.
-      if (isRetry) return whileAnswering(this.#channel, place, { requireLeader: true }, call);
-      return this.#callAt(place, call, true);
+      if (isRetry) return whileAnswering(this.#channel, via, { requireLeader: true }, call);
+      return this.#callAt(via, call, true);
     }
   }
 
   /** Rejects if the member does not answer. */
-  #logIn(place: Place): Promise<Login> {
-    const login = this.#logins.get(place.endpoint) ?? this.#ask(place);
-    this.#logins.set(place.endpoint, login);
+  #logIn(via: CallTarget): Promise<Login> {
+    const login = this.#logins.get(via.endpoint) ?? this.#ask(via);
+    this.#logins.set(via.endpoint, login);
     return login;
   }
 
-  async #ask(place: Place): Promise<Login> {
+  async #ask(via: CallTarget): Promise<Login> {
     if (this.#account === undefined) return {};
     try {
       const { token } = await this.#channel.call(localLogin, this.#account, {
-        ...place,
+        ...via,
         token: '',
         requireLeader: false,
       });
@@ -91,7 +95,7 @@ export class MemberCalls {
       if (cause instanceof EtcdError && cause.is('authNotEnabled')) return { token: '' };
       if (cause instanceof EtcdError && cause.is('authFailed', 'noPasswordUser')) return { refusal: cause };
       if (cause instanceof EtcdError && !isUnanswered(cause)) return {};
-      this.#logins.delete(place.endpoint);
+      this.#logins.delete(via.endpoint);
       throw cause;
     }
   }

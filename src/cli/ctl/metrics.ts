@@ -1,4 +1,4 @@
-/** Reads what a member measures, for what no method of the API tells. */
+/** Reads a member's metrics and other HTTP pages. */
 
 import { parseJson } from '../../base/json.js';
 import { silentLogger } from '../../base/logger.js';
@@ -13,7 +13,7 @@ export type Metrics = (name: string) => number | undefined;
 export const endpointUrl = (session: Session, endpoint: string): string =>
   endpoint.includes('://') ? endpoint : urlOf(securityOf(session).tls === undefined ? 'http' : 'https', endpoint);
 
-/** Rejects if the member does not tell. */
+/** Rejects if the member does not respond. */
 export async function pageAt(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
   const { get } = await import('../../net/http-client.js');
   const { SecureDialing } = await import('../../net/tls/secure-dialing.js');

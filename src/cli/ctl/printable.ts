@@ -10,7 +10,7 @@ import { messageJson } from './message-json.js';
 import type { Text } from './output-text.js';
 
 /** A format that is missing is not supported. */
-export interface Shown {
+export interface Printable {
   readonly simple: () => Text;
   readonly fields?: () => Text;
   /** Headings, and then a row for each line. */
@@ -20,11 +20,11 @@ export interface Shown {
 }
 
 /** The formats that show a whole message. */
-export function messageFormats<T>(table: Table<T>, message: T): Pick<Shown, 'json' | 'protobuf'> {
+export function messageFormats<T>(table: Table<T>, message: T): Pick<Printable, 'json' | 'protobuf'> {
   return { json: () => messageJson(table, message), protobuf: () => encode(table, message as Init<T>) };
 }
 
-export function textOf(shown: Shown, format: Format): Text {
+export function textOf(shown: Printable, format: Format): Text {
   switch (format) {
     case 'simple':
       return shown.simple();

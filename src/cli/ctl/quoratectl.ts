@@ -27,7 +27,7 @@ import { exportCommand, importCommand } from './data/export.js';
 import { historyCommand } from './data/history.js';
 import { doctorCommand } from './diagnostics/doctor.js';
 import { topCommand } from './diagnostics/top.js';
-import { globalFlags } from './global-flags.js';
+import { globalFlags, optionsCommand } from './global-flags.js';
 import { groups } from './groups.js';
 import { compactionCommand } from './kv/compaction.js';
 import { delCommand } from './kv/del.js';
@@ -37,7 +37,6 @@ import { txnCommand } from './kv/txn.js';
 import { leaseCommand } from './lease/lease.js';
 import { makeMirrorCommand } from './mirror.js';
 import { offlineArguments } from './offline-commands.js';
-import { optionsCommand } from './options.js';
 import { reconcileCommand } from './reconcile/reconcile.js';
 import { watchCommand } from './watch/watch.js';
 

@@ -3,6 +3,8 @@
 import type { Bytes } from '../../base/bytes.js';
 import { parseDurationMs } from '../../base/go-text.js';
 import type { Init, Method } from '../../base/message-table.js';
+import { withoutCredentials } from '../../base/redact.js';
+import { visibleJson } from '../../base/visible-text.js';
 import type { CallOptions } from '../../client/caller.js';
 import type { Channel } from '../../client/channel/channel.js';
 import { EtcdError } from '../../client/errors.js';
@@ -15,13 +17,12 @@ import { type Format, isFormat } from '../formats.js';
 import { type Identity, identityOf, openChannel } from './connect.js';
 import { readVariables, variablesText } from './environment.js';
 import { badArguments, badFeature, errorText, exitCode, Failure, isExpected, isUnanswered } from './failure.js';
-import { logLine } from './log-line.js';
 import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
-import { type Shown, textOf } from './printable.js';
+import { type Printable, textOf } from './printable.js';
 import { closeInput } from './stdin.js';
 
-/** The limit of etcd's clients. Servers accept 1.5 MiB, if they are not told otherwise. */
+/** The limit of etcd's clients. Servers accept 1.5 MiB, by default. */
 const requestBytesMax = 2 * 1024 * 1024;
 
 export class Session {
@@ -159,7 +160,7 @@ export class Session {
     this.output.out(textBytes(text));
   }
 
-  show(shown: Shown): void {
+  show(shown: Printable): void {
     this.print(textOf(shown, this.format));
   }
 
@@ -203,4 +204,10 @@ function report(cause: unknown, output: Output): number {
   if (cause instanceof Failure) return cause.exitCode;
   const isLogin = cause instanceof EtcdError && cause.is('authFailed', 'noPasswordUser');
   return isLogin ? exitCode.badConnection : exitCode.error;
+}
+
+/** A line of the program's log, in the format of the server's. Scripts that read errors skip such lines. */
+function logLine(level: 'info' | 'warn', msg: string, fields: Readonly<Record<string, unknown>>): string {
+  const line = { level, ts: new Date().toISOString(), logger: 'quoratectl', msg, ...fields };
+  return `${visibleJson(JSON.stringify(line, (_, value) => (typeof value === 'string' ? withoutCredentials(value) : value)))}\n`;
 }

@@ -10,7 +10,7 @@ import { maintenanceService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { exitCode, Failure, isUnanswered } from './failure.js';
 
-export interface LoginPlace extends CallOptions {
+export interface LoginOptions extends CallOptions {
   readonly endpoint: string;
   /** How long a login may take at a member that answers other calls within `timeoutMs`. Default: `timeoutMs`. */
   readonly loginMs?: number;
@@ -30,11 +30,11 @@ const probeEveryMs = 250;
 /** `attempt` is a login, or a call that may have to wait for one. `requireLeader` says whether that login needs a quorum. */
 export async function whileAnswering<T>(
   channel: Pick<Channel, 'call'>,
-  place: LoginPlace,
+  via: LoginOptions,
   { requireLeader }: { readonly requireLeader: boolean },
-  attempt: (place: LoginPlace) => Promise<T>,
+  attempt: (via: LoginOptions) => Promise<T>,
 ): Promise<T> {
-  if (place.loginMs === undefined) return attempt(place);
+  if (via.loginMs === undefined) return attempt(via);
   const ending = new AbortController();
   const { signal } = ending;
   let hasAnswered = false;
@@ -42,17 +42,15 @@ export async function whileAnswering<T>(
     for (;;) {
       await setTimeout(probeEveryMs, undefined, { signal });
       // A refusal for the missing token is an answer too.
-      await channel
-        .call(maintenanceService.status, {}, { ...place, token: '', requireLeader, signal })
-        .catch((cause) => {
-          if (signal.aborted || isUnanswered(cause)) throw cause;
-        });
+      await channel.call(maintenanceService.status, {}, { ...via, token: '', requireLeader, signal }).catch((cause) => {
+        if (signal.aborted || isUnanswered(cause)) throw cause;
+      });
       hasAnswered = true;
     }
   }
-  const attempted = attempt({ ...place, timeoutMs: place.loginMs }).catch((cause: unknown) => {
+  const attempted = attempt({ ...via, timeoutMs: via.loginMs }).catch((cause: unknown) => {
     const isLate = cause instanceof EtcdError && cause.code === grpcCode.deadlineExceeded;
-    throw isLate && hasAnswered ? new SlowLogin(place.endpoint) : cause;
+    throw isLate && hasAnswered ? new SlowLogin(via.endpoint) : cause;
   });
   try {
     return await Promise.race([attempted, untilSilent()]);

@@ -1,7 +1,7 @@
 /** The members of `quorate dev`, and how a typed word selects some of them. */
 import { join } from 'node:path';
 import type { DevCertificates } from './certificates.js';
-import { type MemberListener, type MemberPlace, MemberProcess } from './member-process.js';
+import { type MemberConfig, type MemberListener, MemberProcess } from './member-process.js';
 import type { DevOptions } from './options.js';
 import { loopback, portRefusal } from './ports.js';
 import { leaderAmong, type MemberStatus, statusesOf } from './status.js';
@@ -10,11 +10,11 @@ export const clusterToken = 'quorate-dev';
 /** Members that have not stopped within this time are killed. That costs them nothing but a slower next start. */
 const allStopTimeoutMs = 3000;
 
-export function placesOf(
+export function memberConfigsOf(
   { members, basePort, auth: hasUsers }: DevOptions,
   dir: string,
   certificates?: DevCertificates,
-): readonly MemberPlace[] {
+): readonly MemberConfig[] {
   return Array.from({ length: members }, (_, at) => {
     const clientPort = basePort + 2 * at;
     const peerPort = clientPort + 1;
@@ -26,8 +26,8 @@ export function placesOf(
 }
 
 /** Returns one line for each port that is not free. */
-export async function portFaults(places: readonly MemberPlace[]): Promise<readonly string[]> {
-  const wanted = places.flatMap(({ name, clientPort, peerPort }) => [
+export async function portFaults(configs: readonly MemberConfig[]): Promise<readonly string[]> {
+  const wanted = configs.flatMap(({ name, clientPort, peerPort }) => [
     { port: clientPort, what: `clients of ${name}` },
     { port: peerPort, what: `peers of ${name}` },
   ]);
@@ -41,9 +41,9 @@ export async function portFaults(places: readonly MemberPlace[]): Promise<readon
 export class DevCluster {
   readonly members: readonly MemberProcess[];
 
-  constructor(places: readonly MemberPlace[], options: DevOptions, listener: MemberListener) {
-    const founders = places.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
-    this.members = places.map((place) => new MemberProcess(place, flagsOf(place, founders, options), listener));
+  constructor(configs: readonly MemberConfig[], options: DevOptions, listener: MemberListener) {
+    const founders = configs.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(',');
+    this.members = configs.map((config) => new MemberProcess(config, flagsOf(config, founders, options), listener));
   }
 
   start(): void {
@@ -79,19 +79,19 @@ export class DevCluster {
   }
 }
 
-function flagsOf(place: MemberPlace, founders: string, { logs, serverFlags }: DevOptions): readonly string[] {
+function flagsOf(config: MemberConfig, founders: string, { logs, serverFlags }: DevOptions): readonly string[] {
   return [
-    `--name=${place.name}`,
-    `--data-dir=${place.dataDir}`,
-    `--listen-client-urls=${place.clientUrl}`,
-    `--advertise-client-urls=${place.clientUrl}`,
-    `--listen-peer-urls=${place.peerUrl}`,
-    `--initial-advertise-peer-urls=${place.peerUrl}`,
+    `--name=${config.name}`,
+    `--data-dir=${config.dataDir}`,
+    `--listen-client-urls=${config.clientUrl}`,
+    `--advertise-client-urls=${config.clientUrl}`,
+    `--listen-peer-urls=${config.peerUrl}`,
+    `--initial-advertise-peer-urls=${config.peerUrl}`,
     `--initial-cluster=${founders}`,
     `--initial-cluster-token=${clusterToken}`,
     `--log-level=${logs === 'brief' ? 'info' : logs}`,
     '--ui=on',
-    ...(place.certificates?.serverFlags ?? []),
+    ...(config.certificates?.serverFlags ?? []),
     ...serverFlags,
   ];
 }

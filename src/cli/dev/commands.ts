@@ -4,12 +4,12 @@ import type { MemberProcess } from './member-process.js';
 import { leaderAmong, moveLeader, statusTable } from './status.js';
 
 /** Prints a line from `quorate dev` itself, as opposed to a member's log line. */
-export type Say = (text: string) => void;
+export type Print = (text: string) => void;
 
 interface Command {
   readonly usage: string;
   readonly about: string;
-  run(cluster: DevCluster, word: string | undefined, say: Say): Promise<void>;
+  run(cluster: DevCluster, word: string | undefined, say: Print): Promise<void>;
 }
 
 /** Runs `act` on each selected member, one after the other, and reports what was done. */
@@ -90,7 +90,7 @@ export function helpLines(): readonly string[] {
 }
 
 /** Runs one typed line. The caller handles `quit`. */
-export async function runCommand(line: string, cluster: DevCluster, say: Say): Promise<void> {
+export async function runCommand(line: string, cluster: DevCluster, say: Print): Promise<void> {
   const [name = '', word, ...more] = line.trim().split(/\s+/);
   if (name === '') return;
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;

@@ -11,7 +11,7 @@ import { connect } from '../../client/index.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
 import { parseDevArguments } from './options.js';
 import { portRefusal } from './ports.js';
-import { isTelling, memberLine } from './view.js';
+import { isNotable, memberLine } from './view.js';
 
 const program = new URL('./dev.js', import.meta.url).href;
 const quick = ['--', '--heartbeat-interval=50', '--election-timeout=500'];
@@ -186,7 +186,7 @@ test('a log line is formatted', () => {
   equal(memberLine('m2', 1, line, { color: false, columns: 24 }), 'm2 │ 15:23:31.497 warn …');
   equal(memberLine('m2', 1, 'no json', plain), 'm2 │ no json');
   ok(memberLine('m2', 1, line, { ...plain, color: true }).startsWith('\x1b[35mm2 │ \x1b[0m'));
-  equal(isTelling('{"level":"info","msg":"raft.node: 1 elected leader 2 at term 3"}'), true);
-  equal(isTelling('{"level":"info","msg":"opened backend db"}'), false);
-  equal(isTelling('{"level":"error","msg":"whatever"}'), true);
+  equal(isNotable('{"level":"info","msg":"raft.node: 1 elected leader 2 at term 3"}'), true);
+  equal(isNotable('{"level":"info","msg":"opened backend db"}'), false);
+  equal(isNotable('{"level":"error","msg":"whatever"}'), true);
 });

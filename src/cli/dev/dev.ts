@@ -10,13 +10,13 @@ import { faultText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
 import { memberIdOf } from '../../cluster/ids.js';
 import { makeCertificates } from './certificates.js';
-import { clusterToken, DevCluster, placesOf, portFaults } from './cluster.js';
+import { clusterToken, DevCluster, memberConfigsOf, portFaults } from './cluster.js';
 import { runCommand } from './commands.js';
-import type { MemberPlace, MemberProcess } from './member-process.js';
+import type { MemberConfig, MemberProcess } from './member-process.js';
 import { type DevOptions, devHelp, parseDevArguments } from './options.js';
 import { leaderAmong } from './status.js';
 import { enableAuth, userFlag } from './users.js';
-import { introducedIn, isTelling, memberLine, messageOf, ownLine, type ViewOptions, withNames } from './view.js';
+import { introducedIn, isNotable, memberLine, messageOf, ownLine, type ViewOptions, withNames } from './view.js';
 
 const prompt = 'quorate> ';
 const certificatesDir = 'tls';
@@ -30,7 +30,7 @@ export async function runDev(argv: readonly string[]): Promise<void> {
   }
   if (read.kind === 'wrong') return end(`quorate dev: ${read.why}\n\n${devHelp}`, 2);
   const { options } = read;
-  const ports = await portFaults(placesOf(options, ''));
+  const ports = await portFaults(memberConfigsOf(options, ''));
   if (ports.length > 0) {
     const lines = ports.map((fault) => `quorate dev: ${fault}\n`).join('');
     return end(`${lines}Choose another --base-port, or stop what is there.\n`, 1);
@@ -59,7 +59,7 @@ function end(text: string, exitCode: number): void {
 class Session {
   readonly #options: DevOptions;
   readonly #dir: string;
-  readonly #places: readonly MemberPlace[];
+  readonly #configs: readonly MemberConfig[];
   readonly #cluster: DevCluster;
   readonly #view: ViewOptions;
   readonly #ready = new Set<string>();
@@ -72,11 +72,15 @@ class Session {
   constructor(options: DevOptions, dir: string) {
     this.#options = options;
     this.#dir = dir;
-    this.#places = placesOf(options, dir, options.tls ? makeCertificates(join(dir, certificatesDir)) : undefined);
-    this.#names = new Map(
-      this.#places.map(({ name, peerUrl }) => [idToHex(memberIdOf([peerUrl], clusterToken, undefined)), name]),
+    this.#configs = memberConfigsOf(
+      options,
+      dir,
+      options.tls ? makeCertificates(join(dir, certificatesDir)) : undefined,
     );
-    this.#cluster = new DevCluster(this.#places, options, {
+    this.#names = new Map(
+      this.#configs.map(({ name, peerUrl }) => [idToHex(memberIdOf([peerUrl], clusterToken, undefined)), name]),
+    );
+    this.#cluster = new DevCluster(this.#configs, options, {
       line: (member, line) => this.#memberLine(member, line),
       ended: (member, how) => this.#say(`${member.name} ended ${how}; restart ${member.name} starts it again`),
     });
@@ -94,7 +98,7 @@ class Session {
       this.#onClosed = resolve;
     });
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => this.#close());
-    for (const line of introduction(this.#options, this.#places, this.#dir)) this.#print(line);
+    for (const line of introduction(this.#options, this.#configs, this.#dir)) this.#print(line);
     this.#cluster.start();
     this.#listen();
     await closed;
@@ -127,24 +131,24 @@ class Session {
   }
 
   #memberLine(member: MemberProcess, line: string): void {
-    const place = this.#places.indexOf(member.place);
+    const index = this.#configs.indexOf(member.config);
     const id = introducedIn(line);
     if (id !== undefined) this.#names.set(id, member.name);
-    if (this.#options.logs !== 'brief') this.#print(memberLine(member.name, place, line, this.#view));
-    else if (isTelling(line)) this.#print(memberLine(member.name, place, withNames(line, this.#names), this.#view));
+    if (this.#options.logs !== 'brief') this.#print(memberLine(member.name, index, line, this.#view));
+    else if (isNotable(line)) this.#print(memberLine(member.name, index, withNames(line, this.#names), this.#view));
     if (messageOf(line) === readyMessage) void this.#memberReady(member);
   }
 
   /** Reports once, when all members are ready. */
   async #memberReady({ name }: MemberProcess): Promise<void> {
-    const wasComplete = this.#ready.size === this.#places.length;
+    const wasComplete = this.#ready.size === this.#configs.length;
     this.#ready.add(name);
-    if (wasComplete || this.#ready.size < this.#places.length) return;
-    const [first] = this.#places;
+    if (wasComplete || this.#ready.size < this.#configs.length) return;
+    const [first] = this.#configs;
     if (this.#options.auth && first !== undefined) await enableAuth(first);
     const leader = leaderAmong(await this.#cluster.statuses());
     this.#say(
-      `all ${this.#places.length} members serve${leader === undefined ? '' : `, ${leader.name} leads`}; type help`,
+      `all ${this.#configs.length} members serve${leader === undefined ? '' : `, ${leader.name} leads`}; type help`,
     );
   }
 
@@ -176,18 +180,18 @@ class Session {
   }
 }
 
-function introduction({ dataDir, auth }: DevOptions, places: readonly MemberPlace[], dir: string): readonly string[] {
-  const endpoints = places.map(({ clientUrl }) => clientUrl).join(',');
-  const flags = [...(places[0]?.certificates?.clientFlags ?? []), ...(auth ? [userFlag] : [])];
+function introduction({ dataDir, auth }: DevOptions, configs: readonly MemberConfig[], dir: string): readonly string[] {
+  const endpoints = configs.map(({ clientUrl }) => clientUrl).join(',');
+  const flags = [...(configs[0]?.certificates?.clientFlags ?? []), ...(auth ? [userFlag] : [])];
   const identity = flags.map((flag) => `${flag} `).join('');
   const kept = dataDir === undefined ? ', removed at the end' : '';
   return [
-    `${places.length === 1 ? 'A member' : `A cluster of ${places.length} members`}, data in ${dir}${kept}`,
+    `${configs.length === 1 ? 'A member' : `A cluster of ${configs.length} members`}, data in ${dir}${kept}`,
     '',
-    ...places.map(({ name, clientUrl, peerUrl }) => `  ${name}  clients ${clientUrl}  peers ${peerUrl}`),
+    ...configs.map(({ name, clientUrl, peerUrl }) => `  ${name}  clients ${clientUrl}  peers ${peerUrl}`),
     '',
     '  Look at it in a browser:',
-    `  ${places[0]?.clientUrl}/ui/`,
+    `  ${configs[0]?.clientUrl}/ui/`,
     '',
     '  Try, in another terminal:',
     `  ETCDCTL_API=3 etcdctl --endpoints=${endpoints} ${identity}endpoint status -w table`,

@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { DevCertificates } from './certificates.js';
 
-export interface MemberPlace {
+export interface MemberConfig {
   /** For example `m1`. */
   readonly name: string;
   readonly dataDir: string;
@@ -36,7 +36,7 @@ const waker = fileURLToPath(new URL('./waker.js', import.meta.url));
 const stopTimeoutMs = 15_000;
 
 export class MemberProcess {
-  readonly place: MemberPlace;
+  readonly config: MemberConfig;
   readonly #flags: readonly string[];
   readonly #listener: MemberListener;
   #child: ChildProcess | undefined;
@@ -45,14 +45,14 @@ export class MemberProcess {
   #exited: Promise<unknown> = Promise.resolve();
   state: MemberState = 'stopped';
 
-  constructor(place: MemberPlace, flags: readonly string[], listener: MemberListener) {
-    this.place = place;
+  constructor(config: MemberConfig, flags: readonly string[], listener: MemberListener) {
+    this.config = config;
     this.#flags = flags;
     this.#listener = listener;
   }
 
   get name(): string {
-    return this.place.name;
+    return this.config.name;
   }
 
   get isAlive(): boolean {

@@ -20,7 +20,7 @@ export function statusesOf(members: readonly MemberProcess[]): Promise<readonly 
 async function statusOf(member: MemberProcess): Promise<MemberStatus> {
   if (member.state !== 'running') return { ok: false, member, why: member.state };
   try {
-    using client = clientOf(member.place);
+    using client = clientOf(member.config);
     await client.logIn();
     const status = await client.call(maintenanceService.status, {}, { timeoutMs });
     return { ok: true, member, status };
@@ -42,7 +42,7 @@ function isLeader({ header, leader }: StatusResponse): boolean {
 export async function moveLeader(from: MemberProcess, to: MemberStatus): Promise<string | undefined> {
   if (!to.ok) return `${to.member.name} ${to.why}`;
   try {
-    using client = clientOf(from.place);
+    using client = clientOf(from.config);
     const targetID = to.status.header?.memberId ?? noMember;
     await client.call(maintenanceService.moveLeader, { targetID }, { timeoutMs: moveTimeoutMs });
     return undefined;
@@ -68,8 +68,8 @@ export function statusTable(statuses: readonly MemberStatus[]): string {
 }
 
 function statusRow(each: MemberStatus): readonly string[] {
-  const { name, place } = each.member;
-  if (!each.ok) return [name, each.why, '', '', '', '', '', '', place.clientUrl];
+  const { name, config } = each.member;
+  if (!each.ok) return [name, each.why, '', '', '', '', '', '', config.clientUrl];
   const { header, isLearner, leader, raftTerm, raftIndex, dbSize, errors } = each.status;
   const role = isLearner
     ? 'learner'
@@ -88,6 +88,6 @@ function statusRow(each: MemberStatus): readonly string[] {
     String(raftIndex),
     String(header?.revision ?? 0),
     `${Math.ceil(dbSize / 1024)} KiB`,
-    place.clientUrl,
+    config.clientUrl,
   ];
 }

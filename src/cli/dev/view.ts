@@ -34,9 +34,9 @@ const minIdLength = 8;
 
 type Piece = { readonly text: string; readonly color: string };
 
-/** Formats one line of a member's log. `place` is the member's position, counted from 0. */
-export function memberLine(name: string, place: number, line: string, options: ViewOptions): string {
-  const memberColor = memberColors[place % memberColors.length] ?? '';
+/** Formats one line of a member's log. `index` is the member's position, counted from 0. */
+export function memberLine(name: string, index: number, line: string, options: ViewOptions): string {
+  const memberColor = memberColors[index % memberColors.length] ?? '';
   const pieces: Piece[] = [{ text: `${name} │ `, color: memberColor }, ...piecesOf(line)];
   return joined(pieces, options);
 }
@@ -77,7 +77,7 @@ export function withNames(line: string, names: ReadonlyMap<string, string>): str
 /**
  * Whether `brief` shows the line: a change in the cluster, or a problem. Output that is not a log line is always shown.
  */
-export function isTelling(line: string): boolean {
+export function isNotable(line: string): boolean {
   const fields = fieldsOf(line);
   if (fields === undefined) return true;
   const message = String(fields.msg);

@@ -9,11 +9,11 @@ const defaultEndpoint = '127.0.0.1:2379';
 const flagOf = (name: OptionName): string => anyOption(name).flag.replace(/^discovery-/, '');
 
 export const accessFlags: readonly CommandFlag[] = accessOptions.map((name) => {
-  const { kind, fallback, about } = anyOption(name);
+  const { type, fallback, about } = anyOption(name);
   return {
     name: flagOf(name),
-    type: kind.boolean ? 'bool' : kind === duration ? 'duration' : 'string',
-    fallback: name === 'discoveryEndpoints' ? defaultEndpoint : kind.print(fallback),
+    type: type.boolean ? 'bool' : type === duration ? 'duration' : 'string',
+    fallback: name === 'discoveryEndpoints' ? defaultEndpoint : type.print(fallback),
     help: about,
   };
 });
@@ -21,8 +21,8 @@ export const accessFlags: readonly CommandFlag[] = accessOptions.map((name) => {
 /** The command line has already been checked. */
 export function readAccess(flags: FlagValues): AccessOptions {
   const values = accessOptions.map((name) => {
-    const { kind, fallback } = anyOption(name);
-    const read = kind.parse(flags.get(flagOf(name)) ?? '', fallback);
+    const { type, fallback } = anyOption(name);
+    const read = type.parse(flags.get(flagOf(name)) ?? '', fallback);
     return [name, read.ok ? read.value : fallback];
   });
   return withPassword(Object.fromEntries(values) as AccessOptions);
@@ -35,9 +35,9 @@ export function readAccess(flags: FlagValues): AccessOptions {
 export function memberFlags(token: string, access: AccessOptions): string {
   const flags = [`--discovery-token=${token}`];
   for (const name of accessOptions) {
-    const { flag, kind, fallback } = anyOption(name);
-    const value = kind.print(access[name]);
-    if (value !== kind.print(fallback)) flags.push(`--${flag}=${value}`);
+    const { flag, type, fallback } = anyOption(name);
+    const value = type.print(access[name]);
+    if (value !== type.print(fallback)) flags.push(`--${flag}=${value}`);
   }
   return flags.map(shellWord).join(' ');
 }

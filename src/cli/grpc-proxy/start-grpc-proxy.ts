@@ -62,7 +62,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
     nowMs: () => performance.now(),
   });
   const watch = new ProcessWatch({ clientConnections: () => connections.count, waitingPasswords: () => 0 });
-  const channel = new Channel({ ...(await placeOf(settings, log)), ...upstreamOf(settings, log) });
+  const channel = new Channel({ ...(await endpointsOf(settings, log)), ...upstreamOf(settings, log) });
   await Promise.all(channel.endpoints.map((endpoint) => refuseLoop(endpoint, listenAddr)));
   const { minTimeMs, intervalMs, timeoutMs, streamsMax } = ofClients;
   const proxy = new GrpcProxy({
@@ -130,7 +130,7 @@ function refuseNamed(path: string): void {
 /** A name that gets no answer must not keep the proxy from serving through the other endpoints. */
 const lookupMsMax = 1000;
 
-/** A proxy that uses itself would pass each call on for ever. */
+/** A proxy that uses itself would forward each call forever. */
 async function refuseLoop(endpoint: string, listenAddr: string): Promise<void> {
   const [listening, { host, port }] = [addressOfUrl(urlOf('http', listenAddr)), addressOfUrl(endpoint)];
   if (port !== listening.port) return;
@@ -142,7 +142,7 @@ async function refuseLoop(endpoint: string, listenAddr: string): Promise<void> {
     throw new Error(`endpoint ${endpoint} is the address of this proxy (${listenAddr})`);
 }
 
-async function placeOf(settings: GrpcProxySettings, log: Logger): Promise<ChannelOptions> {
+async function endpointsOf(settings: GrpcProxySettings, log: Logger): Promise<ChannelOptions> {
   const { domain, srvName, isInsecure, endpoints } = settings;
   if (domain === '') return { endpoints };
   const found = (await srvEndpoints(domain, srvName)).map(({ url }) => url);

@@ -1,4 +1,4 @@
-/** Tells what a member would say about a command line, an environment and a configuration file, without starting one. */
+/** Reports what a member would say about a command line, an environment and a configuration file, without starting one. */
 import { parseCommandLine } from './command-line.js';
 import type { Environment } from './environment.js';
 import { examine, type FileContent } from './examine.js';

@@ -1,20 +1,13 @@
-/**
- * Parses flags like Go's `flag` package: `-name` equals `--name`, a value follows `=` or is the next argument, a
- * boolean never takes the next argument, and parsing ends at the first argument that is not a flag.
- *
- * Commander is not used because it refuses `-name value`, reads `--pre-vote false` as a pair, and has its own error
- * texts. Scripts written for etcd rely on all three.
- */
-
-import { type Parsed, parseBoolean, parsed, quote, refused } from '../../base/go-text.js';
-import { redactArguments, redactValue } from '../../base/redact.js';
+/** Reads the server's command line. */
+import { type Parsed, parseBoolean, parsed, refused } from '../../base/go-text.js';
+import { invalidValueText, scanFlags, splitFlag } from '../go-flags.js';
 import { GivenOptions } from './given-options.js';
 import { flagMeantBy } from './hints.js';
 import { oldFlags } from './old-options.js';
 import { anyOption, ignoredFlags, type OptionName, optionNames } from './options.js';
 
-/** Flags that are not options of a member: they tell what to do, or where the options are. */
-type Errand = { configFile: string; version: boolean; checkConfig: boolean };
+/** Flags that are not options of a member: they select an action or the configuration file. */
+type ModeFlags = { configFile: string; version: boolean; checkConfig: boolean };
 
 export type CommandLine =
   | ({
@@ -29,7 +22,7 @@ export type CommandLine =
       readonly meant: string | undefined;
       /** The arguments after it. */
       readonly rest: readonly string[];
-    } & Readonly<Errand>)
+    } & Readonly<ModeFlags>)
   | { readonly kind: 'help' };
 
 export type CommandLineFault = { readonly message: string; readonly meant: string | undefined };
@@ -39,41 +32,23 @@ const switches = { version: 'version', 'check-config': 'checkConfig' } as const;
 const ignored = new Set(ignoredFlags);
 
 export function parseCommandLine(argv: readonly string[], given = new GivenOptions()): CommandLine {
-  const errand: Errand = { configFile: '', version: false, checkConfig: false };
+  const mode: ModeFlags = { configFile: '', version: false, checkConfig: false };
   const faults: CommandLineFault[] = [];
-  const wrong = (message: string, meant?: string) => faults.push({ message, meant });
-  let at = 0;
-  for (; at < argv.length; at++) {
-    const argument = argv[at] as string;
-    if (argument.length < 2 || !argument.startsWith('-')) break;
-    if (argument === '--') {
-      at++;
-      break;
-    }
-    const { name, inline, broken } = splitFlag(argument);
-    if (broken) {
-      wrong(`bad flag syntax: ${redactArguments([argument])[0]}`);
-      continue;
-    }
-    if (!isKnown(name)) {
+  const { flags, args } = scanFlags(argv, (name) => (isKnown(name) ? isBoolean(name) : undefined));
+  for (const flag of flags) {
+    if (flag.ok) {
+      const { name, value } = flag;
+      const read = setFlag(name, value, given, mode);
+      if (!read.ok)
+        faults.push({ message: invalidValueText(name, value, read.why, isBoolean(name)), meant: read.meant });
+    } else {
+      const name = flag.unknownName;
       if (faults.length === 0 && (name === 'help' || name === 'h')) return { kind: 'help' };
-      wrong(`flag provided but not defined: -${name}`, flagMeantBy(name));
-      // What follows is probably its value.
-      if (inline === undefined && argv[at + 1]?.startsWith('-') === false) at++;
-      continue;
+      faults.push({ message: flag.why, meant: name && flagMeantBy(name) });
     }
-    let value = inline;
-    if (value === undefined && isBoolean(name)) value = 'true';
-    value ??= argv[++at];
-    if (value === undefined) {
-      wrong(`flag needs an argument: -${name}`);
-      break;
-    }
-    const read = setFlag(name, value, given, errand);
-    if (!read.ok) wrong(faultyValue(name, value, read.why), read.meant);
   }
-  const rest = argv.slice(at + 1);
-  return { kind: 'flags', given, faults, ...errand, stray: argv[at], meant: valueApart(argv, at), rest };
+  const [stray, ...rest] = args;
+  return { kind: 'flags', given, faults, ...mode, stray, meant: valueApart(argv, argv.length - args.length), rest };
 }
 
 /** `--pre-vote false` sets the flag to true, and `false` is left over. */
@@ -81,14 +56,6 @@ function valueApart(argv: readonly string[], at: number): string | undefined {
   const [flag, value] = [argv[at - 1] ?? '', argv[at] ?? ''];
   const isValue = parseBoolean(value) !== undefined && isBoolean(splitFlag(flag).name);
   return isValue && !flag.includes('=') ? `${flag}=${value}` : undefined;
-}
-
-function splitFlag(argument: string): { name: string; inline: string | undefined; broken: boolean } {
-  const flag = argument.slice(argument.startsWith('--') ? 2 : 1);
-  const broken = flag === '' || flag.startsWith('-') || flag.startsWith('=');
-  const equals = flag.indexOf('=');
-  if (equals < 0) return { name: flag, inline: undefined, broken };
-  return { name: flag.slice(0, equals), inline: flag.slice(equals + 1), broken };
 }
 
 const isSwitch = (flag: string): flag is keyof typeof switches => Object.hasOwn(switches, flag);
@@ -100,24 +67,19 @@ function isKnown(flag: string): boolean {
 function isBoolean(flag: string): boolean {
   const name = byFlag.get(flag);
   const option = name === undefined ? oldFlags.get(flag) : anyOption(name);
-  return option?.kind.boolean ?? (isSwitch(flag) || ignored.has(flag));
+  return option?.type.boolean ?? (isSwitch(flag) || ignored.has(flag));
 }
 
-function setFlag(flag: string, value: string, given: GivenOptions, errand: Errand): Parsed<unknown> {
+function setFlag(flag: string, value: string, given: GivenOptions, mode: ModeFlags): Parsed<unknown> {
   const name = byFlag.get(flag);
   if (name !== undefined) return given.read(name, value, `--${flag}`);
   const old = oldFlags.get(flag);
   if (old !== undefined) return given.readOld(old, value, `--${flag}`);
-  if (flag === 'config-file') errand.configFile = value;
+  if (flag === 'config-file') mode.configFile = value;
   if (isSwitch(flag)) {
     const on = parseBoolean(value);
     if (on === undefined) return refused('parse error');
-    errand[switches[flag]] = on;
+    mode[switches[flag]] = on;
   }
   return parsed(value);
-}
-
-function faultyValue(flag: string, value: string, why: string): string {
-  if (isBoolean(flag)) return `invalid boolean value ${quote(value)} for -${flag}: ${why}`;
-  return `invalid value ${quote(redactValue(flag, value))} for flag -${flag}: ${why}`;
 }

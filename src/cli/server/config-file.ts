@@ -88,8 +88,8 @@ function readOption(root: Table, name: OptionName, given: GivenOptions, path: st
   if (!found.ok) return found;
   if (found.value === undefined || found.value === null) return undefined;
   // Where a string stands for a list, etcd takes an empty string as "not set".
-  if (option.kind.textInFile && found.value === '') return undefined;
-  const value = option.kind.fromFile(found.value, option.fallback);
+  if (option.type.textInFile && found.value === '') return undefined;
+  const value = option.type.fromFile(found.value, option.fallback);
   if (value.ok) given.set(name, value.value, path, typeof found.value === 'string' ? found.value : undefined);
   else given.unread.push(name);
   return value.ok ? undefined : faulty(option, found.value, value);
@@ -104,8 +104,8 @@ function readOld(
 ): FileRefusal | undefined {
   const found = inAnyCase(root, key);
   if (found === undefined || found === null) return undefined;
-  const value = option.kind.fromFile(found, undefined);
-  if (!value.ok) return faulty({ flag: key, fileKey: key, kind: option.kind }, found, value);
+  const value = option.type.fromFile(found, undefined);
+  if (!value.ok) return faulty({ flag: key, fileKey: key, type: option.type }, found, value);
   given.setOld({ option, value: value.value, origin: path, key });
   return undefined;
 }
@@ -151,21 +151,21 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
   return parsed(value);
 }
 
-type Key = Pick<Option<unknown>, 'flag' | 'fileKey' | 'kind'>;
+type Key = Pick<Option<unknown>, 'flag' | 'fileKey' | 'type'>;
 
 /** `fault.why` says only what was found, for example `string`, unless the value is a text that was parsed. */
 function faulty(option: Key, value: unknown, fault: FileRefusal): FileRefusal {
-  const { fileKey: key = '', kind } = option;
-  if (kind.textInFile && typeof value === 'string') return faultyText(option, fault);
-  const goType = kind.goType.replace('[]', Array.isArray(value) ? '' : '[]');
+  const { fileKey: key = '', type } = option;
+  if (type.textInFile && typeof value === 'string') return faultyText(option, fault);
+  const goType = type.goType.replace('[]', Array.isArray(value) ? '' : '[]');
   return refused(`${unmarshal} ${fault.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`);
 }
 
 /** The Go structs around the key's field. */
-function ownerOf({ fileKey: key = '', flag, kind }: Key): string {
+function ownerOf({ fileKey: key = '', flag, type }: Key): string {
   const group = groupTypes[key.slice(0, Math.max(key.lastIndexOf('.'), 0))];
   // This list alone is a string in etcd's main struct.
-  const isText = kind.textInFile && flag !== 'listen-metrics-urls';
+  const isText = type.textInFile && flag !== 'listen-metrics-urls';
   if (group === undefined) return isText ? 'configYAML.configJSON' : 'configYAML.Config';
   const struct = group.replace(/^.*\./, '');
   return `${struct}.${struct === 'securityConfig' ? 'configJSON' : 'Config'}`;

@@ -1,6 +1,6 @@
 /**
  * What `--check-config` prints: the configuration in force as a configuration file, with a comment on each line that
- * tells where the value comes from.
+ * names the source of the value.
  */
 import { isSecretName, withoutCredentials } from '../../base/redact.js';
 import type { Setting } from '../../http/ui-api/views.js';
@@ -69,8 +69,8 @@ function printed(group: Group, indent: string): string {
 }
 
 /** The value as the configuration file has it. */
-function yamlText({ kind }: Option<unknown>, value: unknown): string {
-  const isPlain = kind.goType !== 'time.Duration' && (typeof value === 'number' || typeof value === 'boolean');
-  const isList = Array.isArray(value) && !kind.textInFile;
-  return JSON.stringify(isPlain || isList ? value : kind.print(value));
+function yamlText({ type }: Option<unknown>, value: unknown): string {
+  const isPlain = type.goType !== 'time.Duration' && (typeof value === 'number' || typeof value === 'boolean');
+  const isList = Array.isArray(value) && !type.textInFile;
+  return JSON.stringify(isPlain || isList ? value : type.print(value));
 }

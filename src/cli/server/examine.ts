@@ -110,7 +110,7 @@ function examineFlags(inputs: Inputs, given: GivenOptions, found: Findings): voi
       given.has('listenClientUrls') && !given.has('advertiseClientUrls') ? [] : read.advertiseClientUrls,
     initialCluster: searching && !given.has('initialCluster') ? '' : read.initialCluster,
   };
-  judge(inputs, config, { given, keys, loaded: [] }, found);
+  checkConfig(inputs, config, { given, keys, loaded: [] }, found);
 }
 
 function examineFile(inputs: Inputs, path: string, found: Findings): void {
@@ -131,7 +131,7 @@ function examineFile(inputs: Inputs, path: string, found: Findings): void {
     selfSignedCertValidity: read.selfSignedCertValidity || defaults.selfSignedCertValidity,
   };
   const loaded: Note[] = [...notes, { level: 'info', msg: fileLoaded, fields: { path } }];
-  judge(inputs, config, { given, keys, loaded }, found);
+  checkConfig(inputs, config, { given, keys, loaded }, found);
 }
 
 const fileProblem = ({ why, meant, stderrOnly, exitCode = 1 }: FileRefusal): Problem =>
@@ -161,7 +161,7 @@ type Read = {
   readonly loaded: readonly Note[];
 };
 
-function judge(inputs: Inputs, config: Config, { given, keys, loaded }: Read, found: Findings): void {
+function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: Read, found: Findings): void {
   found.config = config;
   const log = readLogSettings(config);
   if (log.kind === 'panic') found.problems.push({ report: 'stderr', why: log.message, exitCode: 2 });

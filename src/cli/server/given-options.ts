@@ -28,8 +28,8 @@ export class GivenOptions {
 
   /** Parses the value of a flag or variable. An empty list of URLs keeps the earlier value. */
   read(name: OptionName, text: string, origin: string): Parsed<unknown> {
-    const { kind, fallback } = anyOption(name);
-    const result = kind.parse(text, this.has(name) ? this.#values.get(name) : fallback);
+    const { type, fallback } = anyOption(name);
+    const result = type.parse(text, this.has(name) ? this.#values.get(name) : fallback);
     if (result.ok) this.set(name, result.value, origin, text);
     else this.unread.push(name);
     return result.ok ? parsed(result.value) : result;
@@ -37,7 +37,7 @@ export class GivenOptions {
 
   /** The same for an old flag or its variable. */
   readOld(option: OldOption, text: string, origin: string): Parsed<unknown> {
-    const result = option.kind.parse(text, undefined);
+    const result = option.type.parse(text, undefined);
     if (result.ok) this.setOld({ option, value: result.value, origin });
     return result;
   }

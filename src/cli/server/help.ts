@@ -51,7 +51,7 @@ const gateLines = Object.entries(featureGates).map(
 
 function flagText(option: Option<unknown>): string {
   const gates = option.flag === 'feature-gates' ? gateLines.map((line) => `\n    ${line}`).join('') : '';
-  return `  --${option.flag} '${option.kind.print(option.fallback)}'\n    ${option.about}${gates}\n`;
+  return `  --${option.flag} '${option.type.print(option.fallback)}'\n    ${option.about}${gates}\n`;
 }
 
 export const help = `${entries.map(([title, group]) => `\n${title}:\n${group.map(flagText).join('')}`).join('')}
@@ -61,7 +61,7 @@ The flags of etcd 3.4 to 3.6, such as --experimental-initial-corrupt-check, are 
 
 function row(option: Option<unknown>): readonly string[] {
   const code = (text: string | undefined) => (text ? `\`${text}\`` : '');
-  const fallback = option.kind.print(option.fallback);
+  const fallback = option.type.print(option.fallback);
   const flag = code(`--${option.flag}`);
   return [flag, code(fallback), code(environmentName(option.flag)), code(option.fileKey), option.about];
 }
@@ -74,12 +74,12 @@ function markdownTable(head: readonly string[], rows: readonly (readonly string[
   return [line(head, ' '), line([], '-'), ...rows.map((cells) => line(cells, ' '))].join('\n');
 }
 
-function oldRow({ flag, fileKeys, meaning, kind }: OldOption): readonly string[] {
+function oldRow({ flag, fileKeys, meaning, type }: OldOption): readonly string[] {
   const keys = fileKeys.filter((key) => key !== flag).map((key) => `file key \`${key}\``);
   const names = [...(flag === undefined ? [] : [`\`--${flag}\``]), ...keys].join(', ');
   switch (meaning.kind) {
     case 'option': {
-      const value = kind === anyOption(meaning.name).kind ? '' : `=${meaning.convert(true)}`;
+      const value = type === anyOption(meaning.name).type ? '' : `=${meaning.convert(true)}`;
       return [names, `\`--${anyOption(meaning.name).flag}${value}\``];
     }
     case 'gate':

@@ -4,7 +4,7 @@
  */
 import type { FeatureName } from './feature-gates.js';
 import { anyOption, type Config, type OptionName } from './options.js';
-import { boolean, type Kind, text } from './value-types.js';
+import { boolean, text, type ValueType } from './value-types.js';
 
 export type Meaning =
   /** `convert` returns the option's value, or undefined if the old value stood for "not set". */
@@ -21,19 +21,19 @@ export interface OldOption {
   /** Undefined if only the key in the configuration file is old. */
   readonly flag: string | undefined;
   readonly fileKeys: readonly string[];
-  readonly kind: Kind<unknown>;
+  readonly type: ValueType<unknown>;
   readonly meaning: Meaning;
 }
 
-const old = <T>(flag: string, kind: Kind<T>, meaning: Meaning): OldOption => ({
+const old = <T>(flag: string, type: ValueType<T>, meaning: Meaning): OldOption => ({
   flag,
   fileKeys: [flag],
-  kind: kind as Kind<unknown>,
+  type: type as ValueType<unknown>,
   meaning,
 });
 
 const renamed = (flag: string, name: OptionName, convert = (value: unknown) => value): OldOption =>
-  old(flag, anyOption(name).kind, { kind: 'option', name, convert });
+  old(flag, anyOption(name).type, { kind: 'option', name, convert });
 
 /** An option that only lost its prefix. Its type and unit have not changed. */
 const graduated = (name: OptionName, convert?: (value: unknown) => unknown): OldOption =>

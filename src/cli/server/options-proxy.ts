@@ -1,11 +1,11 @@
 /** Options of a server that is no member, but forwards to the members of a cluster. etcd has them until 3.5. */
 import { parsed } from '../../base/go-text.js';
 import { option } from './option.js';
-import { type Kind, oneOf, uint } from './value-types.js';
+import { oneOf, uint, type ValueType } from './value-types.js';
 
 const words = oneOf(['off', 'readonly', 'on']);
 /** In YAML, `on` and `off` are booleans unless they are quoted. */
-const mode: Kind<string> = {
+const mode: ValueType<string> = {
   ...words,
   fromFile: (value, fallback) =>
     typeof value === 'boolean' ? parsed(value ? 'on' : 'off') : words.fromFile(value, fallback),

@@ -2,19 +2,16 @@
 
 import { fileURLToPath } from 'node:url';
 import { quotaBytesOf } from '../../apply/quota.js';
-import { Counters } from '../../base/counters.js';
 import { printBytes } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
-import { diskStorage } from '../../disk/disk-storage.js';
 import { logFolderOf } from '../../disk/member-folders.js';
-import { repairDirectory } from '../../disk/repair-directory.js';
 import { logExists } from '../../disk/wal.js';
 import { bcryptCosts } from '../../host/bcrypt-passwords.js';
-import { type BootstrapContext, bootstrapCluster } from '../../host/bootstrap/bootstrap.js';
 import { tokensOf } from '../../host/credentials/auth-token.js';
+import { type HostSettings, hostOptionsOf } from '../../host/host-options.js';
 import { builtPage } from '../../host/page-files.js';
 import { memoryLimitBytes } from '../../host/process/memory-limit.js';
-import { memberDefaults, requestDefaults, requestTimeoutMsOf } from '../../member/options.js';
+import { memberDefaults, requestDefaults } from '../../member/options.js';
 import { keepaliveDefaults } from '../../wire/http2/pings.js';
 import { sourceLine } from '../bundle-lines.js';
 import { autoCompactionOf } from './auto-compaction.js';
@@ -40,7 +37,6 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   tuneCollector(limitBytes);
   const sizes = memorySizes(limitBytes, config.maxRequestBytes);
   logMemorySizes(limitBytes, sizes, log);
-  const counters = new Counters();
   const tls = tlsOf(config, log);
   log.info('configuring peer listeners', { 'listen-peer-urls': config.listenPeerUrls });
   logTls('peer', tls.peer, log);
@@ -48,81 +44,66 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   logTls('client', tls.client, log);
   const localAddress = localAddressOf(config, log);
   const tracing = tracingOf(config, log);
-  const host = await startConfiguredHost(
-    config,
-    {
-      member: { ...memberOptions(config), ...sizes.member },
-      tokens: tokensOf(config.authToken, log),
-      bcryptCost: bcryptCostOf(config.bcryptCost, log),
-      bootstrap: (context) => bootstrapOf(config, context, log),
-      forceNewCluster: config.forceNewCluster,
-      localAddress,
-      peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
-      reusePort: config.socketReusePort,
-      backup: backupOf(config),
-      initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),
-      async openRepairs() {
-        const { dataDir: dir, walDir, unsafeNoFsync, autoRepair, forceNewCluster } = config;
-        return repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled: autoRepair && !forceNewCluster, log });
-      },
-      openStorage(identity) {
-        log.info('starting an etcd server', startFields(config, localAddress));
-        logQuota(config.quotaBackendBytes, log);
-        noteIgnoredToken(config, log);
-        return diskStorage(
-          {
-            dir: config.dataDir,
-            walDir: config.walDir,
-            servesV2: config.enableV2,
-            forceNewCluster: config.forceNewCluster,
-            unsafeNoFsync: config.unsafeNoFsync,
-            cacheBytes: sizes.valueCacheBytes,
-            walsMax: config.maxWals,
-            snapshotsMax: config.maxSnapshots,
-            reserveBytes: config.diskReserveBytes,
-            defragThresholdMegabytes: config.bootstrapDefragThresholdMegabytes,
-            log,
-            counters: counters.disk,
-          },
-          identity,
-        );
-      },
-      urls: {
-        dataDir: config.dataDir,
-        advertisePeerUrls: config.initialAdvertisePeerUrls,
-        listenPeerUrls: config.listenPeerUrls,
-        advertiseClientUrls: config.advertiseClientUrls,
-        listenClientUrls: config.listenClientUrls,
-        listenMetricsUrls: config.listenMetricsUrls,
-        listenClientHttpUrls: config.listenClientHttpUrls,
-      },
-      tls,
-      maxTxnOps: config.maxTxnOps,
-      progressNotifyMs: config.watchProgressNotifyIntervalMs || requestDefaults.progressNotifyMs,
-      warningUnaryMs: config.warningUnaryRequestDurationMs,
-      counters,
-      grpc: {
-        ...grpcLimits(config),
-        ...sizes.grpc,
-        ...(config.metrics === 'extensive' && { clock: () => performance.now() }),
-        ...(tracing !== undefined && { tracer: tracing.tracer }),
-      },
-      endpoints: {
-        rules: { cors: config.cors, hostWhitelist: config.hostWhitelist },
-        extensiveMetrics: config.metrics === 'extensive',
-        gateway: config.enableGrpcGateway,
-        page: config.ui === 'off' ? undefined : builtPage(config.ui === 'on'),
-        settings: config.ui === 'off' ? undefined : settingsOf(config, origins),
-        features: featureNames.map((name) => [
-          name,
-          featureGates[name].stage,
-          featureEnabled(config.featureGates, name),
-        ]),
-        profiler: await profilerOf(config),
-      },
+  const settings: HostSettings = {
+    member: { ...memberOptions(config), ...sizes.member },
+    tokens: tokensOf(config.authToken, log),
+    bcryptCost: bcryptCostOf(config.bcryptCost, log),
+    cluster: () => ({
+      initialCluster: config.initialCluster,
+      token: config.initialClusterToken,
+      discovery: discoveryOf(config),
+      state: config.initialClusterState === 'existing' ? 'existing' : 'new',
+    }),
+    forceNewCluster: config.forceNewCluster,
+    localAddress,
+    peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
+    reusePort: config.socketReusePort,
+    backup: backupOf(config),
+    initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),
+    disk: {
+      walDir: config.walDir,
+      unsafeNoFsync: config.unsafeNoFsync,
+      cacheBytes: sizes.valueCacheBytes,
+      walsMax: config.maxWals,
+      snapshotsMax: config.maxSnapshots,
+      reserveBytes: config.diskReserveBytes,
+      defragThresholdMegabytes: config.bootstrapDefragThresholdMegabytes,
     },
-    log,
-  );
+    beforeOpen() {
+      log.info('starting an etcd server', startFields(config, localAddress));
+      logQuota(config.quotaBackendBytes, log);
+      noteIgnoredToken(config, log);
+    },
+    urls: {
+      dataDir: config.dataDir,
+      advertisePeerUrls: config.initialAdvertisePeerUrls,
+      listenPeerUrls: config.listenPeerUrls,
+      advertiseClientUrls: config.advertiseClientUrls,
+      listenClientUrls: config.listenClientUrls,
+      listenMetricsUrls: config.listenMetricsUrls,
+      listenClientHttpUrls: config.listenClientHttpUrls,
+    },
+    tls,
+    maxTxnOps: config.maxTxnOps,
+    progressNotifyMs: config.watchProgressNotifyIntervalMs || requestDefaults.progressNotifyMs,
+    warningUnaryMs: config.warningUnaryRequestDurationMs,
+    grpc: {
+      ...grpcLimits(config),
+      ...sizes.grpc,
+      ...(config.metrics === 'extensive' && { clock: () => performance.now() }),
+      ...(tracing !== undefined && { tracer: tracing.tracer }),
+    },
+    endpoints: {
+      rules: { cors: config.cors, hostWhitelist: config.hostWhitelist },
+      extensiveMetrics: config.metrics === 'extensive',
+      gateway: config.enableGrpcGateway,
+      page: config.ui === 'off' ? undefined : builtPage(config.ui === 'on'),
+      settings: config.ui === 'off' ? undefined : settingsOf(config, origins),
+      features: featureNames.map((name) => [name, featureGates[name].stage, featureEnabled(config.featureGates, name)]),
+      profiler: await profilerOf(config),
+    },
+  };
+  const host = await startConfiguredHost(config, hostOptionsOf(settings, log), log);
   const stopped = host.left.finally(() => tracing?.close());
   // The caller may not await it before `ready` has rejected for the same reason.
   stopped.catch(() => {});
@@ -233,19 +214,4 @@ function memberOptions(config: Config) {
     servesV2: config.enableV2,
     skippedEntries: config.skipEntries,
   };
-}
-
-function bootstrapOf(config: Config, context: BootstrapContext, log: Logger) {
-  return bootstrapCluster({
-    name: config.name,
-    initialCluster: config.initialCluster,
-    token: config.initialClusterToken,
-    discovery: discoveryOf(config),
-    advertisePeerUrls: config.initialAdvertisePeerUrls,
-    state: config.initialClusterState === 'existing' ? 'existing' : 'new',
-    learnersMax: config.maxLearners,
-    requestTimeoutMs: requestTimeoutMsOf(config.electionTimeoutMs),
-    log,
-    ...context,
-  });
 }

@@ -53,8 +53,8 @@ function apply(setting: OldSetting, given: GivenOptions): Step | undefined {
 
 function setOption(setting: OldSetting, name: OptionName, value: unknown, given: GivenOptions): Step | undefined {
   if (value === undefined) return { given: oldText(setting), ignoredBecause: 'it is the old default' };
-  const { kind } = anyOption(name);
-  const [wanted, present] = [kind.print(value), kind.print(given.config[name])];
+  const { type } = anyOption(name);
+  const [wanted, present] = [type.print(value), type.print(given.config[name])];
   if (given.has(name) && wanted !== present) return disagreement(setting, presentText(name, present, given));
   if (!given.has(name)) given.set(name, value, setting.origin);
   // A key that today is only a flag has no replacement in the file.
@@ -87,7 +87,7 @@ const disagreement = (setting: OldSetting, other: string): Step => ({
 });
 
 function oldText({ option, value, origin, key }: OldSetting): string {
-  const text = redactValue(option.flag ?? '', option.kind.print(value));
+  const text = redactValue(option.flag ?? '', option.type.print(value));
   return key === undefined ? `${origin}=${text}` : `${key}: ${text}`;
 }
 

@@ -1,5 +1,5 @@
 /**
- * Kinds of option values. A kind parses a value from a flag or environment variable, reads it from the configuration
+ * Types of option values. A type parses a value from a flag or environment variable, reads it from the configuration
  * file, and prints it.
  *
  * Errors use Go's wording for the reason. The caller adds the name of the flag or key.
@@ -19,7 +19,7 @@ import { parseUrls } from '../../base/urls.js';
 import { isEntryMark } from '../../member/entry-mark.js';
 import { type FeatureGates, parseFeatureGates, printFeatureGates } from './feature-gates.js';
 
-export interface Kind<T> {
+export interface ValueType<T> {
   /** The Go type, as named in errors about the configuration file. */
   readonly goType: string;
   /**
@@ -27,7 +27,7 @@ export interface Kind<T> {
    * different struct.
    */
   readonly textInFile: boolean;
-  /** Whether a flag of this kind may have no value. */
+  /** Whether a flag of this type may have no value. */
   readonly boolean: boolean;
   parse(text: string, fallback: T): Parsed<T>;
   /** An error says only what was found: `string`, `number -1`, `array`. */
@@ -48,16 +48,21 @@ export function jsonKind(value: unknown): string {
 
 const mismatch = (value: unknown) => refused(jsonKind(value));
 
-/** A kind whose value is a string in the configuration file too. */
-function textual<T>(goType: string, textInFile: boolean, parse: Kind<T>['parse'], print: Kind<T>['print']): Kind<T> {
+/** A type whose value is a string in the configuration file too. */
+function textual<T>(
+  goType: string,
+  textInFile: boolean,
+  parse: ValueType<T>['parse'],
+  print: ValueType<T>['print'],
+): ValueType<T> {
   const fromFile = (value: unknown, fallback: T) =>
     typeof value === 'string' ? parse(value, fallback) : mismatch(value);
   return { goType, textInFile, boolean: false, parse, fromFile, print };
 }
 
-export const text: Kind<string> = textual('string', false, parsed, (value) => value);
+export const text: ValueType<string> = textual('string', false, parsed, (value) => value);
 
-export const boolean: Kind<boolean> = {
+export const boolean: ValueType<boolean> = {
   goType: 'bool',
   textInFile: false,
   boolean: true,
@@ -75,7 +80,7 @@ function wholeNumber(value: unknown, min: bigint, max: bigint): Parsed<number> {
   return fits ? parsed(Number(value)) : refused(`number ${value}`);
 }
 
-function integer(goType: string, min: bigint, max: bigint): Kind<number> {
+function integer(goType: string, min: bigint, max: bigint): ValueType<number> {
   return {
     goType,
     textInFile: false,
@@ -93,7 +98,7 @@ export const uint64 = integer('uint64', 0n, 2n ** 64n - 1n);
 
 const uint32Strict = integer('uint32', 0n, 2n ** 32n - 1n);
 /** The only integer flag whose errors carry `strconv`'s own text. */
-export const uint32: Kind<number> = {
+export const uint32: ValueType<number> = {
   ...uint32Strict,
   parse: (text, fallback) => {
     const value = uint32Strict.parse(text, fallback);
@@ -107,7 +112,7 @@ export const uint32: Kind<number> = {
  * A duration in milliseconds, possibly fractional. In the configuration file it is a text as in a flag, or a whole number
  * of nanoseconds. etcd takes only the latter.
  */
-export const duration: Kind<number> = {
+export const duration: ValueType<number> = {
   goType: 'time.Duration',
   textInFile: false,
   boolean: false,
@@ -125,7 +130,7 @@ export const duration: Kind<number> = {
 };
 
 /** The same for options that etcd does not have. Their errors can name the units. */
-export const ownDuration: Kind<number> = {
+export const ownDuration: ValueType<number> = {
   ...duration,
   textInFile: true,
   parse: (text) => {
@@ -140,7 +145,7 @@ export const ownDuration: Kind<number> = {
 };
 
 /** An empty string keeps the previous value. */
-export const urls: Kind<readonly string[]> = textual(
+export const urls: ValueType<readonly string[]> = textual(
   'string',
   true,
   (text, fallback) => (text === '' ? parsed(fallback) : parseUrls(text)),
@@ -148,7 +153,7 @@ export const urls: Kind<readonly string[]> = textual(
 );
 
 /** Origins that browsers may call from: `*` or a list of URLs. */
-export const origins: Kind<readonly string[]> = textual(
+export const origins: ValueType<readonly string[]> = textual(
   'string',
   true,
   (text) => (text === '*' ? parsed(['*']) : parseUrls(text)),
@@ -160,7 +165,7 @@ const isTexts = (value: unknown): value is string[] =>
   Array.isArray(value) && value.every((item) => typeof item === 'string');
 
 /** A real list in the configuration file, and comma-separated elsewhere. */
-function listOf(parse: (text: string) => readonly string[]): Kind<readonly string[]> {
+function listOf(parse: (text: string) => readonly string[]): ValueType<readonly string[]> {
   return {
     goType: '[]string',
     textInFile: false,
@@ -178,7 +183,7 @@ function listOf(parse: (text: string) => readonly string[]): Kind<readonly strin
 export const texts = listOf(splitList);
 export const uniqueTexts = listOf((text) => [...new Set(text.split(','))].sort());
 /** Log entries, named as in `entry-mark.ts`. */
-export const entryMarks: Kind<readonly string[]> = textual(
+export const entryMarks: ValueType<readonly string[]> = textual(
   'string',
   true,
   (text) => {
@@ -189,7 +194,7 @@ export const entryMarks: Kind<readonly string[]> = textual(
   },
   (value) => value.join(','),
 );
-export const hostNames: Kind<readonly string[]> = textual(
+export const hostNames: ValueType<readonly string[]> = textual(
   'string',
   true,
   (text) => parsed([...new Set(text.split(','))].sort()),
@@ -197,7 +202,7 @@ export const hostNames: Kind<readonly string[]> = textual(
 );
 
 /** One of several words. The configuration file accepts any string, which `validate.ts` checks later. */
-export function oneOf(words: readonly string[]): Kind<string> {
+export function oneOf(words: readonly string[]): ValueType<string> {
   return {
     ...text,
     parse: (word) => (words.includes(word) ? parsed(word) : refused('invalid value')),
@@ -206,7 +211,7 @@ export function oneOf(words: readonly string[]): Kind<string> {
 }
 
 /** The same for options that etcd does not have. Their errors can name the words, also in the configuration file. */
-export const wordOf = <Word extends string>(words: readonly Word[]): Kind<Word> =>
+export const wordOf = <Word extends string>(words: readonly Word[]): ValueType<Word> =>
   textual(
     'string',
     true,
@@ -218,7 +223,7 @@ export const wordOf = <Word extends string>(words: readonly Word[]): Kind<Word> 
   );
 
 /** A comma-separated list of allowed words. */
-export function someOf(words: readonly string[], goType: string): Kind<string> {
+export function someOf(words: readonly string[], goType: string): ValueType<string> {
   return {
     ...oneOf(words),
     goType,
@@ -229,4 +234,4 @@ export function someOf(words: readonly string[], goType: string): Kind<string> {
   };
 }
 
-export const features: Kind<FeatureGates> = textual('string', true, parseFeatureGates, printFeatureGates);
+export const features: ValueType<FeatureGates> = textual('string', true, parseFeatureGates, printFeatureGates);

@@ -47,7 +47,7 @@ export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> 
 }
 
 /**
- * Reads `10.0.0.1:2379` or `https://10.0.0.1:2379`. With authorities to verify certificates with, an endpoint must have
+ * Reads `10.0.0.1:2379` or `https://10.0.0.1:2379`. With CAs to verify certificates with, an endpoint must have
  * one (CVE-2020-15136: etcd ignores the flag here).
  */
 function endpointOf(text: string, hasCas: boolean): Parsed<Endpoint> {

@@ -12,7 +12,10 @@ import { formatFlag } from '../formats.js';
 import { helpCommand } from '../help-command.js';
 import { standardOutput } from '../standard-output.js';
 import { versionCommand } from '../version-command.js';
-import { backupCommand } from './backup/backup-command.js';
+import { diffCommand } from './backup/diff.js';
+import { listCommand } from './backup/list.js';
+import { fetchCommand, restoreCommand } from './backup/restore.js';
+import { verifyCommand as verifyBackupCommand } from './backup/verify.js';
 import { defragCommand } from './defrag-command.js';
 import { hashkvCommand } from './hashkv-command.js';
 import { migrateCommand } from './migrate-command.js';
@@ -21,6 +24,14 @@ import { rollbackCommand } from './rollback-command.js';
 import { snapshotCommand } from './snapshot-command.js';
 import { verifyCommand } from './verify-command.js';
 import { walCommand } from './wal-command.js';
+
+const backupCommand: Command = {
+  use: 'backup <subcommand>',
+  short: 'Lists, verifies and restores the continuous backups of --backup-to',
+  isOwn: true,
+  flags: [],
+  commands: [diffCommand, fetchCommand, listCommand, restoreCommand, verifyBackupCommand],
+};
 
 const flags: readonly CommandFlag[] = [
   duration('timeout', 'time to wait to obtain a file lock on db file, 0 to block indefinitely', '10s'),

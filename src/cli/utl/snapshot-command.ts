@@ -1,12 +1,13 @@
 /** `quorateutl snapshot`: describes a snapshot file, or creates a data directory from one. */
 import { statSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
+import { printBytes } from '../../base/go-text.js';
 import { type DatabaseStatus, databaseStatus } from '../../disk/offline/database-status.js';
 import { restoreDirectory } from '../../disk/offline/restore-directory.js';
 import { BoltFault } from '../../wire/bolt/format.js';
 import type { Command, FlagValues, Output } from '../command-tree.js';
 import { isFormat } from '../formats.js';
-import { printDatabaseStatus } from './database-status-text.js';
+import { table } from '../table.js';
 import { exitCode, failed } from './failure.js';
 import { restoreFlags, restoreTarget } from './restore-flags.js';
 import { saveCommand } from './save-command.js';
@@ -83,4 +84,21 @@ function damageText(cause: unknown): string {
   if (!(cause instanceof BoltFault)) return faultText(cause);
   if (cause.page === undefined) return cause.message;
   return `snapshot file integrity check failed. 1 errors found.\n${cause.message}`;
+}
+
+/** Prints the status of a database file in the formats of `etcdutl`. */
+function printDatabaseStatus(status: DatabaseStatus, format: string): string {
+  const { hash, revision, totalKeys, totalBytes, version } = status;
+  if (format === 'json') {
+    return `${JSON.stringify({ hash, revision, totalKey: totalKeys, totalSize: totalBytes, version })}\n`;
+  }
+  if (format === 'fields') {
+    const fields = { Hash: hash, Revision: revision, Keys: totalKeys, Size: totalBytes, Version: version };
+    return Object.entries(fields)
+      .map(([name, value]) => `"${name}" : ${value}\n`)
+      .join('');
+  }
+  const row = [hash.toString(16), String(revision), String(totalKeys), printBytes(totalBytes), version];
+  if (format === 'table') return table(['hash', 'revision', 'total keys', 'total size', 'version'], [row]);
+  return `${row.join(', ')}\n`;
 }

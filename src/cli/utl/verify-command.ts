@@ -53,7 +53,7 @@ function verdictText(verdict: Verdict, dataDir: string): string {
   return `${lines.map(visibleText).join('\n')}\n`;
 }
 
-/** What is left tells what can be done. */
+/** The advice depends on which files are intact. */
 function adviceFor(damages: readonly Finding[], dataDir: string): string[] {
   const [log, values] = (['log', 'values'] as const).map((part) => damages.some((each) => each.part === part));
   const rescued =

@@ -1,6 +1,6 @@
 /**
  * Finds out who this member is when it starts without data: a founder of a new cluster, a member that was added to a
- * running cluster, which tells its id, or one that has lost its data. A member with a log does not need this.
+ * running cluster, which assigns its id, or one that has lost its data. A member with a log does not need this.
  */
 
 import { faultText } from '../../base/fault.js';
@@ -22,9 +22,9 @@ import { resolverFor } from '../../net/resolve-urls.js';
 import { askForMembers, membersTimeoutMs } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { type Discovery, discover } from './discovery/discovery.js';
-import { awaitVerdict } from './peer-poll.js';
+import { pollPeers } from './peer-poll.js';
 import { answerAsEmpty, type EarlyPorts, stateOf } from './peer-states.js';
-import type { Entered, Replacement } from './replacement/replacement.js';
+import type { Joined, Replacement } from './replacement/replacement.js';
 
 /** What the host contributes to `BootstrapOptions`. */
 export interface BootstrapContext {
@@ -62,11 +62,11 @@ export interface Bootstrap {
 export async function bootstrapCluster(options: BootstrapOptions): Promise<Bootstrap> {
   const { discovery } = options;
   const named = discovery === undefined ? options : { ...options, ...(await discover(discovery, options)) };
-  return named.state === 'new' || named.replacement !== undefined ? findPlace(named) : joinCluster(named);
+  return named.state === 'new' || named.replacement !== undefined ? foundOrJoin(named) : joinCluster(named);
 }
 
 /** Waits until the others have said whether this member is new. */
-async function findPlace(options: BootstrapOptions): Promise<Bootstrap> {
+async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   const { advertisePeerUrls, log, dialing, ports, replacement, logged } = options;
   const named = await withNames(
     (resolve) => bootstrapMembers(options, resolve),
@@ -79,7 +79,7 @@ async function findPlace(options: BootstrapOptions): Promise<Bootstrap> {
   if (!mayFound && members.length === 1) throw new Error('--initial-cluster names no other member to join');
   let isReplacing = false;
   if (members.length > 1) answerAsEmpty(ports, mayFound ? clusterId : undefined, () => isReplacing);
-  const verdict = await awaitVerdict({ ...named, mayFound, replaces: replacement !== undefined }, options);
+  const verdict = await pollPeers({ ...named, mayFound, replaces: replacement !== undefined }, options);
   if (verdict.kind === 'found') return { identity: { memberId: own.id, clusterId }, founders: members, members };
   if (verdict.kind === 'join') return joinAs(verdict, options);
   const { cluster } = verdict;
@@ -93,8 +93,8 @@ async function findPlace(options: BootstrapOptions): Promise<Bootstrap> {
   const others = cluster.members.filter((member) => verdict.kind !== 'lost' || member !== verdict.own);
   const why = await incompatibilityWith(others, ask, log);
   if (why !== undefined && why.bound !== 'unknown') throw new Error(incompatible);
-  const entering = { own, cluster, loggedId: logged?.memberId, stateOf: (member: Member) => stateOf(member, ask) };
-  return bootstrapOf(await replacement.enter({ ...entering, learnersMax: options.learnersMax }));
+  const request = { own, cluster, loggedId: logged?.memberId, stateOf: (member: Member) => stateOf(member, ask) };
+  return bootstrapOf(await replacement.join({ ...request, learnersMax: options.learnersMax }));
 }
 
 function bootstrappedBefore({ id }: Member, log: Logger): Error {
@@ -122,7 +122,7 @@ async function joinCluster(options: BootstrapOptions): Promise<Bootstrap> {
 
 const incompatible = 'incompatible with current running cluster';
 
-async function joinAs({ cluster, own }: Entered, options: BootstrapOptions): Promise<Bootstrap> {
+async function joinAs({ cluster, own }: Joined, options: BootstrapOptions): Promise<Bootstrap> {
   const { log, learnersMax, requestTimeoutMs, dialing, replacement } = options;
   const others = cluster.members.filter(({ id }) => id !== own.id);
   const why = await incompatibilityWith(others, { timeoutMs: requestTimeoutMs, dialing }, log);
@@ -134,7 +134,7 @@ async function joinAs({ cluster, own }: Entered, options: BootstrapOptions): Pro
   return bootstrapOf({ cluster, own });
 }
 
-function bootstrapOf({ cluster, own }: Entered): Bootstrap {
+function bootstrapOf({ cluster, own }: Joined): Bootstrap {
   return { identity: { memberId: own.id, clusterId: cluster.id }, founders: [], members: cluster.members };
 }
 

@@ -1,6 +1,6 @@
 /**
- * Notices the data directory of another member. Started on a copy, a member believes to be the one that it was copied
- * from, and never gets along with the others. Their refusals alone do not tell why.
+ * Notices the data directory of another member. Started on a copy, a member takes the identity of the one that it was copied
+ * from, and the others reject it. Their errors alone do not show why.
  */
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';

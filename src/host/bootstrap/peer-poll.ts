@@ -1,4 +1,4 @@
-/** Asks the other members until their answers tell what a member without data may do. It never gives up. */
+/** Polls the other members until their answers decide what a member without data may do. It never gives up. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Logger } from '../../base/logger.js';
 import {
@@ -24,23 +24,23 @@ const pauseMsMax = 250;
 const firstReportMs = 5000;
 const reportMs = 30_000;
 
-export interface Asking {
+export interface PollOptions {
   readonly dialing: SecureDialing;
   readonly log: Logger;
 }
 
-export async function awaitVerdict(start: FirstStart, asking: Asking): Promise<Exclude<Verdict, { kind: 'wait' }>> {
-  const survey = new Survey(start);
+export async function pollPeers(start: FirstStart, options: PollOptions): Promise<Exclude<Verdict, { kind: 'wait' }>> {
+  const poll = new PeerPoll(start);
   const beganMs = performance.now();
   let reportAtMs = firstReportMs;
   for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
     const timeoutMs = Math.round(Math.min(roundMs + 2 * (performance.now() - beganMs), timeoutMsMax));
-    const verdict = await survey.round({ timeoutMs, dialing: asking.dialing });
+    const verdict = await poll.round({ timeoutMs, dialing: options.dialing });
     if (verdict.kind !== 'wait') return verdict;
     if (performance.now() - beganMs >= reportAtMs) {
       reportAtMs = performance.now() - beganMs + reportMs;
-      asking.log.warn('this member has no data, and waits for the others to say whether it has run before', {
-        'waiting-for': verdict.silent.map((member) => survey.reasonFor(member)),
+      options.log.warn('this member has no data, and waits for the others to say whether it has run before', {
+        'waiting-for': verdict.silent.map((member) => poll.reasonFor(member)),
         'what-to-do': 'start the other members; if most of them are lost for good, see docs/how-to/recovery.md',
       });
     }
@@ -51,7 +51,7 @@ export async function awaitVerdict(start: FirstStart, asking: Asking): Promise<E
 /** A text is the reason why there is no answer. */
 type Answer = PeerState | string | undefined;
 
-class Survey {
+class PeerPoll {
   readonly #start: FirstStart;
   readonly #others: readonly Member[];
   /** An answer stays valid when its member falls silent, because any earlier run of this member was before it. */
@@ -63,7 +63,7 @@ class Survey {
     this.#others = start.members.filter((member) => member !== start.own);
   }
 
-  /** Judges only when all have had their time, so that a quick "no" cannot overtake a slow "yes". */
+  /** Decides only after all have answered or timed out, so that a quick "no" cannot overtake a slow "yes". */
   async round(ask: RequestOptions): Promise<Verdict> {
     await this.#askEach(this.#others, (member) => stateOf(member, ask));
     const verdict = checkFirstStart(this.#start, this.#answers);

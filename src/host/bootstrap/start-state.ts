@@ -17,8 +17,7 @@ import type { RepairDirectory } from '../../member/repair/directory.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { Bootstrap } from './bootstrap.js';
-import { refuseBesideOthers } from './forced-beside-others.js';
-import { refuseSecondRestore } from './second-restore.js';
+import { refuseIfOthersRun, refuseSecondRestore } from './start-checks.js';
 
 export interface StartState {
   readonly recovered: RecoveredLog;
@@ -52,7 +51,7 @@ export async function startStateOf(storage: Storage, parts: StartStateParts): Pr
   if (isFromBackup(recovered)) await refuseSecondRestore(storage, parts.dialing);
   const alone = { founders: () => [], known: [] };
   if (!parts.forceNewCluster) return { recovered, ...alone };
-  await refuseBesideOthers(storage, parts.dialing);
+  await refuseIfOthersRun(storage, parts.dialing);
   parts.directory?.forceAlone();
   return { recovered: await forceAlone(storage, recovered, parts.log), ...alone };
 }

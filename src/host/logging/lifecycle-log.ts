@@ -1,5 +1,5 @@
 /**
- * Logs the milestones of a member's life. Tools wait for these lines, so their texts and their order are etcd's.
+ * Logs the stages of a member's start and stop. Tools wait for these lines, so their texts and their order are etcd's.
  *
  *     opened backend db -> starting | restarting local member -> bootstrap successfully -> kvstore restored
  *     -> starting etcd server -> now serving peer/client/metrics -> serving peer traffic -> ... -> ready to serve client requests

@@ -32,7 +32,7 @@ export class LogFile implements OpenFile {
   #lookAtMs = 0;
   #rotateAtMs = 0;
 
-  /** Throws if the file cannot be opened. `failed` is told why the file cannot be rotated. */
+  /** Throws if the file cannot be opened. `failed` gets the reason if the file cannot be rotated. */
   constructor(path: string, old: OldLogFiles | undefined, failed: (error: string) => void) {
     this.#path = path;
     this.#old = old;

@@ -54,7 +54,7 @@ export class LogWriter implements Sink {
     try {
       writeSync(this.#file.fd, bytes);
     } catch {
-      // Nobody is left to hear about it.
+      // There is no log left to report it to.
     }
   }
 

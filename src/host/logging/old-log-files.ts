@@ -16,7 +16,7 @@ export interface Rotation {
   readonly bytesMax: number;
   /** Old files that are kept; 0 for all. */
   readonly filesMax: number;
-  /** Days for which they are kept; 0 for ever. */
+  /** Days for which they are kept; 0 means forever. */
   readonly daysMax: number;
   /** Names contain local time instead of UTC. */
   readonly localTime: boolean;

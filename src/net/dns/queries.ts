@@ -37,7 +37,7 @@ const reasons: Readonly<Record<string, string>> = {
   ETIMEOUT: timedOut,
 };
 
-/** Words an error of a `Resolver` as Go does. */
+/** Formats an error of a `Resolver` as Go does. */
 export function reasonOf(cause: unknown): string {
   if (cause instanceof LookupError) return cause.reason;
   return reasons[cause instanceof Error && 'code' in cause ? String(cause.code) : ''] ?? 'server misbehaving';

@@ -38,14 +38,14 @@ export function followExpiry({ cert, key, ca }: Pick<TlsSettings, 'cert' | 'key'
 const expiresAt = ({ notAfterMs }: Certificate): number => notAfterMs / 1000;
 
 /**
- * A bundle may keep authorities that are no longer used, or already have the next one. So those count that have signed our
+ * A bundle may keep CAs that are no longer used, or already have the next one. So those count that have signed our
  * own chain. If none has, it is not known which are used, and the last to expire counts.
  */
-function caExpiry(authorities: readonly Certificate[], chain: readonly Certificate[]): number {
-  const issuers = authorities.filter(({ subject, key }) =>
+function caExpiry(cas: readonly Certificate[], chain: readonly Certificate[]): number {
+  const issuers = cas.filter(({ subject, key }) =>
     chain.some(({ issuer, signature }) => issuer.id === subject.id && key.signatureFault(signature) === undefined),
   );
-  return Math.max(...(issuers.length > 0 ? issuers : authorities).map(expiresAt));
+  return Math.max(...(issuers.length > 0 ? issuers : cas).map(expiresAt));
 }
 
 /**

@@ -48,7 +48,7 @@ test('one file may hold parameters, the key in any format, and the chain', () =>
   deepEqual(pair(all, all), pair(chain, leaf.key));
 });
 
-test('an authority that is commented out is not trusted', () => {
+test('a CA that is commented out is not trusted', () => {
   for (const old of [`#${leaf.cert}`, leaf.cert.replace(/^(?=.)/gm, '# ')])
     deepEqual(namesIn(old + testCa.cert), ['authority']);
 });
@@ -94,7 +94,7 @@ test('a weak key is named', () => {
   });
 });
 
-test("the system's authorities come from its file and from SSL_CERT_DIR, and damaged ones are skipped", (t) => {
+test("the system's CAs come from its file and from SSL_CERT_DIR, and damaged ones are skipped", (t) => {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-authorities-'));
   t.after(() => rmSync(dir, { recursive: true }));
   process.env.SSL_CERT_DIR = dir;

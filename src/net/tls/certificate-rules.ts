@@ -18,7 +18,7 @@ export interface Refusal {
   readonly ok: false;
   readonly error: string;
   readonly alert: Alert;
-  /** The certificate, if an authority vouches for it and it is refused all the same. */
+  /** The certificate, if a CA vouches for it and it is refused all the same. */
   readonly leaf?: Certificate;
 }
 
@@ -31,7 +31,7 @@ export interface CertificateRules {
 }
 
 const refusal = (error: string, alert: Alert = 'badCertificate'): Refusal => ({ ok: false, error, alert });
-const alerts = { unknownAuthority: 'unknownAuthority', expired: 'expiredCertificate', invalid: undefined } as const;
+const alerts = { unknownCa: 'unknownCa', expired: 'expiredCertificate', invalid: undefined } as const;
 
 export function checkChain(chain: Chain, { trusted, host, isAllowed, revocations }: CertificateRules): Verdict {
   const owner = host === undefined ? 'client' : 'server';
@@ -76,7 +76,7 @@ export function allowanceOf({ allowedCommonNames: names = [], allowedHosts: host
 export class Revocations {
   readonly #serials: FileBacked<ReadonlySet<string>> | undefined;
 
-  /** Throws if the file cannot be read. Later, `failed` is told so, and the previous list stays in use. */
+  /** Throws if the file cannot be read. Later errors go to `failed`, and the previous list stays in use. */
   constructor({ crl }: TlsSettings, failed: (cause: unknown) => void) {
     if (crl === undefined) return;
     this.#serials = new FileBacked([crl], ([list]) => revokedSerials(list as Bytes), failed);

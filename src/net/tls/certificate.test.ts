@@ -6,7 +6,7 @@ import { selfSigned } from './certificate.js';
 
 const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2049-12-31T23:59:59Z') };
 
-test('an authority, and a certificate that it signed', () => {
+test('a CA, and a certificate that it signed', () => {
   const testCa = selfSigned({ commonName: 'authority', organization: 'etcd', isCa: true, ...validity });
   const hosts = ['localhost', '*.example.com', '127.0.0.1', '::1', 'fe80::1:2'];
   const issued = testCa.issue({ commonName: 'sërver', hosts, ...validity, notAfter: new Date('2120-06-01') });

@@ -1,8 +1,8 @@
 /**
  * Creates X.509 certificates, each with its own key, for tests and for members that sign their own certificates.
  *
- *     const authority = selfSigned({ commonName: 'authority', isAuthority: true, ...validity });
- *     const server = authority.issue({ hosts: ['localhost', '127.0.0.1'], ...validity });
+ *     const ca = selfSigned({ commonName: 'ca', isCa: true, ...validity });
+ *     const server = ca.issue({ hosts: ['localhost', '127.0.0.1'], ...validity });
  *     createServer({ key: server.key, cert: server.cert });
  *
  * Keys are ECDSA on P-256. Source: RFC 5280 for the structure, X.690 for the encoding (DER).

@@ -108,7 +108,7 @@ test('revoked certificates are refused as soon as the list names them', async ()
   match(await get(url, asBob), /bob$/);
 });
 
-test('a revoked intermediate authority revokes its certificates', async () => {
+test('a revoked intermediate CA revokes its certificates', async () => {
   const between = testCa.issue({ commonName: 'between', isCa: true, ...validity });
   const { key, cert } = between.issue({ commonName: 'carol', ...validity });
   const asCarol = certified({ key, cert: cert + between.cert });
@@ -263,7 +263,7 @@ test('a member that dials presents its certificate and verifies the other', asyn
   throws(() => dialing({ clientCert: 'a' }), /^Error: ClientKeyFile and ClientCertFile must both be present or/);
 });
 
-test('members found in DNS must have a certificate for the domain, unless the cluster has its own authorities', async (t) => {
+test('members found in DNS must have a certificate for the domain, unless the cluster has its own CAs', async (t) => {
   const file = join(dir, 'system.crt');
   writeFileSync(file, testCa.cert);
   const before = process.env.SSL_CERT_FILE;

@@ -80,7 +80,7 @@ export class Handshakes {
     // This server never listens. `begin` passes it the connections.
     this.#server = createServer({
       requestCert,
-      // `#secured` judges certificates, by Go's rules instead of OpenSSL's.
+      // `#secured` verifies certificates, by Go's rules instead of OpenSSL's.
       rejectUnauthorized: false,
       handshakeTimeout: timeoutMs,
       ALPNCallback: ({ protocols }) => events.protocols().find((protocol) => protocols.includes(protocol)),
@@ -133,7 +133,7 @@ export class Handshakes {
       socket.destroy();
     };
     socket.on('error', lost).on('close', lost);
-    const verdict = this.#requiresCertificates ? this.#judge(socket) : undefined;
+    const verdict = this.#requiresCertificates ? this.#verifyPeer(socket) : undefined;
     const { leaf } = verdict ?? {};
     // An alert must not wait, so nothing is awaited before a refusal. etcd sends none for a wrong address either.
     const error = verdict?.ok === false ? verdict.error : leaf && (await this.#originFault(leaf.raw, beneath));
@@ -145,9 +145,9 @@ export class Handshakes {
     this.#events.secured(socket);
   }
 
-  #judge(socket: TLSSocket): Verdict {
+  #verifyPeer(socket: TLSSocket): Verdict {
     const rules = { trusted: this.#context.value.trusted, isAllowed: this.#isAllowed, revocations: this.#revocations };
-    const verdict = presentedChains.judged(socket, (chain) => checkChain(chain, rules));
+    const verdict = presentedChains.verify(socket, (chain) => checkChain(chain, rules));
     if (!verdict.ok) sendAlert(socket, 'server', verdict.alert);
     forgetSecret(socket);
     return verdict;

@@ -1,4 +1,4 @@
-// Proves: where Node leaks the complete list of certificates, it is read rarely, and nobody is judged by another's list.
+// Proves: where Node leaks the complete list of certificates, it is read rarely, and no peer is checked against another's list.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { TLSSocket } from 'node:tls';
@@ -15,7 +15,7 @@ function setUp(spareBytes: number) {
       getPeerCertificate: () => list(linked) ?? {},
       getPeerX509Certificate: () => ++counted.reads && list([...linked, ...unlinked]),
     };
-    return chains.judged(socket as unknown as TLSSocket, (chain) => {
+    return chains.verify(socket as unknown as TLSSocket, (chain) => {
       const words = chain.map(String);
       return { ok: words.includes('good') && !words.includes('revoked') };
     }).ok;

@@ -31,19 +31,19 @@ export class PresentedChains {
     this.#spareBytes = spareBytes;
   }
 
-  /** Returns what `judge` says of the socket's chain. Call it once for a socket, because Node hands the list out once. */
-  judged<Verdict extends { readonly ok: boolean }>(socket: TLSSocket, judge: (chain: Chain) => Verdict): Verdict {
-    if (!this.leaks) return judge(orEmpty(() => completeChain(socket)));
+  /** Returns what `verifyPeer` says of the socket's chain. Call it once for a socket, because Node hands the list out once. */
+  verify<Verdict extends { readonly ok: boolean }>(socket: TLSSocket, verifyPeer: (chain: Chain) => Verdict): Verdict {
+    if (!this.leaks) return verifyPeer(orEmpty(() => completeChain(socket)));
     const linked = orEmpty(() => linkedChain(socket.getPeerCertificate(true)));
-    // The hash must cover the leaf, or one owner would be judged by the certificates of another.
-    if (linked.length === 0) return judge(linked);
+    // The hash must cover the leaf, or one peer would be checked against the certificates of another.
+    if (linked.length === 0) return verifyPeer(linked);
     const id = createHash('sha256').update(Buffer.concat(linked)).digest('base64');
     const known = this.#remembered.get(id);
-    const likely = judge(known ?? linked);
+    const likely = verifyPeer(known ?? linked);
     if (known !== undefined && likely.ok) this.#remember(id, known);
     if (likely.ok ? known !== undefined : this.#spareBytes <= 0) return likely;
     const complete = orEmpty(() => completeChain(socket));
-    const verdict = judge(complete);
+    const verdict = verifyPeer(complete);
     if (verdict.ok || likely.ok) this.#remember(id, complete);
     if (!verdict.ok) for (const { length } of complete.slice(1)) this.#spareBytes -= overheadBytes + 2 * length;
     return verdict;

@@ -14,9 +14,9 @@ import { CertificatePool } from './x509/verify.js';
 export interface ContextFiles {
   readonly cert: FileOrContent | undefined;
   readonly key: FileOrContent | undefined;
-  /** If undefined, the system's authorities apply. */
+  /** If undefined, the system's CAs apply. */
   readonly ca?: FileOrContent | undefined;
-  /** Whether the other side's certificate is verified. If not, the system's authorities are not read. */
+  /** Whether the other side's certificate is verified. If not, the system's CAs are not read. */
   readonly verifies: boolean;
 }
 
@@ -52,18 +52,18 @@ export function followedContext(
     [cert, key, usesSystem ? systemBundle() : ca],
     ([certificate, privateKey, bundle]) => {
       const own = certificate && privateKey && readKeyPair(named(cert, certificate), named(key, privateKey));
-      const authorities = usesSystem ? systemCas(bundle) : bundle ? readCas(named(ca, bundle)) : [];
+      const cas = usesSystem ? systemCas(bundle) : bundle ? readCas(named(ca, bundle)) : [];
       try {
         const secureContext = createSecureContext({
           ...own,
           ...versions,
           // OpenSSL names these to clients, and completes our own chain from them. Its verdict on others is not used.
-          ca: withoutLoops(authorities).map(({ raw }) => writePem({ label: 'CERTIFICATE', bytes: raw })),
+          ca: withoutLoops(cas).map(({ raw }) => writePem({ label: 'CERTIFICATE', bytes: raw })),
           secureOptions: secureOptions(),
           honorCipherOrder: true,
           allowPartialTrustChain: true,
         });
-        return { secureContext, trusted: new CertificatePool(authorities) };
+        return { secureContext, trusted: new CertificatePool(cas) };
       } catch (cause) {
         throw new Error(contextErrorText(cause), { cause });
       }
@@ -79,16 +79,16 @@ function atGoLevel(ciphers: string): string {
   return /(^|:)(?!TLS_)/.test(ciphers) ? `${ciphers}:@SECLEVEL=1` : ciphers;
 }
 
-/** Leaves out authorities that have signed each other, because `getPeerCertificate` would follow them forever. */
-function withoutLoops(authorities: readonly Certificate[]): readonly Certificate[] {
+/** Leaves out CAs that have signed each other, because `getPeerCertificate` would follow them forever. */
+function withoutLoops(cas: readonly Certificate[]): readonly Certificate[] {
   // Most are roots that share their name with no other, and need no closer look.
   const signed = new Map(
-    authorities
-      .filter((each) => authorities.some((other) => other !== each && other.subject.id === each.issuer.id))
+    cas
+      .filter((each) => cas.some((other) => other !== each && other.subject.id === each.issuer.id))
       .map((each) => [each, new X509Certificate(each.raw)]),
   );
-  return authorities.filter((authority) => {
-    const start = signed.get(authority);
+  return cas.filter((certificate) => {
+    const start = signed.get(certificate);
     if (start === undefined || start.checkIssued(start)) return true;
     const issuersOf = (child: X509Certificate) =>
       [...signed.values()].filter((each) => each !== child && child.checkIssued(each));

@@ -28,14 +28,14 @@ export class SecureDialing {
     this.#tls = tls;
     this.#log = log;
     this.#isAllowed = allowanceOf(tls);
-    // Otherwise, all that may be needed are the system's authorities, which take milliseconds to read.
+    // Otherwise, all that may be needed are the system's CAs, which take milliseconds to read.
     if (hasCertificate(tls) || tls.ca !== undefined) this.#context = this.#followed();
   }
 
   /**
    * From now on, certificates must be valid for this domain instead of the host. Members that were found in DNS need
    * this: whoever forges the records can have a certificate for the hosts in them, but not for the domain. With
-   * authorities of its own, the cluster is safe without it.
+   * CAs of its own, the cluster is safe without it.
    */
   requireDomain(domain: string): void {
     if (this.#tls.ca === undefined) this.#domain = domain;
@@ -52,8 +52,8 @@ export class SecureDialing {
     const rules = { trusted, host, isAllowed: this.#isAllowed };
     return {
       ...options,
-      judge: (socket) => presentedChains.judged(socket, (chain) => checkChain(chain, rules)),
-      // Node's own functions ignore `judge`. With them, a certificate must pass OpenSSL's rules and then ours.
+      verifyPeer: (socket) => presentedChains.verify(socket, (chain) => checkChain(chain, rules)),
+      // Node's own functions ignore `verifyPeer`. With them, a certificate must pass OpenSSL's rules and then ours.
       rejectUnauthorized: true,
       checkServerIdentity: (_, leaf) => {
         const verdict = checkChain(linkedChain(leaf as DetailedPeerCertificate), rules);

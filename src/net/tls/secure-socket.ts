@@ -9,13 +9,13 @@ import type { Verdict } from './certificate-rules.js';
 import { forgetSecret, noteSecret, sendAlert } from './tls-alert.js';
 
 export interface SecureOptions extends ConnectionOptions {
-  /** Judges the server at the end of the handshake. Without it, Node's own rules apply. */
-  readonly judge?: (socket: TLSSocket) => Verdict;
+  /** Verifies the server at the end of the handshake. Without it, Node's own rules apply. */
+  readonly verifyPeer?: (socket: TLSSocket) => Verdict;
 }
 
-/** Takes the place of `connect` of `node:tls`. It resumes no session, because that would skip the certificate. */
-export function connectSecurely({ judge, ...options }: SecureOptions): TLSSocket {
-  if (judge === undefined) return connect(options);
+/** Replaces `connect` of `node:tls`. It resumes no session, because that would skip the certificate. */
+export function connectSecurely({ verifyPeer, ...options }: SecureOptions): TLSSocket {
+  if (verifyPeer === undefined) return connect(options);
   // Bun has decided before it emits `secure`. There, a certificate must pass Bun's rules and `checkServerIdentity`.
   if ('bun' in process.versions) return connect({ ...options, session: undefined, rejectUnauthorized: true });
   let error: Error | undefined = new Error('tls: the certificate was not verified');
@@ -27,7 +27,7 @@ export function connectSecurely({ judge, ...options }: SecureOptions): TLSSocket
   });
   socket.on('keylog', (line) => noteSecret(socket, 'client', line));
   socket.prependOnceListener('secure', () => {
-    const verdict = judge(socket);
+    const verdict = verifyPeer(socket);
     error = verdict.ok ? undefined : new Error(verdict.error);
     if (!verdict.ok) sendAlert(socket, 'client', verdict.alert);
     forgetSecret(socket);

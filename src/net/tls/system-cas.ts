@@ -1,4 +1,4 @@
-/** The authorities that this system trusts, which apply where no file with authorities is configured. */
+/** The CAs that this system trusts, which apply where no file with CAs is configured. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import tls from 'node:tls';

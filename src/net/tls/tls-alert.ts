@@ -17,7 +17,7 @@ const descriptions = {
   badCertificate: 42,
   unsupportedCertificate: 43,
   expiredCertificate: 45,
-  unknownAuthority: 48,
+  unknownCa: 48,
   decodeError: 50,
   certificateRequired: 116,
 } as const;

@@ -1,4 +1,4 @@
-/** Words handshake errors as Go does, because operators know them from etcd's log. */
+/** Formats handshake errors as Go does, because operators know them from etcd's log. */
 
 import { faultText } from '../../base/fault.js';
 
@@ -28,7 +28,7 @@ const ofOpenSsl: Readonly<Record<string, string>> = {
 const textOf = (code: string): string | undefined =>
   ofOpenSsl[code.replace(/^ERR_SSL_SSL.TLS_/, 'ERR_SSL_SSLV3_')] ?? ofContext[code];
 
-const unknownAuthority = /^(UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|.*SELF_SIGNED_CERT)/;
+const unknownCa = /^(UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|.*SELF_SIGNED_CERT)/;
 
 const ofContext: Readonly<Record<string, string>> = {
   ERR_SSL_CA_MD_TOO_WEAK:
@@ -37,7 +37,7 @@ const ofContext: Readonly<Record<string, string>> = {
     'tls: an authority of our own certificate has an insecure key: RSA needs at least 1024 bits',
 };
 
-/** Words the error of a handshake that a client has begun. */
+/** Formats the error of a handshake that a client has begun. */
 export function tlsErrorText(error: TlsError): string {
   const { code = '', reason, message, syscall } = error;
   // Node reports this code also for a client that just disconnected, but then without a system call.
@@ -45,16 +45,15 @@ export function tlsErrorText(error: TlsError): string {
   return textOf(String(code)) ?? reason ?? message;
 }
 
-/** Words the error of a connection that this member has opened. */
+/** Formats the error of a connection that this member has opened. */
 export function dialErrorText(error: TlsError): string {
   // The code of an aborted attempt, a `DOMException`, is a number.
   const code = String(error.code);
-  if (unknownAuthority.test(code))
-    return 'tls: failed to verify certificate: x509: certificate signed by unknown authority';
+  if (unknownCa.test(code)) return 'tls: failed to verify certificate: x509: certificate signed by unknown authority';
   return textOf(code) ?? faultText(error);
 }
 
-/** Words the error of certificates that OpenSSL will not present. */
+/** Formats the error of certificates that OpenSSL will not present. */
 export function contextErrorText(cause: unknown): string {
   const { code = '', message }: TlsError = cause instanceof Error ? cause : new Error(String(cause));
   return ofContext[code] ?? message;

@@ -11,12 +11,12 @@ export interface TlsSettings {
   /** The private key of `cert`. */
   readonly key?: FileOrContent | undefined;
   /**
-   * The authorities that must have signed the certificates of others. If it is set, whoever connects must present such
+   * The CAs that must have signed the certificates of others. If it is set, whoever connects must present such
    * a certificate.
    */
   readonly ca?: FileOrContent | undefined;
   /**
-   * Requires a certificate from whoever connects, signed by `ca`, or else by an authority that this system trusts. For
+   * Requires a certificate from whoever connects, signed by `ca`, or else by a CA that this system trusts. For
    * clients, its common name then counts as the name of a user.
    */
   readonly requestCert?: boolean | undefined;

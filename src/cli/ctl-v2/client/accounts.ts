@@ -1,6 +1,6 @@
 /** Users and roles of the v2 API, at `/v2/auth`. */
 import type { Session } from '../session.js';
-import type { Asked, Reply } from './exchange.js';
+import type { ApiRequest, Reply } from './exchange.js';
 import { adminAnswer } from './responses.js';
 import { cleanPath, escapePath } from './url-text.js';
 
@@ -30,7 +30,7 @@ export interface RoleChange extends Role {
 /** `path` begins with `users`, `roles` or `enable`. */
 export function requestAccount(
   session: Session,
-  method: Asked['method'],
+  method: ApiRequest['method'],
   path: string,
   change?: UserChange | RoleChange,
 ): Promise<Reply> {

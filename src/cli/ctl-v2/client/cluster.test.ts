@@ -7,8 +7,8 @@ import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../../base/logger.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
-import { type Asking, Cluster } from './cluster.js';
-import { ClusterUnavailable, Unanswered } from './errors.js';
+import { Cluster, type SendOptions } from './cluster.js';
+import { ClusterUnavailable, NoResponse } from './errors.js';
 
 const servers: Server[] = [];
 after(() => {
@@ -23,7 +23,7 @@ async function serve(listener: RequestListener): Promise<string> {
 }
 
 const access = { dialing: new SecureDialing({}, silentLogger), domain: undefined, login: 'ada:secret' };
-const ask = (endpoints: readonly string[], limits: Asking = {}, timeoutMs = 0) =>
+const ask = (endpoints: readonly string[], limits: SendOptions = {}, timeoutMs = 0) =>
   new Cluster(endpoints, access, timeoutMs).ask({ method: 'GET', path: '/v2/keys/a' }, limits);
 
 const good = await serve(({ headers, url }, response) => {
@@ -43,7 +43,7 @@ test('a redirection', async () => {
   const moved = await serve((_, response) => response.writeHead(307, { Location: `${good}/moved` }).end());
   equal((await ask([moved])).body, 'Basic YWRhOnNlY3JldA== /moved');
   const circle = await serve((_, response) => response.writeHead(307, { Location: '/' }).end());
-  await rejects(ask([circle], { isOnce: true }), new Unanswered('client: too many redirects', false));
+  await rejects(ask([circle], { isOnce: true }), new NoResponse('client: too many redirects', false));
 });
 
 test('no member at all', async () => {
@@ -54,14 +54,14 @@ test('no member at all', async () => {
     equal(cause.details, `error #0: ${text}\n\n`);
     return cause instanceof ClusterUnavailable;
   });
-  await rejects(ask([refusing], { isOnce: true }), new Unanswered(text, true));
-  const noLeader = new Unanswered(`client: etcd member ${leaderless} has no leader`, false);
+  await rejects(ask([refusing], { isOnce: true }), new NoResponse(text, true));
+  const noLeader = new NoResponse(`client: etcd member ${leaderless} has no leader`, false);
   await rejects(ask([leaderless], { isOnce: true }), noLeader);
 });
 
 test('time limits', async () => {
-  const late = new Unanswered(`client: endpoint ${silent} exceeded header timeout`, false);
+  const late = new NoResponse(`client: endpoint ${silent} exceeded header timeout`, false);
   await rejects(ask([silent], { isOnce: true }, 1), late);
-  const aborted = new Unanswered('context deadline exceeded', true);
+  const aborted = new NoResponse('context deadline exceeded', true);
   await rejects(ask([silent], { signal: AbortSignal.timeout(1) }), aborted);
 });

@@ -3,10 +3,10 @@
  *
  * Requests that could have another outcome when repeated are sent only once.
  */
-import { ClusterUnavailable, Unanswered } from './errors.js';
-import { type Access, type Asked, exchange, type Limits, type Reply } from './exchange.js';
+import { ClusterUnavailable, NoResponse } from './errors.js';
+import { type Access, type ApiRequest, exchange, type Limits, type Reply } from './exchange.js';
 
-export interface Asking {
+export interface SendOptions {
   /** Ends the whole call. */
   readonly signal?: AbortSignal;
   readonly isOnce?: boolean;
@@ -40,15 +40,18 @@ export class Cluster {
     this.#first = 0;
   }
 
-  /** Rejects with `ClusterUnavailable`, or with `Unanswered` if only one member was to be asked, or time is up. */
-  async ask(asked: Asked, { signal = forever, isOnce = false, waits = false }: Asking = {}): Promise<Reply> {
-    const faults: Unanswered[] = [];
+  /** Rejects with `ClusterUnavailable`, or with `NoResponse` if only one member was to be asked, or time is up. */
+  async ask(
+    apiRequest: ApiRequest,
+    { signal = forever, isOnce = false, waits = false }: SendOptions = {},
+  ): Promise<Reply> {
+    const faults: NoResponse[] = [];
     const count = this.#endpoints.length;
     for (let i = 0; i < count; i++) {
       const at = (this.#first + i) % count;
       const limits = { signal, headMs: waits ? 0 : this.#timeoutMs };
-      const reply = await this.#askMember(this.#endpoints[at] as string, asked, limits);
-      if (!(reply instanceof Unanswered)) {
+      const reply = await this.#askMember(this.#endpoints[at] as string, apiRequest, limits);
+      if (!(reply instanceof NoResponse)) {
         this.#first = at;
         return reply;
       }
@@ -58,12 +61,12 @@ export class Cluster {
     throw new ClusterUnavailable(faults);
   }
 
-  async #askMember(endpoint: string, asked: Asked, limits: Limits): Promise<Reply | Unanswered> {
+  async #askMember(endpoint: string, apiRequest: ApiRequest, limits: Limits): Promise<Reply | NoResponse> {
     try {
-      const reply = await exchange(endpoint, asked, this.#access, limits);
-      return reply.status < 500 ? reply : new Unanswered(refusalText(endpoint, reply.status), false);
+      const reply = await exchange(endpoint, apiRequest, this.#access, limits);
+      return reply.status < 500 ? reply : new NoResponse(refusalText(endpoint, reply.status), false);
     } catch (cause) {
-      if (cause instanceof Unanswered) return cause;
+      if (cause instanceof NoResponse) return cause;
       throw cause;
     }
   }
@@ -83,7 +86,7 @@ function refusalText(endpoint: string, status: number): string {
 /** Spreads the requests of many programs over the members. */
 function shuffled(endpoints: readonly string[]): readonly string[] {
   return endpoints
-    .map((endpoint) => ({ endpoint, place: Math.random() }))
-    .sort((a, b) => a.place - b.place)
+    .map((endpoint) => ({ endpoint, rank: Math.random() }))
+    .sort((a, b) => a.rank - b.rank)
     .map(({ endpoint }) => endpoint);
 }

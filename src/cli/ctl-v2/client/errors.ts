@@ -11,8 +11,8 @@ export class KeyError extends ClientError {
 }
 
 /** A member has sent no response, or none that helps. */
-export class Unanswered extends ClientError {
-  override readonly name = 'Unanswered';
+export class NoResponse extends ClientError {
+  override readonly name = 'NoResponse';
 
   constructor(
     text: string,
@@ -28,7 +28,7 @@ export class ClusterUnavailable extends ClientError {
   override readonly name = 'ClusterUnavailable';
   override readonly details: string;
 
-  constructor(readonly faults: readonly Unanswered[]) {
+  constructor(readonly faults: readonly NoResponse[]) {
     super(`client: etcd cluster is unavailable or misconfigured${numbered(faults, '; ')}`);
     this.details = `${numbered(faults, '')}\n`;
   }

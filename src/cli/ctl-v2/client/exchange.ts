@@ -3,9 +3,9 @@ import { anyOf } from '../../../base/any-of.js';
 import { request } from '../../../net/http-client.js';
 import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../../net/tls/tls-errors.js';
-import { Unanswered } from './errors.js';
+import { NoResponse } from './errors.js';
 
-export interface Asked {
+export interface ApiRequest {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE';
   /** Escaped, with parameters. */
   readonly path: string;
@@ -27,7 +27,7 @@ export interface Access {
   /** `name:password` */
   readonly login?: string | undefined;
   /** Is called with each URL. */
-  readonly onRequest?: ((asked: Asked, url: string) => void) | undefined;
+  readonly onRequest?: ((apiRequest: ApiRequest, url: string) => void) | undefined;
 }
 
 export interface Limits {
@@ -39,22 +39,32 @@ export interface Limits {
 
 const redirectsMax = 10;
 
-/** Follows redirections. Rejects with `Unanswered`. */
-export async function exchange(endpoint: string, asked: Asked, access: Access, limits: Limits): Promise<Reply> {
-  let url = `${endpoint.replace(/\/+$/, '')}${asked.path}`;
+/** Follows redirections. Rejects with `NoResponse`. */
+export async function exchange(
+  endpoint: string,
+  apiRequest: ApiRequest,
+  access: Access,
+  limits: Limits,
+): Promise<Reply> {
+  let url = `${endpoint.replace(/\/+$/, '')}${apiRequest.path}`;
   for (let count = 0; count <= redirectsMax; count++) {
-    access.onRequest?.(asked, url);
-    const { status, headers, body } = await requestOnce(url, asked, access, limits).catch((cause: unknown) => {
-      throw limits.signal.aborted ? new Unanswered('context deadline exceeded', true) : unanswered(cause);
+    access.onRequest?.(apiRequest, url);
+    const { status, headers, body } = await requestOnce(url, apiRequest, access, limits).catch((cause: unknown) => {
+      throw limits.signal.aborted ? new NoResponse('context deadline exceeded', true) : asNoResponse(cause);
     });
     if (status < 300 || status > 399) return { status, index: String(headers['x-etcd-index'] ?? '0'), body };
-    if (headers.location === undefined) throw new Unanswered('location header not set', false);
+    if (headers.location === undefined) throw new NoResponse('location header not set', false);
     url = /^\/(?!\/)/.test(headers.location) ? originOf(url) + headers.location : new URL(headers.location, url).href;
   }
-  throw new Unanswered('client: too many redirects', false);
+  throw new NoResponse('client: too many redirects', false);
 }
 
-async function requestOnce(url: string, { method, body, type }: Asked, access: Access, { signal, headMs }: Limits) {
+async function requestOnce(
+  url: string,
+  { method, body, type }: ApiRequest,
+  access: Access,
+  { signal, headMs }: Limits,
+) {
   const origin = originOf(url);
   const { pathname, search, username, password } = new URL(`http://${userInfoOf(url)}host${url.slice(origin.length)}`);
   const credentials = access.login ?? (username === '' ? undefined : decodeURIComponent(`${username}:${password}`));
@@ -73,7 +83,7 @@ async function requestOnce(url: string, { method, body, type }: Asked, access: A
   }).catch(({ cause }: Error) => {
     clearTimeout(timer);
     throw late.signal.aborted
-      ? new Unanswered(`client: endpoint ${origin.replace(userInfoOf(url), '')} exceeded header timeout`, false)
+      ? new NoResponse(`client: endpoint ${origin.replace(userInfoOf(url), '')} exceeded header timeout`, false)
       : cause;
   });
 }
@@ -93,11 +103,11 @@ const gone = [
   'EPROXY',
 ];
 
-function unanswered(cause: unknown): Unanswered {
-  if (cause instanceof Unanswered) return cause;
+function asNoResponse(cause: unknown): NoResponse {
+  if (cause instanceof NoResponse) return cause;
   if (!(cause instanceof Error)) throw cause;
   const { code, syscall }: NodeJS.ErrnoException = cause instanceof AggregateError ? (cause.errors[0] ?? cause) : cause;
   // The member has closed the connection before it answered.
-  if (code === 'ECONNRESET' && syscall === undefined) return new Unanswered('EOF', false);
-  return new Unanswered(dialErrorText(cause), code !== undefined && gone.includes(code));
+  if (code === 'ECONNRESET' && syscall === undefined) return new NoResponse('EOF', false);
+  return new NoResponse(dialErrorText(cause), code !== undefined && gone.includes(code));
 }

@@ -1,8 +1,8 @@
 /** Keys and directories, at `/v2/keys`. */
 import type { JsonOut } from '../../../base/json.js';
 import type { Session } from '../session.js';
-import type { Asking } from './cluster.js';
-import type { Asked, Reply } from './exchange.js';
+import type { SendOptions } from './cluster.js';
+import type { ApiRequest, Reply } from './exchange.js';
 import { keyAnswer } from './responses.js';
 import { cleanPath, encodeParameters, escapePath, type Parameters } from './url-text.js';
 
@@ -74,19 +74,24 @@ export async function* changesOf(
   }
 }
 
-interface Sent extends Pick<Asking, 'isOnce'> {
+interface Sent extends Pick<SendOptions, 'isOnce'> {
   readonly parameters?: Parameters;
   readonly form?: Parameters;
 }
 
-async function send(session: Session, method: Asked['method'], key: string, { parameters = {}, form, isOnce }: Sent) {
+async function send(
+  session: Session,
+  method: ApiRequest['method'],
+  key: string,
+  { parameters = {}, form, isOnce }: Sent,
+) {
   const query = encodeParameters(parameters);
-  const asked: Asked = {
+  const apiRequest: ApiRequest = {
     method,
     path: `${pathOf(key)}${query === '' ? '' : `?${query}`}`,
     ...(form !== undefined && { body: encodeParameters(form), type: 'application/x-www-form-urlencoded' }),
   };
-  return eventOf(await session.ask(asked, isOnce === undefined ? {} : { isOnce }));
+  return eventOf(await session.ask(apiRequest, isOnce === undefined ? {} : { isOnce }));
 }
 
 /** Long numbers arrive as text. */

@@ -2,7 +2,7 @@
 import { parseMemberUrls } from '../../../base/urls.js';
 import { refused } from '../failure.js';
 import type { Cluster } from './cluster.js';
-import type { Asked } from './exchange.js';
+import type { ApiRequest } from './exchange.js';
 import { adminAnswer } from './responses.js';
 
 export interface Member {
@@ -36,8 +36,8 @@ export async function updateMember(
   urls: readonly string[],
   signal: AbortSignal,
 ): Promise<void> {
-  const asked: Asked = { method: 'PUT', path: `${path}/${encodeURIComponent(id)}`, ...peerUrls(urls) };
-  adminAnswer(await cluster.ask(asked, { signal }), [404, 409]);
+  const apiRequest: ApiRequest = { method: 'PUT', path: `${path}/${encodeURIComponent(id)}`, ...peerUrls(urls) };
+  adminAnswer(await cluster.ask(apiRequest, { signal }), [404, 409]);
 }
 
 export async function removeMember(cluster: Cluster, id: string, signal: AbortSignal): Promise<void> {
@@ -53,7 +53,7 @@ const complete = ({ id, name, peerURLs, clientURLs }: Member): Member => ({
   clientURLs: clientURLs ?? [],
 });
 
-function peerUrls(texts: readonly string[]): Pick<Asked, 'body' | 'type'> {
+function peerUrls(texts: readonly string[]): Pick<ApiRequest, 'body' | 'type'> {
   const urls = parseMemberUrls(texts);
   if (!urls.ok) throw refused(urls.why);
   return { body: JSON.stringify({ peerURLs: urls.value }), type: 'application/json' };

@@ -1,5 +1,5 @@
 /** Puts the flags of a command before its arguments, because the package `flag` stops at the first argument. */
-import type { CommandFlag } from '../../command-tree.js';
+import { splitFlag } from '../../go-flags.js';
 import type { Command } from './command.js';
 import { findFlag } from './read-flags.js';
 
@@ -15,7 +15,7 @@ export function flagsFirst(words: readonly string[], { flags, keepsSeparator }: 
       const others = words.slice(at + 1);
       return keepsSeparator ? [...first, ...rest, '--', ...others] : [...first, '--', ...rest, ...others];
     }
-    if (names(word, flags)) {
+    if (findFlag(splitFlag(word).name, flags) !== undefined) {
       first.push(word);
       mayBeValue = !word.includes('=');
     } else if (mayBeValue) {
@@ -25,8 +25,3 @@ export function flagsFirst(words: readonly string[], { flags, keepsSeparator }: 
   }
   return [...first, ...rest];
 }
-
-const names = (word: string, flags: readonly CommandFlag[]): boolean => {
-  const [, name] = /^--?([^-=][^=]*)/s.exec(word) ?? [];
-  return name !== undefined && findFlag(name, flags) !== undefined;
-};

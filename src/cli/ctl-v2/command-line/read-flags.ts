@@ -1,9 +1,8 @@
-/**
- * Reads flags as Go's package `flag` does: with one or two dashes, up to the first argument or `--`. Errors have the same
- * texts.
- */
-import { parseBoolean, parseDurationMs, parseInteger, quote } from '../../../base/go-text.js';
+/** Reads the flags of the program or of a command, and stops at the first error. */
+import { check } from '../../../base/check.js';
+import { parseBoolean, parseDurationMs, parseInteger } from '../../../base/go-text.js';
 import type { CommandFlag } from '../../command-tree.js';
+import { invalidValueText, scanFlags } from '../../go-flags.js';
 
 const int64 = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
 
@@ -19,30 +18,21 @@ export interface ReadLine {
 export function readFlags(words: readonly string[], flags: readonly CommandFlag[]): ReadLine | string {
   const given = new Map<string, string[]>();
   const spellings = new Map<string, string>();
-  let at = 0;
-  while (isFlag(words[at])) {
-    const word = words[at++] as string;
-    if (word === '--') break;
-    const [, name, value] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(word) ?? [];
-    if (name === undefined) return `bad flag syntax: ${word}`;
+  const scanned = scanFlags(words, (name) => findFlag(name, flags) && findFlag(name, flags)?.type === 'bool');
+  for (const each of scanned.flags) {
+    if (!each.ok) return each.why;
+    const { name, value: text } = each;
     const flag = findFlag(name, flags);
-    if (flag === undefined) return `flag provided but not defined: -${name}`;
-    const text = value ?? (flag.type === 'bool' ? 'true' : words[at++]);
-    if (text === undefined) return `flag needs an argument: -${name}`;
+    check(flag !== undefined, 'the scan accepts only known flags');
     const fault = faultOf(flag, text);
-    if (fault !== undefined && flag.type === 'bool')
-      return `invalid boolean value ${quote(text)} for -${name}: ${fault}`;
-    if (fault !== undefined) return `invalid value ${quote(text)} for flag -${name}: ${fault}`;
+    if (fault !== undefined) return invalidValueText(name, text, fault, flag.type === 'bool');
     if ((spellings.get(flag.name) ?? name) !== name)
       return `Cannot use two forms of the same flag: ${flag.short} ${flag.name}`;
     spellings.set(flag.name, name);
     given.set(flag.name, [...(given.get(flag.name) ?? []), text]);
   }
-  return { given, args: words.slice(at) };
+  return { given, args: scanned.args };
 }
-
-/** A single dash is an argument. */
-export const isFlag = (word: string | undefined): boolean => word !== undefined && /^-./s.test(word);
 
 export const findFlag = (name: string, flags: readonly CommandFlag[]): CommandFlag | undefined =>
   flags.find((flag) => flag.name === name || flag.short === name);

@@ -3,11 +3,11 @@ import { quote } from '../../../base/go-text.js';
 import { type AuthRoleGetResponse, authService, PermissionType } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { on } from '../../flags.js';
-import { perform, shownDone } from '../confirmation.js';
+import { formatConfirmation, perform } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, textField } from '../fields.js';
 import { groups } from '../groups.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { permissionLines, permissionType, permittedRange, rangeText } from './permission.js';
 
@@ -45,11 +45,11 @@ const getCommand: Command = {
   flags: [],
   run: inSession(async (session) => {
     const role = roleArgument(session, 'get');
-    session.show(shownRole(role, await session.call(authService.roleGet, { role }), session.isHex));
+    session.show(formatRole(role, await session.call(authService.roleGet, { role }), session.isHex));
   }),
 };
 
-export function shownRole(role: string, response: AuthRoleGetResponse, isHex: boolean): Shown {
+export function formatRole(role: string, response: AuthRoleGetResponse, isHex: boolean): Printable {
   const { header, perm } = response;
   // The root role may do everything without having permissions.
   const all = '\t[, <open ended>\n';
@@ -116,7 +116,7 @@ const revokeCommand: Command = {
     const response = await session.call(authService.roleRevokePermission, { role, ...range });
     const what = range.rangeEnd.length === 0 ? `key ${key}` : ['range ', rangeText(key, range.rangeEnd)];
     session.show({
-      ...shownDone(authService.roleRevokePermission.response, response, '', session.isHex),
+      ...formatConfirmation(authService.roleRevokePermission.response, response, '', session.isHex),
       simple: () => ['Permission of ', what, ` is revoked from role ${role}\n`],
     });
   }),

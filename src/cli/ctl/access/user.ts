@@ -2,19 +2,19 @@
 import { authService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on, text } from '../../flags.js';
+import { askPassword } from '../ask-password.js';
 import { perform } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
-import { askNewPassword } from '../password.js';
 import { messageFormats } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { readLine } from '../stdin.js';
-import { shownRole } from './role.js';
+import { formatRole } from './role.js';
 
 const userArgument = (session: Session, command: string): string =>
   session.onlyArgument(`user ${command} command requires user name as its argument`);
 
-/** Reads a single word if nobody is there to ask. */
+/** Reads a single word in non-interactive mode. */
 async function newPassword(session: Session, user: string): Promise<string> {
   if (session.isOn('interactive')) return askNewPassword(session, user);
   return (await readLine()).trim().split(/\s/, 1)[0] ?? '';
@@ -74,7 +74,7 @@ async function showRoles(session: Session, user: string, roles: readonly string[
   session.print(`User: ${user}\n`);
   for (const role of roles) {
     session.print('\n');
-    session.show(shownRole(role, await session.call(authService.roleGet, { role }), session.isHex));
+    session.show(formatRole(role, await session.call(authService.roleGet, { role }), session.isHex));
   }
 }
 
@@ -139,3 +139,12 @@ export const userCommand: Command = {
   flags: [],
   commands: [addCommand, deleteCommand, getCommand, listCommand, passwordCommand, grantCommand, revokeCommand],
 };
+
+/** Asks twice, because the input is hidden. */
+async function askNewPassword(session: Session, user: string): Promise<string> {
+  const password = await askPassword(session.output, `Password of ${user}: `);
+  if (password === '') throw badArguments('empty password');
+  const again = await askPassword(session.output, `Type password of ${user} again for confirmation: `);
+  if (password !== again) throw badArguments('given passwords are different');
+  return password;
+}

@@ -1,4 +1,6 @@
 /** `quoratectl check`: whether a cluster is fast enough, and how much memory its data takes. */
+
+import { faultText } from '../../../base/fault.js';
 import { quote } from '../../../base/go-text.js';
 import { type DeleteRangeResponse, kvService, maintenanceService } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
@@ -7,9 +9,9 @@ import { endpointsOf } from '../connect.js';
 import { badFeature, errorText, exitCode, Failure, invalidInput } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
+import { metricsOf } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
 import { Load } from './load.js';
-import { residentBytes } from './resident-bytes.js';
 
 /** Deleting and compacting many keys takes longer than other commands may. */
 const cleaning = { timeoutMs: 30_000 };
@@ -60,7 +62,7 @@ const checkFlags = (kind: 'performance' | 'datascale', more: string): readonly C
   on('auto-defrag', 'Defragment storage after test is finished.'),
 ];
 
-/** The keys of the check are deleted afterwards, so nobody else's may be among them. */
+/** The keys of the check are deleted afterwards, so the prefix must have no other keys. */
 async function demandEmpty(session: Session, mark: string): Promise<void> {
   const prefix = session.text('prefix');
   const { kvs } = await session.call(kvService.range, { ...keyRange([prefix], true, false), limit: 1 });
@@ -166,3 +168,14 @@ export const checkCommand: Command = {
   flags: [],
   commands: [perfCommand, datascaleCommand],
 };
+
+/** The memory that a member uses according to its metrics, or an error text. */
+async function residentBytes(session: Session, endpoint: string): Promise<number | string> {
+  const metric = 'process_resident_memory_bytes';
+  try {
+    const metrics = await metricsOf(session, endpoint, session.durationMs('command-timeout'));
+    return metrics(metric) ?? `could not find: ${metric}`;
+  } catch (cause) {
+    return `fetch error: ${faultText(cause)}`;
+  }
+}

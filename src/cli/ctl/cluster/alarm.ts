@@ -1,4 +1,4 @@
-/** `quoratectl alarm`: alarms stop writes until somebody has looked after the cluster. */
+/** `quoratectl alarm`: alarms stop writes until an operator disarms them. */
 import {
   type AlarmMember,
   AlarmRequestAlarmAction,
@@ -10,14 +10,14 @@ import type { Command } from '../../command-tree.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, idField } from '../fields.js';
 import { groups } from '../groups.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 
 export function alarmName(alarm: AlarmType): string {
   return Object.entries(AlarmType).find(([, type]) => type === alarm)?.[0] ?? String(alarm);
 }
 
-function shownAlarms(response: AlarmResponse, isHex: boolean): Shown {
+function formatAlarms(response: AlarmResponse, isHex: boolean): Printable {
   const { header, alarms } = response;
   return {
     simple: () => alarms.map(({ memberID, alarm }) => `memberID:${memberID} alarm:${alarmName(alarm)}\n`),
@@ -53,7 +53,7 @@ const command = (name: string, short: string, act: Alarms): Command => ({
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments(`alarm ${name} command accepts no arguments`);
-    session.show(shownAlarms(await act(session), session.isHex));
+    session.show(formatAlarms(await act(session), session.isHex));
   }),
 });
 

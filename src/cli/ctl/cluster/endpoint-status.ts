@@ -7,7 +7,7 @@ import { exitCode, Failure } from '../failure.js';
 import { field, headerFields, textField } from '../fields.js';
 import { messageJson } from '../message-json.js';
 import { inSession } from '../session.js';
-import { fromEach } from './fan-out.js';
+import { fanOut } from './fan-out.js';
 
 const headings = [
   'endpoint',
@@ -35,7 +35,7 @@ export const statusCommand: Command = {
 ${headings.join(', ')}.`,
   flags: [],
   run: inSession(async (session) => {
-    const { answers, failure } = await fromEach(session, 'status', maintenanceService.status, {});
+    const { answers, failure } = await fanOut(session, 'status', maintenanceService.status, {});
     const rows = () => answers.map(([endpoint, status]) => rowOf(endpoint, status));
     session.show({
       simple: () => rows().map((row) => `${row.join(', ')}\n`),
@@ -44,7 +44,7 @@ ${headings.join(', ')}.`,
       json: () =>
         answers.map(([endpoint, status]) => ({ Endpoint: endpoint, Status: messageJson(StatusResponse, status) })),
     });
-    // It has been told already.
+    // The error has been printed already.
     if (failure !== undefined) throw new Failure('', exitCode.error);
   }),
 };

@@ -9,7 +9,7 @@ import { inSession } from '../session.js';
 import { healthCommand } from './endpoint-health.js';
 import { statusCommand } from './endpoint-status.js';
 import { clusterFlag } from './endpoints.js';
-import { fromEach } from './fan-out.js';
+import { fanOut } from './fan-out.js';
 
 const hashCommand: Command = {
   use: 'hashkv',
@@ -17,7 +17,7 @@ const hashCommand: Command = {
   flags: [int('rev', 'maximum revision to hash (default: latest revision)')],
   run: inSession(async (session) => {
     const request = { revision: session.number('rev') };
-    const { answers, failure } = await fromEach(session, 'hash', maintenanceService.hashKV, request);
+    const { answers, failure } = await fanOut(session, 'hash', maintenanceService.hashKV, request);
     const rows = () => answers.map(([endpoint, { hash, hashRevision }]) => [endpoint, `${hash}`, `${hashRevision}`]);
     session.show({
       simple: () => rows().map((row) => `${row.join(', ')}\n`),

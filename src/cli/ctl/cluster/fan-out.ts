@@ -11,7 +11,7 @@ export interface Answers<Response> {
 }
 
 /** `what` was asked for, in the words of the error text. */
-export async function fromEach<Request, Response>(
+export async function fanOut<Request, Response>(
   session: Session,
   what: string,
   method: Method<Request, Response>,

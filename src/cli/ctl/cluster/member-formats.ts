@@ -5,7 +5,7 @@ import type { Table } from '../../../base/message-table.js';
 import type { Member, ResponseHeader } from '../../../gen/api.js';
 import { ResponseHeader as headerTable, Member as memberTable } from '../../../gen/api.js';
 import { messageJson } from '../message-json.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 
 interface AboutMembers {
   readonly header?: ResponseHeader | undefined;
@@ -17,7 +17,7 @@ export function memberFormats<T extends AboutMembers>(
   table: Table<T>,
   response: T,
   isHex: boolean,
-): Pick<Shown, 'json' | 'protobuf'> {
+): Pick<Printable, 'json' | 'protobuf'> {
   const formats = messageFormats(table, response);
   return isHex ? { ...formats, json: () => hexJson(response) } : formats;
 }

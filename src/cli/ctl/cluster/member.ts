@@ -63,7 +63,7 @@ ETCD_INITIAL_CLUSTER_STATE="existing"
 
 type Change = 'memberRemove' | 'memberUpdate' | 'memberPromote';
 
-/** A change of one member, told in a sentence such as `Member 8211f1d0f64f3269 removed from cluster ...`. */
+/** A change of one member, printed as a sentence such as `Member 8211f1d0f64f3269 removed from cluster ...`. */
 const changeCommand = (command: Omit<Command, 'run'>, method: Change, done: string): Command => ({
   ...command,
   run: inSession(async (session) => {

@@ -5,7 +5,7 @@ import { finalizeAction, shortVersion } from '../../../cluster/version.js';
 import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
-import { factsOf, findMembers } from '../diagnostics/member-info.js';
+import { findMembers, infoOf } from '../diagnostics/member-info.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
@@ -15,7 +15,7 @@ const newest = shortVersion(apiVersion);
 
 /** Says which members keep the cluster at its version, in one line each. */
 async function obstacles(session: Session): Promise<string[]> {
-  const members = await factsOf(session, await findMembers(session, timeoutMs), timeoutMs);
+  const members = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
   return members.flatMap(({ name, status }) => {
     if (status === undefined) return [`${name} does not answer`];
     if (status.downgradeInfo?.enabled) return [`${name} is being downgraded: run quoratectl downgrade cancel`];

@@ -8,7 +8,7 @@ import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
-import { shownRange } from '../kv/get.js';
+import { formatRange } from '../kv/get.js';
 import { inSession, type Session } from '../session.js';
 import { anyOf, interruption } from './interruption.js';
 
@@ -32,7 +32,7 @@ export const electCommand: Command = {
 };
 
 async function showKey(session: Session, key: string): Promise<void> {
-  session.show(shownRange(await session.call(kvService.range, { key: utf8(key) }), session));
+  session.show(formatRange(await session.call(kvService.range, { key: utf8(key) }), session));
 }
 
 /** Prints each leader, and what it says. */

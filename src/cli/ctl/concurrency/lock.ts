@@ -9,7 +9,7 @@ import { int } from '../../flags.js';
 import { runChild } from '../child.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
-import { shownRange } from '../kv/get.js';
+import { formatRange } from '../kv/get.js';
 import { inSession } from '../session.js';
 import { anyOf, interruption } from './interruption.js';
 
@@ -34,7 +34,7 @@ export const lockCommand: Command = {
     }
     const response = await session.call(kvService.range, { key: utf8(lock.key) });
     if (response.kvs.length === 0) throw new Failure('lock lost on init', exitCode.error);
-    session.show(shownRange(response, session));
+    session.show(formatRange(response, session));
     await anyOf(signal, lock.signal);
     if (!signal.aborted) throw new Failure('session expired', exitCode.error);
     await lock.release();

@@ -7,10 +7,10 @@ import { endpointsOf } from '../connect.js';
 import { metricsOf, repairAt } from '../metrics.js';
 import type { Session } from '../session.js';
 import { ownCertificatesOf, presentedExpirations } from './expirations.js';
-import { worded } from './finding-text.js';
+import { formatFinding } from './finding-text.js';
 import { wrongEndpoint } from './wrong-endpoint.js';
 
-export async function whyUnanswered(session: Session, timeoutMs: number): Promise<string> {
+export async function explainConnectFailure(session: Session, timeoutMs: number): Promise<string> {
   const endpoints = await endpointsOf(session);
   const urls = (await session.channel()).endpoints;
   const [mistakes, repairs] = await Promise.all([
@@ -21,7 +21,7 @@ export async function whyUnanswered(session: Session, timeoutMs: number): Promis
   if (mistake !== undefined) return mistake;
   const [repair] = repairs.flat();
   if (repair !== undefined) return repair;
-  // A Go member without a leader cannot check a password. Its metrics, which need none, tell that it runs.
+  // A Go member without a leader cannot check a password. Its metrics, which need none, show that it is running.
   const asked = await Promise.all(
     endpoints.map((endpoint) =>
       metricsOf(session, endpoint, timeoutMs).then(
@@ -61,7 +61,7 @@ async function repairText(session: Session, endpoint: string, timeoutMs: number)
   ];
 }
 
-/** The lines of the findings. Members are named by their endpoints, because nobody has told their names. */
+/** The lines of the findings. Members are named by their endpoints, because their names are unknown. */
 async function expiredCertificates(session: Session, endpoints: readonly string[], timeoutMs: number) {
   const members = await Promise.all(
     endpoints.map(async (name) => {
@@ -70,6 +70,6 @@ async function expiredCertificates(session: Session, endpoints: readonly string[
   );
   return certificateFindings({ members, now: Date.now() / 1000, ownCertificates: await ownCertificatesOf(session) })
     .filter(({ level }) => level === 'broken')
-    .map(worded)
+    .map(formatFinding)
     .flatMap(({ text, remedy }) => [text, ...remedy.map((line) => `    ${line}`)]);
 }

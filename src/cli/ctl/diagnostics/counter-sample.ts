@@ -2,13 +2,13 @@
 import { thresholds } from '../../../diagnosis/thresholds.js';
 import { type SamplesOf, totalOf } from '../../../diagnosis/vitals.js';
 
-export interface Readings {
+export interface CounterSample {
   /** Writes to the log since the member started, and how long they took together. */
   readonly syncs: number;
   readonly syncSeconds: number;
   /** Writes of clients that are not committed yet. */
   readonly waiting: number;
-  /** Syncs that may have been slow. The buckets of the histogram tell no more. */
+  /** Syncs that may have been slow. The histogram's buckets are too coarse to be sure. */
   readonly slowSyncs?: number;
   readonly leaderChanges?: number;
   readonly failedWrites?: number;
@@ -16,7 +16,7 @@ export interface Readings {
 
 const sync = 'etcd_disk_wal_fsync_duration_seconds';
 
-export function readingsOf(samplesOf: SamplesOf): Readings {
+export function counterSampleOf(samplesOf: SamplesOf): CounterSample {
   const count = (metric: string) => totalOf(samplesOf(metric)) ?? 0;
   const syncs = count(`${sync}_count`);
   const quick = samplesOf(`${sync}_bucket`).filter(([{ le }]) => Number(le) * 1000 <= thresholds.syncMs);
@@ -31,10 +31,10 @@ export function readingsOf(samplesOf: SamplesOf): Readings {
 }
 
 /** How long the writes to the log took between two readings. Undefined if there was none. */
-export function syncMsOf(now: Readings | undefined, before: Readings | undefined): number | undefined {
+export function syncMsOf(now: CounterSample | undefined, before: CounterSample | undefined): number | undefined {
   if (now === undefined || before === undefined || now.syncs <= before.syncs) return undefined;
   return ((now.syncSeconds - before.syncSeconds) * 1000) / (now.syncs - before.syncs);
 }
 
-export const stuckWritesOf = (now: Readings | undefined, before: Readings | undefined): number =>
+export const stuckWritesOf = (now: CounterSample | undefined, before: CounterSample | undefined): number =>
   now !== undefined && now.syncs === before?.syncs && before.waiting > 0 ? now.waiting : 0;

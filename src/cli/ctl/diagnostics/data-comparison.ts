@@ -12,13 +12,13 @@ import { maintenanceService, type StatusResponse } from '../../../gen/api.js';
 import { errorText } from '../failure.js';
 import type { MemberCalls } from '../member-calls.js';
 import type { Session } from '../session.js';
-import type { MemberFacts } from './member-info.js';
+import type { MemberInfo } from './member-info.js';
 
 export interface Comparison {
   /** Members with the same data are in one group. The largest comes first. */
-  readonly groups: readonly (readonly MemberFacts[])[];
+  readonly groups: readonly (readonly MemberInfo[])[];
   /** Those that could not be compared, and why. */
-  readonly unknown: readonly { readonly member: MemberFacts; readonly fault: string }[];
+  readonly unknown: readonly { readonly member: MemberInfo; readonly fault: string }[];
 }
 
 /** What a member has at the compared revision. */
@@ -33,7 +33,7 @@ const pauseMs = 50;
 /** A compaction reaches all members soon, so a few attempts are enough to find them equal. */
 const attempts = 5;
 
-export async function compareData(session: Session, members: readonly MemberFacts[]): Promise<Comparison> {
+export async function compareData(session: Session, members: readonly MemberInfo[]): Promise<Comparison> {
   const [own = []] = clustersOf(members);
   const up = own.filter(({ status }) => status !== undefined);
   if (up.length < 2) return { groups: [up], unknown: [] };
@@ -43,23 +43,23 @@ export async function compareData(session: Session, members: readonly MemberFact
   const compacted = Math.max(...compactionsOf(seen));
   const groups = groupedBy(up, (_, i) => dataName(seen[i] as Data, compacted));
   const unknown = seen.flatMap((data, i) =>
-    data.state === 'unknown' ? { member: up[i] as MemberFacts, fault: data.fault } : [],
+    data.state === 'unknown' ? { member: up[i] as MemberInfo, fault: data.fault } : [],
   );
   return { groups, unknown };
 }
 
 /**
- * What can be told without hashes, from two looks at the members: whether one has fewer revisions than another had, whose
+ * What two observations show without hashes: whether one has fewer revisions than another had, whose
  * requests it had applied. Different data of the same revision is not found.
  */
-export function compareRevisions(before: readonly MemberFacts[], now: readonly MemberFacts[]): Comparison {
-  const revision = ({ status }: MemberFacts) => status?.header?.revision ?? 0;
+export function compareRevisions(before: readonly MemberInfo[], now: readonly MemberInfo[]): Comparison {
+  const revision = ({ status }: MemberInfo) => status?.header?.revision ?? 0;
   const [up = []] = clustersOf(now.filter(({ status }) => status !== undefined));
   const [newest] = before
     .filter(({ clusterId }) => clusterId === up[0]?.clusterId)
     .toSorted((a, b) => revision(b) - revision(a));
   const committed = newest?.status?.raftIndex ?? 0;
-  const isShort = (member: MemberFacts) => {
+  const isShort = (member: MemberInfo) => {
     const earlier = before.find(({ id }) => id === member.id)?.status;
     return newest !== undefined && (earlier?.raftAppliedIndex ?? 0) >= committed && revision(member) < revision(newest);
   };
@@ -79,42 +79,42 @@ const compactionsOf = (seen: readonly Data[]): readonly number[] =>
 const isComparable = (seen: readonly Data[]): boolean =>
   new Set(compactionsOf(seen)).size === 1 && seen.every(({ state }) => state !== 'compacted');
 
-async function lookAtAll(session: Session, up: readonly MemberFacts[], timeoutMs: number): Promise<readonly Data[]> {
+async function lookAtAll(session: Session, up: readonly MemberInfo[], timeoutMs: number): Promise<readonly Data[]> {
   const calls = await session.memberCalls();
   const options = up.map(({ endpoint }) => ({ endpoint, timeoutMs }));
   const seen = await Promise.allSettled(options.map((each) => calls.call(maintenanceService.status, {}, each)));
-  let sought = { revision: 0, committed: 0 };
+  let target = { revision: 0, committed: 0 };
   for (const each of seen) {
-    if (each.status === 'rejected' || revisionOf(each.value) < sought.revision) continue;
-    sought = { revision: revisionOf(each.value), committed: each.value.raftIndex };
+    if (each.status === 'rejected' || revisionOf(each.value) < target.revision) continue;
+    target = { revision: revisionOf(each.value), committed: each.value.raftIndex };
   }
   const failed = (cause: unknown): Data => ({ state: 'unknown', fault: errorText(cause) });
-  return Promise.all(options.map((each) => dataOf(calls, each, sought).catch(failed)));
+  return Promise.all(options.map((each) => dataOf(calls, each, target).catch(failed)));
 }
 
 const revisionOf = ({ header }: StatusResponse): number => header?.revision ?? 0;
 
-interface Place {
+interface CallTarget {
   readonly endpoint: string;
   readonly timeoutMs: number;
 }
 
-interface Sought {
+interface Target {
   readonly revision: number;
   /** Every change up to the revision is in an entry up to this one. */
   readonly committed: number;
 }
 
-async function dataOf(calls: MemberCalls, place: Place, { revision, committed }: Sought): Promise<Data> {
-  const untilMs = performance.now() + place.timeoutMs;
-  while ((await calls.call(maintenanceService.status, {}, place)).raftAppliedIndex < committed) {
+async function dataOf(calls: MemberCalls, via: CallTarget, { revision, committed }: Target): Promise<Data> {
+  const untilMs = performance.now() + via.timeoutMs;
+  while ((await calls.call(maintenanceService.status, {}, via)).raftAppliedIndex < committed) {
     if (performance.now() > untilMs) return { state: 'unknown', fault: 'it is behind' };
     await setTimeout(pauseMs);
   }
   // Go's server reads its revision before it reads the index, so only the next answer has what belongs to that index.
-  if (revisionOf(await calls.call(maintenanceService.status, {}, place)) < revision) return { state: 'neverHadIt' };
+  if (revisionOf(await calls.call(maintenanceService.status, {}, via)) < revision) return { state: 'neverHadIt' };
   try {
-    return { state: 'hashed', ...(await calls.call(maintenanceService.hashKV, { revision }, place)) };
+    return { state: 'hashed', ...(await calls.call(maintenanceService.hashKV, { revision }, via)) };
   } catch (cause) {
     if (cause instanceof EtcdError && cause.is('compacted')) return { state: 'compacted' };
     throw cause;

@@ -3,11 +3,11 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gone, member } from '../fixtures/members.js';
 import { diagnose } from './diagnosis.js';
-import type { MemberFacts } from './member-info.js';
+import type { MemberInfo } from './member-info.js';
 
-const equalData = (members: readonly MemberFacts[]) => ({ groups: [members], unknown: [] });
-const findingsIn = (...members: MemberFacts[]) => diagnose({ members, data: equalData(members) });
-const texts = (...members: MemberFacts[]) => findingsIn(...members).map(({ level, text }) => `${level}: ${text}`);
+const equalData = (members: readonly MemberInfo[]) => ({ groups: [members], unknown: [] });
+const findingsIn = (...members: MemberInfo[]) => diagnose({ members, data: equalData(members) });
+const texts = (...members: MemberInfo[]) => findingsIn(...members).map(({ level, text }) => `${level}: ${text}`);
 
 test('three good members are healthy', () => deepEqual(texts(member(1), member(2), member(3)), []));
 
@@ -76,7 +76,7 @@ test('a member with an expired certificate runs, and nobody is told to start it'
   );
 });
 
-test('the quota of an etcd that does not tell it in its status comes from its metrics', () => {
+test('the quota of an etcd that does not report it in its status comes from its metrics', () => {
   const old = { ...member(1, { dbSize: 9e7, dbSizeInUse: 9e7, dbSizeQuota: 0 }), vitals: { quotaBytes: 1e8 } };
   match(texts(old).join(), /has 90 MB of 100 MB/);
 });
@@ -85,8 +85,8 @@ test('members that do not belong together', () => {
   const stranger = { ...gone(3), clusterId: 8n };
   match(texts(member(1), member(2), stranger)[1] ?? '', /m3 runs, but as a member of another cluster/);
   const members = [member(1), member(2), member(3)];
-  const [one, two, three] = members as [MemberFacts, MemberFacts, MemberFacts];
-  const parted = (...groups: MemberFacts[][]) => diagnose({ members, data: { groups, unknown: [] } });
+  const [one, two, three] = members as [MemberInfo, MemberInfo, MemberInfo];
+  const parted = (...groups: MemberInfo[][]) => diagnose({ members, data: { groups, unknown: [] } });
   const [finding] = parted([one, three], [two]);
   match(finding?.text ?? '', /^m2 has other data than m1, m3/);
   deepEqual(finding?.remedy, [
@@ -112,7 +112,7 @@ test('nobody is told to delete data while half of the members could be right', (
     [],
   );
   const members = [member(1), member(2), member(3), gone(4), gone(5)];
-  const [one, two, three] = members as [MemberFacts, MemberFacts, MemberFacts];
+  const [one, two, three] = members as [MemberInfo, MemberInfo, MemberInfo];
   const parted = diagnose({ members, data: { groups: [[one, two], [three]], unknown: [] } });
   equal(parted.filter(({ text }) => text.startsWith('The members have different data')).length, 1);
 });

@@ -10,21 +10,21 @@ import type { ClusterState, MemberState } from '../../../diagnosis/state.js';
 import { AlarmType } from '../../../gen/api.js';
 import { stuckWritesOf, syncMsOf } from './counter-sample.js';
 import type { Comparison } from './data-comparison.js';
-import { type Finding, worded } from './finding-text.js';
-import { alarmsIn, type MemberFacts } from './member-info.js';
+import { type Finding, formatFinding } from './finding-text.js';
+import { alarmsIn, type MemberInfo } from './member-info.js';
 
 /** The members at one moment. */
-export interface Look {
+export interface Observation {
   readonly atMs: number;
-  readonly members: readonly MemberFacts[];
+  readonly members: readonly MemberInfo[];
 }
 
 export interface Examined {
-  readonly members: readonly MemberFacts[];
-  /** Undefined if nobody has compared it. */
+  readonly members: readonly MemberInfo[];
+  /** Undefined if it was not compared. */
   readonly data?: Comparison;
   /** About a second apart, oldest first. Some problems only show over time. */
-  readonly earlier?: readonly Look[];
+  readonly earlier?: readonly Observation[];
   readonly ownCertificates?: Readonly<Record<string, number>>;
   /** Seconds since 1970. By default, the present. */
   readonly now?: number;
@@ -34,18 +34,20 @@ export interface Examined {
 export function diagnose(examined: Examined): readonly Finding[] {
   const shown = (line: string) => visibleText(withoutCredentials(line));
   return applyRules(stateOf(examined))
-    .map(worded)
+    .map(formatFinding)
     .map(({ level, text, remedy }) => ({ level, text: shown(text), remedy: remedy.map(shown) }));
 }
 
 export function stateOf(examined: Examined): ClusterState {
   const { members, data, earlier = [], ownCertificates = {}, now = Date.now() / 1000 } = examined;
-  const idOf = ({ id }: MemberFacts) => idToHex(id);
+  const idOf = ({ id }: MemberInfo) => idToHex(id);
   const downgrade = members.find(({ status }) => status?.downgradeInfo?.enabled)?.status?.downgradeInfo;
   const growthOf = (counter: 'leaderChanges' | 'failedWrites') =>
-    members.map(({ id, readings }) => {
-      const first = earlier.map((look) => memberIn(look, id)?.readings?.[counter]).find((each) => each !== undefined);
-      return first === undefined ? 0 : Math.max(0, (readings?.[counter] ?? 0) - first);
+    members.map(({ id, counters }) => {
+      const first = earlier
+        .map((observation) => memberIn(observation, id)?.counters?.[counter])
+        .find((each) => each !== undefined);
+      return first === undefined ? 0 : Math.max(0, (counters?.[counter] ?? 0) - first);
     });
   return {
     now,
@@ -66,15 +68,16 @@ export function stateOf(examined: Examined): ClusterState {
   };
 }
 
-export const memberIn = (look: Look | undefined, id: bigint) => look?.members.find((member) => member.id === id);
+export const memberIn = (observation: Observation | undefined, id: bigint) =>
+  observation?.members.find((member) => member.id === id);
 
-function memberState(member: MemberFacts, members: readonly MemberFacts[], earlier: readonly Look[]): MemberState {
-  const { id, name, isLearner, isStarted, endpoint, peerUrls, fault, clusterId, status, tookMs, readings, vitals } =
+function memberState(member: MemberInfo, members: readonly MemberInfo[], earlier: readonly Observation[]): MemberState {
+  const { id, name, isLearner, isStarted, endpoint, peerUrls, fault, clusterId, status, tookMs, counters, vitals } =
     member;
   const known = { name, isLearner, isStarted, endpoint, peerUrls, fault, vitals, repair: member.repair };
   const about = { ...known, id: idToHex(id), clusterId: clusterId?.toString() };
   if (status === undefined) return { ...about, answers: false, isLoginSlow: member.isLoginSlow === true };
-  const before = memberIn(earlier.at(-1), id)?.readings;
+  const before = memberIn(earlier.at(-1), id)?.counters;
   return {
     ...about,
     answers: true,
@@ -82,25 +85,25 @@ function memberState(member: MemberFacts, members: readonly MemberFacts[], earli
     hasLeader: status.leader !== 0n,
     revision: status.header?.revision,
     database: { sizeBytes: status.dbSize, inUseBytes: status.dbSizeInUse, quotaBytes: quotaOf(member) },
-    recentSizes: [...earlier.map((look) => memberIn(look, id)?.status?.dbSize ?? null), status.dbSize],
+    recentSizes: [...earlier.map((observation) => memberIn(observation, id)?.status?.dbSize ?? null), status.dbSize],
     behindEntries: behindOf(member, members),
     answerMs: tookMs,
-    syncMs: syncMsOf(readings, before),
-    stuckWrites: stuckWritesOf(readings, before),
+    syncMs: syncMsOf(counters, before),
+    stuckWrites: stuckWritesOf(counters, before),
   };
 }
 
-/** Before 3.6, etcd tells its quota only as a metric. */
-export const quotaOf = ({ status, vitals }: MemberFacts): number =>
+/** Before 3.6, etcd reports its quota only as a metric. */
+export const quotaOf = ({ status, vitals }: MemberInfo): number =>
   Math.max(0, status?.dbSizeQuota || (vitals?.quotaBytes ?? 0));
 
-export function behindOf({ status, clusterId }: MemberFacts, members: readonly MemberFacts[]): number {
+export function behindOf({ status, clusterId }: MemberInfo, members: readonly MemberInfo[]): number {
   const committed = members.map((each) => (each.clusterId === clusterId ? (each.status?.raftIndex ?? 0) : 0));
   return Math.max(0, Math.max(...committed) - (status?.raftAppliedIndex ?? 0));
 }
 
 /** The version of the stored data follows that of the cluster, and 3.5 has none. */
-function keptVersionOf(members: readonly MemberFacts[]): string | undefined {
+function keptVersionOf(members: readonly MemberInfo[]): string | undefined {
   const statuses = members.flatMap(({ status }) => status ?? []);
   const [kept, ...others] = statuses.map(({ version, storageVersion, downgradeInfo }) =>
     keptVersion(version, undefined) === undefined

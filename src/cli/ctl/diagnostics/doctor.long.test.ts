@@ -139,7 +139,7 @@ test('top knows like the doctor that a silent member belongs to another cluster'
     while (!/z runs, but as a member of another cluster/.test((await doctor(clientUrl('x'), command)).out));
 });
 
-test('a proxy tells who the members are, also when most of them are gone', async () => {
+test('a proxy lists the members, also when most of them are gone', async () => {
   await running.get('y')?.close();
   running.delete('y');
   const { code, err } = await doctor(await startProxy());

@@ -1,4 +1,4 @@
-/** `quoratectl doctor`: asks every member, and says in plain words what is wrong and what mends it. */
+/** `quoratectl doctor`: asks every member, and reports problems and their fixes. */
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
@@ -11,8 +11,8 @@ import { compareData } from './data-comparison.js';
 import { diagnose, type Examined, stateOf } from './diagnosis.js';
 import { ownCertificatesOf } from './expirations.js';
 import { backupLine } from './finding-text.js';
-import { factsOf, findMembers } from './member-info.js';
-import { Measuring } from './metrics-collector.js';
+import { findMembers, infoOf } from './member-info.js';
+import { MetricsCollector } from './metrics-collector.js';
 
 const timeoutMsMin = 2_000;
 const betweenLooksMs = 1_000;
@@ -45,12 +45,12 @@ It exits with 1 if something does not work.`,
 async function examine(session: Session): Promise<Examined> {
   session.configure();
   const timeoutMs = Math.max(timeoutMsMin, session.durationMs('dial-timeout'));
-  const measuring = new Measuring(session, timeoutMs);
-  const facts = await factsOf(session, await findMembers(session, timeoutMs), timeoutMs);
-  const first = { members: await measuring.all(facts), atMs: performance.now() };
-  // It takes two looks to tell how a disk is now. They are worth the time only if it may be slow.
-  const isInDoubt = first.members.some(({ readings }) => (readings?.slowSyncs ?? 0) + (readings?.waiting ?? 0) > 0);
-  const members = isInDoubt ? await setTimeout(betweenLooksMs).then(() => measuring.all(facts)) : first.members;
+  const collector = new MetricsCollector(session, timeoutMs);
+  const facts = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
+  const first = { members: await collector.all(facts), atMs: performance.now() };
+  // The current disk latency takes two samples. They are worth the time only if the disk may be slow.
+  const isInDoubt = first.members.some(({ counters }) => (counters?.slowSyncs ?? 0) + (counters?.waiting ?? 0) > 0);
+  const members = isInDoubt ? await setTimeout(betweenLooksMs).then(() => collector.all(facts)) : first.members;
   return {
     members,
     earlier: isInDoubt ? [first] : [],

@@ -1,4 +1,4 @@
-/** Findings as `doctor` and `top` print them: a sentence or two, and the commands that mend the problem. */
+/** Findings as `doctor` and `top` print them: a sentence or two, and the commands that fix the problem. */
 
 import { printBytes } from '../../../base/go-text.js';
 import { shellWord } from '../../../base/shell-word.js';
@@ -23,7 +23,7 @@ export interface Finding {
 
 type Lines = readonly [text: string, ...remedy: string[]];
 
-export function worded(found: Found): Finding {
+export function formatFinding(found: Found): Finding {
   const [text, ...remedy] = isAdvised(found) ? adviceLines(found) : linesOf(found);
   return { level: found.level, text, remedy };
 }
@@ -89,7 +89,7 @@ function linesOf(found: Detailed): Lines {
         'Logins are slow on a busy machine, and with a high --bcrypt-cost.',
       ];
     case 'silent':
-      return silence(found);
+      return unresponsiveLines(found);
     case 'noLeader':
       return [
         `No leader is known to ${namesOf(found.members)}.`,
@@ -162,7 +162,7 @@ function linesOf(found: Detailed): Lines {
 }
 
 /** Without a quorum, no member can be removed, and those that are missing may have changes that the others lack. */
-function silence({ member, hasQuorum }: Detailed<'silent'>): Lines {
+function unresponsiveLines({ member, hasQuorum }: Detailed<'silent'>): Lines {
   const { name, endpoint, fault = '' } = member;
   return [
     `${name} does not answer${endpoint && ` at ${endpoint}`}${fault && `: ${fault}`}.`,
@@ -179,7 +179,7 @@ const replacement = (member: MemberState): string[] => [
   'Start it with --initial-cluster-state=existing',
 ];
 
-/** Nobody knows how much of the data are old revisions. Only they go with a compaction. */
+/** A compaction frees only old revisions, and their share of the data is unknown. */
 const deletingFirst = [
   'First delete keys that nobody needs, or raise --quota-backend-bytes on all members. A compaction drops only old revisions.',
   'After deletions, run quoratectl doctor again, because the next command needs the new revision.',

@@ -2,28 +2,28 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gone, member } from '../fixtures/members.js';
-import type { Readings as Disk } from './counter-sample.js';
-import { frameOf, type Moment } from './frame.js';
-import type { MemberFacts } from './member-info.js';
+import type { CounterSample as Disk } from './counter-sample.js';
+import { frameOf, type Sample } from './frame.js';
+import type { MemberInfo } from './member-info.js';
 
-const moment = (atMs: number, members: readonly MemberFacts[], disks: readonly [bigint, Disk][] = []): Moment => ({
+const sample = (atMs: number, members: readonly MemberInfo[], disks: readonly [bigint, Disk][] = []): Sample => ({
   atMs,
   members: members.map((each) => {
-    const readings = new Map(disks).get(each.id);
-    return { ...each, ...(readings && { readings }) };
+    const counters = new Map(disks).get(each.id);
+    return { ...each, ...(counters && { counters }) };
   }),
   silentSinceMs: new Map([[3n, 0]]),
 });
-const textOf = (moments: readonly Moment[], width?: number) => frameOf(moments, width).map(({ text }) => text);
+const textOf = (samples: readonly Sample[], width?: number) => frameOf(samples, width).map(({ text }) => text);
 
 test('a healthy cluster', () => {
   const header = { clusterId: 9n, memberId: 1n, revision: 40, raftTerm: 3 };
-  const before = moment(
+  const before = sample(
     0,
     [member(1, { raftAppliedIndex: 4000, header }), member(2, { header })],
     [[1n, { syncs: 10, syncSeconds: 1, waiting: 0 }]],
   );
-  const now = moment(2000, [member(1), member(2), member(3)], [[1n, { syncs: 20, syncSeconds: 1.008, waiting: 0 }]]);
+  const now = sample(2000, [member(1), member(2), member(3)], [[1n, { syncs: 20, syncSeconds: 1.008, waiting: 0 }]]);
   deepEqual(textOf([before, now]), [
     '3 of 3 members up   term 3   revision 100   █ 30 changes/s',
     '',
@@ -41,14 +41,14 @@ test('a member that is gone, and a slow disk', () => {
     [2n, { syncs, syncSeconds, waiting }],
   ];
   const members = [member(1), member(2), gone(3)];
-  const lines = textOf([moment(0, members, disk(1, 0)), moment(12_000, members, disk(3, 0.5))]);
+  const lines = textOf([sample(0, members, disk(1, 0)), sample(12_000, members, disk(3, 0.5))]);
   equal(lines[5], 'm3            no answer for 12 s: connection refused');
   ok(lines.includes('Slow disk: a write to the log takes 250 ms at m2.'), lines.join('\n'));
-  const stuck = textOf([moment(0, members, disk(1, 0, 4)), moment(1000, members, disk(1, 0, 7))]);
+  const stuck = textOf([sample(0, members, disk(1, 0, 4)), sample(1000, members, disk(1, 0, 7))]);
   ok(stuck.includes('7 writes wait at m2, and its disk completes none.'), stuck.join('\n'));
 });
 
-test('CPU, memory, free disk and backups are shown as far as each member tells them', () => {
+test('CPU, memory, free disk and backups are shown as far as each member reports them', () => {
   const now = Date.now() / 1000;
   const ours = { residentBytes: 9e7, memoryLimitBytes: 2e9, diskAvailableBytes: 6e10, diskSizeBytes: 1e11 };
   const backups = { backupEnabled: 1, startedAt: now - 400, backedUpAt: now - 300 };
@@ -57,7 +57,7 @@ test('CPU, memory, free disk and backups are shown as far as each member tells t
     { ...member(2), vitals: { cpuSeconds: 2 * cpuSeconds, residentBytes: 5e7 } },
     member(3),
   ];
-  deepEqual(textOf([moment(0, at(1)), moment(2000, at(1.5))]).slice(-6), [
+  deepEqual(textOf([sample(0, at(1)), sample(2000, at(1.5))]).slice(-6), [
     'All is well.',
     'Last good backup: 5 min ago. Last verified: none yet.',
     '',
@@ -69,8 +69,8 @@ test('CPU, memory, free disk and backups are shown as far as each member tells t
 
 test('members with the same requests and other revisions have other data', () => {
   const at = (revision: number) => ({ header: { clusterId: 9n, memberId: 1n, revision, raftTerm: 3 } });
-  const says = (first: readonly MemberFacts[], second: readonly MemberFacts[]) =>
-    textOf([moment(0, first), moment(1000, second)], 200).join('\n');
+  const says = (first: readonly MemberInfo[], second: readonly MemberInfo[]) =>
+    textOf([sample(0, first), sample(1000, second)], 200).join('\n');
   const parted = [member(1, at(13)), member(2, at(13)), member(3, at(18))];
   match(says(parted, parted), /^m3 has other data than m1, m2/m);
   // These are only behind at the first look, or at the second.
@@ -82,7 +82,7 @@ test('members with the same requests and other revisions have other data', () =>
 test('long lines are broken between words, and no name is too long', () => {
   const longest = { ...member(2, { raftAppliedIndex: 1_000_000, raftIndex: 99_999_999 }), name: 'a-very-long-name' };
   for (const width of [80, 40, 20]) {
-    const lines = textOf([moment(0, [member(1), longest, gone(3)])], width);
+    const lines = textOf([sample(0, [member(1), longest, gone(3)])], width);
     for (const line of lines) ok(line.length <= width, line);
     match(lines.join(' ').replaceAll(/ +/g, ' '), /if one more fails, nothing can be written\./);
   }

@@ -13,11 +13,11 @@ import { backupAgesOf } from '../../../diagnosis/backups.js';
 import { type Color, colored } from '../color.js';
 import { syncMsOf } from './counter-sample.js';
 import { compareRevisions } from './data-comparison.js';
-import { behindOf, diagnose, type Look, memberIn, quotaOf, stateOf } from './diagnosis.js';
+import { behindOf, diagnose, memberIn, type Observation, quotaOf, stateOf } from './diagnosis.js';
 import { backupLine, type Finding } from './finding-text.js';
-import type { MemberFacts } from './member-info.js';
+import type { MemberInfo } from './member-info.js';
 
-export interface Moment extends Look {
+export interface Sample extends Observation {
   /** When each member that does not answer was last heard. */
   readonly silentSinceMs: ReadonlyMap<bigint, number>;
   readonly ownCertificates?: Readonly<Record<string, number>> | undefined;
@@ -69,17 +69,17 @@ const row = (cells: readonly string[], columns = progress): string =>
 /** Terminals that do not know their size say 0. */
 const widthMin = 20;
 
-/** `moments` ends with the present. Rates need an earlier one. */
-export function frameOf(moments: readonly Moment[], width = 80): readonly Line[] {
-  const now = moments.at(-1) as Moment;
-  const before = moments.at(-2);
+/** `samples` ends with the present. Rates need an earlier one. */
+export function frameOf(samples: readonly Sample[], width = 80): readonly Line[] {
+  const now = samples.at(-1) as Sample;
+  const before = samples.at(-2);
   const { members } = now;
   const data = compareRevisions(before?.members ?? [], members);
-  const examined = { members, data, earlier: moments.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
+  const examined = { members, data, earlier: samples.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
   const findings = diagnose(examined);
   const backups = backupAgesOf(stateOf(examined));
   const lines: readonly Line[] = [
-    { text: summary(moments) },
+    { text: summary(samples) },
     { text: '' },
     headOf(progress),
     ...members.map((member) => memberLine(member, now, before)),
@@ -94,15 +94,15 @@ export function frameOf(moments: readonly Moment[], width = 80): readonly Line[]
   );
 }
 
-function summary(moments: readonly Moment[]): string {
-  const { members } = moments.at(-1) as Moment;
+function summary(samples: readonly Sample[]): string {
+  const { members } = samples.at(-1) as Sample;
   const up = members.filter(({ status, isLoginSlow }) => status !== undefined || isLoginSlow).length;
-  const rates = moments.slice(1).map((moment, i) => changesPerSecond(moment, moments[i] as Moment));
-  const head = `${up} of ${members.length} members up   term ${termOf(moments.at(-1) as Moment)}   revision ${newest(members)}`;
+  const rates = samples.slice(1).map((sample, i) => changesPerSecond(sample, samples[i] as Sample));
+  const head = `${up} of ${members.length} members up   term ${termOf(samples.at(-1) as Sample)}   revision ${newest(members)}`;
   return `${head}   ${bars(rates.slice(-barsMax))} ${Math.round(rates.at(-1) ?? 0)} changes/s`;
 }
 
-const termOf = ({ members }: Moment): number => Math.max(0, ...members.map(({ status }) => status?.raftTerm ?? 0));
+const termOf = ({ members }: Sample): number => Math.max(0, ...members.map(({ status }) => status?.raftTerm ?? 0));
 
 const barsMax = 16;
 const heights = '▁▂▃▄▅▆▇█';
@@ -112,16 +112,16 @@ function bars(values: readonly number[]): string {
   return values.map((value) => heights[Math.ceil((value / most) * (heights.length - 1))]).join('');
 }
 
-const revisionOf = ({ status }: MemberFacts) => status?.header?.revision ?? 0;
-const newest = (members: readonly MemberFacts[]): number => Math.max(0, ...members.map(revisionOf));
+const revisionOf = ({ status }: MemberInfo) => status?.header?.revision ?? 0;
+const newest = (members: readonly MemberInfo[]): number => Math.max(0, ...members.map(revisionOf));
 
-/** Nobody may answer at one of the two moments, so a revision can seem to go back. */
-const changesPerSecond = (now: Moment, before: Moment): number =>
+/** One of the two samples may have no responses, so a revision can seem to go back. */
+const changesPerSecond = (now: Sample, before: Sample): number =>
   newest(before.members) === 0
     ? 0
     : Math.max(0, ((newest(now.members) - newest(before.members)) * 1000) / (now.atMs - before.atMs));
 
-function memberLine(member: MemberFacts, now: Moment, before: Moment | undefined): Line {
+function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined): Line {
   const { id, name, status, tookMs, fault } = member;
   if (status === undefined) {
     if (member.repair !== undefined) return { text: row([name, 'repairs']), color: 'yellow' };
@@ -135,7 +135,7 @@ function memberLine(member: MemberFacts, now: Moment, before: Moment | undefined
   const earlier = memberIn(before, id)?.status;
   const seconds = (now.atMs - (before?.atMs ?? 0)) / 1000;
   const applied = earlier === undefined ? 0 : (status.raftAppliedIndex - earlier.raftAppliedIndex) / seconds;
-  const syncMs = syncMsOf(member.readings, memberIn(before, id)?.readings);
+  const syncMs = syncMsOf(member.counters, memberIn(before, id)?.counters);
   const quotaBytes = quotaOf(member);
   // A leader that was cut off may not know of the next one.
   const isLeader = status.leader === id && status.raftTerm === termOf(now);
@@ -155,8 +155,8 @@ function memberLine(member: MemberFacts, now: Moment, before: Moment | undefined
 
 const milliseconds = (ms: number): string => `${ms < 100 ? ms.toFixed(1) : Math.round(ms)} ms`;
 
-/** What the process of each member uses. Nothing if no member tells. */
-function resourceLines(now: Moment, before: Moment | undefined): Line[] {
+/** What the process of each member uses. Empty if no member reports it. */
+function resourceLines(now: Sample, before: Sample | undefined): Line[] {
   const size = (bytes = 0) => (bytes > 0 ? printBytes(bytes) : '–');
   const rows = now.members.flatMap(({ id, name, vitals }) => {
     if (vitals?.cpuSeconds === undefined) return [];
@@ -184,5 +184,5 @@ function wrapped(text: string, width: number): readonly string[] {
 }
 
 /** As the terminal prints them. */
-export const painted = (lines: readonly Line[]): readonly string[] =>
+export const colorized = (lines: readonly Line[]): readonly string[] =>
   lines.map(({ text, color }) => (color === undefined ? text : colored(color, text)));

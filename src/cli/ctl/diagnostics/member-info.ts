@@ -27,10 +27,10 @@ import { endpointsOf, securityOf } from '../connect.js';
 import { errorText, exitCode, Failure, isUnanswered } from '../failure.js';
 import type { Session } from '../session.js';
 import { SlowLogin } from '../slow-login.js';
-import { whyUnanswered } from './connect-failure.js';
-import type { Readings } from './counter-sample.js';
+import { explainConnectFailure } from './connect-failure.js';
+import type { CounterSample } from './counter-sample.js';
 
-export interface MemberFacts {
+export interface MemberInfo {
   readonly id: bigint;
   /** Its name, or its id if it has none yet. */
   readonly name: string;
@@ -48,10 +48,10 @@ export interface MemberFacts {
   readonly isLoginSlow?: boolean;
   /** The cluster that it belongs to, if it answers clients, or at least other members. */
   readonly clusterId: bigint | undefined;
-  /** `Measuring` adds these. */
+  /** `MetricsCollector` adds these. */
   readonly repair?: RepairProgress | undefined;
   readonly vitals?: Vitals;
-  readonly readings?: Readings;
+  readonly counters?: CounterSample;
 }
 
 const loginMsDefault = 30_000;
@@ -67,7 +67,7 @@ function requireUser(cause: unknown): void {
     throw new Failure(`${cause.text}: the cluster has auth enabled, so log in with --user=root`, exitCode.error);
 }
 
-/** Any member tells who belongs to the cluster, also without a leader. They are ordered by name. */
+/** Lists the members by name. Any member can answer, even without a leader. */
 async function listAt(
   session: Session,
   options: CallOptions,
@@ -86,7 +86,7 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
   const first = await listAt(session, { timeoutMs: session.durationMs('command-timeout') }).catch(
     async (cause: unknown) => {
       requireUser(cause);
-      throw isUnanswered(cause) ? new Failure(await whyUnanswered(session, timeoutMs), exitCode.error) : cause;
+      throw isUnanswered(cause) ? new Failure(await explainConnectFailure(session, timeoutMs), exitCode.error) : cause;
     },
   );
   const endpoints = await endpointsOf(session);
@@ -128,16 +128,16 @@ async function proxyFailure(session: Session, timeoutMs: number): Promise<Failur
 /** Proxies name themselves and each other, as members without an id. */
 const isOfProxy = (members: readonly Member[]): boolean => members.every(({ ID }) => ID === 0n);
 
-/** Each member has `patienceMs` to answer clients, and then a moment to answer as a member. */
-export function factsOf(
+/** Each member has `timeoutMs` to answer clients, and then a moment to answer as a member. */
+export function infoOf(
   session: Session,
   members: readonly Member[],
   timeoutMs: number,
-): Promise<readonly MemberFacts[]> {
+): Promise<readonly MemberInfo[]> {
   return Promise.all(members.map(async (member) => withCluster(session, await askMember(session, member, timeoutMs))));
 }
 
-async function askMember(session: Session, member: Member, timeoutMs: number): Promise<MemberFacts> {
+async function askMember(session: Session, member: Member, timeoutMs: number): Promise<MemberInfo> {
   const { ID, name, isLearner, clientURLs, peerURLs } = member;
   const [endpoint = ''] = clientURLs;
   const known = {
@@ -179,7 +179,7 @@ function faultOf(cause: unknown, endpoint: string): string {
  * Finds out to which cluster a member belongs that does not answer. Members answer each other before they serve clients,
  * for which they need a leader.
  */
-async function withCluster(session: Session, facts: MemberFacts): Promise<MemberFacts> {
+async function withCluster(session: Session, facts: MemberInfo): Promise<MemberInfo> {
   const [url] = facts.peerUrls;
   if (facts.status !== undefined || url === undefined) return facts;
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
@@ -190,7 +190,7 @@ async function withCluster(session: Session, facts: MemberFacts): Promise<Member
 const peerTimeoutMs = 1_000;
 
 /** The alarms that are raised, as the members repeat them with their state. So they are known without a leader too. */
-export function alarmsIn(members: readonly MemberFacts[]): readonly AlarmMember[] {
+export function alarmsIn(members: readonly MemberInfo[]): readonly AlarmMember[] {
   // Servers built from Go put one space between the fields, or two.
   const texts = new Set(
     members.flatMap(({ status }) => status?.errors ?? []).map((text) => text.replaceAll(/ +/g, ' ')),

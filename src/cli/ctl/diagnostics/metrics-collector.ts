@@ -1,17 +1,17 @@
-/** Adds to the status of members what no method of the API tells: their metrics, their repairs, and when their certificates expire. */
+/** Adds what the gRPC API does not report to each member's status: metrics, repair progress and certificate expiry. */
 import { performance } from 'node:perf_hooks';
 import { type Expirations, samplesIn, vitalsOf } from '../../../diagnosis/vitals.js';
 import { pageAt, repairAt } from '../metrics.js';
 import type { Session } from '../session.js';
-import { readingsOf } from './counter-sample.js';
+import { counterSampleOf } from './counter-sample.js';
 import { presentedExpirations } from './expirations.js';
-import type { MemberFacts } from './member-info.js';
+import type { MemberInfo } from './member-info.js';
 
 /** A member may log each handshake that it refuses, so `top` does not try one every second. */
 const handshakeEveryMs = 15_000;
 const silentMs = 500;
 
-export class Measuring {
+export class MetricsCollector {
   readonly #session: Session;
   readonly #timeoutMs: number;
   readonly #presented = new Map<bigint, { readonly atMs: number; readonly found: Promise<Expirations> }>();
@@ -21,12 +21,12 @@ export class Measuring {
     this.#timeoutMs = timeoutMs;
   }
 
-  /** A member without metrics, for example because they have a port of their own, is judged without them. */
-  all(members: readonly MemberFacts[]): Promise<readonly MemberFacts[]> {
+  /** A member without metrics, for example because they have a port of their own, is checked without them. */
+  all(members: readonly MemberInfo[]): Promise<readonly MemberInfo[]> {
     return Promise.all(members.map((member) => this.#one(member)));
   }
 
-  async #one(member: MemberFacts): Promise<MemberFacts> {
+  async #one(member: MemberInfo): Promise<MemberInfo> {
     const { status, endpoint, fault } = member;
     const repairNow = (timeoutMs = this.#timeoutMs) => repairAt(this.#session, endpoint, timeoutMs);
     // A member that rebuilds its data answers only HTTP. Any other silent one has used up its time already.
@@ -38,11 +38,16 @@ export class Measuring {
     const isTold = Object.keys(vitals.certificates ?? {}).length > 0;
     const certificates = isTold ? (vitals.certificates ?? {}) : await this.#handshakes(member);
     const repair = vitals.repairing === 1 ? await repairNow() : undefined;
-    return { ...member, repair, vitals: { ...vitals, certificates }, ...(page && { readings: readingsOf(samplesOf) }) };
+    return {
+      ...member,
+      repair,
+      vitals: { ...vitals, certificates },
+      ...(page && { counters: counterSampleOf(samplesOf) }),
+    };
   }
 
-  /** etcd has no metric for its certificates, and a member whose certificate has expired tells nothing. */
-  #handshakes({ id, endpoint, peerUrls: [peerUrl] }: MemberFacts): Promise<Expirations> {
+  /** etcd has no metric for its certificates, and a member whose certificate has expired serves no metrics. */
+  #handshakes({ id, endpoint, peerUrls: [peerUrl] }: MemberInfo): Promise<Expirations> {
     const [atMs, known] = [performance.now(), this.#presented.get(id)];
     if (known !== undefined && atMs - known.atMs < handshakeEveryMs) return known.found;
     const found = presentedExpirations(this.#session, { client: endpoint, peer: peerUrl }, this.#timeoutMs);

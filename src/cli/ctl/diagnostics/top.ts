@@ -9,9 +9,9 @@ import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
 import { ownCertificatesOf } from './expirations.js';
-import { frameOf, type Moment, painted } from './frame.js';
-import { factsOf, findMembers, followMembers } from './member-info.js';
-import { Measuring } from './metrics-collector.js';
+import { colorized, frameOf, type Sample } from './frame.js';
+import { findMembers, followMembers, infoOf } from './member-info.js';
+import { MetricsCollector } from './metrics-collector.js';
 
 const intervalMs = 1_000;
 const momentsMax = 60;
@@ -33,11 +33,11 @@ export const topCommand: Command = {
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('top takes no arguments');
     const view = new View(session, await findMembers(session, intervalMs));
-    await view.look();
+    await view.poll();
     if (process.stdout.isTTY) return live(session, view);
     await pause(interruption());
-    await view.look();
-    session.print(painted(frameOf(view.moments)).map((line) => `${line}\n`));
+    await view.poll();
+    session.print(colorized(frameOf(view.samples)).map((line) => `${line}\n`));
   }),
 };
 
@@ -45,31 +45,31 @@ export const topCommand: Command = {
 class View {
   readonly #session: Session;
   #members: readonly Member[];
-  readonly #measuring: Measuring;
-  #ownCertificates: Moment['ownCertificates'];
+  readonly #collector: MetricsCollector;
+  #ownCertificates: Sample['ownCertificates'];
   readonly #heardMs = new Map<bigint, number>();
   /** The last minute. */
-  readonly moments: Moment[] = [];
+  readonly samples: Sample[] = [];
 
   constructor(session: Session, members: readonly Member[]) {
     this.#session = session;
     this.#members = members;
-    this.#measuring = new Measuring(session, intervalMs);
+    this.#collector = new MetricsCollector(session, intervalMs);
   }
 
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const asked = this.#members;
     void this.#follow();
-    const members = await this.#measuring.all(await factsOf(this.#session, asked, intervalMs));
+    const members = await this.#collector.all(await infoOf(this.#session, asked, intervalMs));
     this.#ownCertificates ??= await ownCertificatesOf(this.#session);
     const atMs = performance.now();
     for (const { id, status } of members)
       if (status !== undefined || !this.#heardMs.has(id)) this.#heardMs.set(id, atMs);
-    this.moments.push({ atMs, members, ownCertificates: this.#ownCertificates, silentSinceMs: new Map(this.#heardMs) });
-    if (this.moments.length > momentsMax) this.moments.shift();
+    this.samples.push({ atMs, members, ownCertificates: this.#ownCertificates, silentSinceMs: new Map(this.#heardMs) });
+    if (this.samples.length > momentsMax) this.samples.shift();
   }
 
-  /** Members come and go. While nobody tells, those that are known are asked. */
+  /** Members come and go. Without a new list, the known members are polled. */
   async #follow(): Promise<void> {
     const known = this.#members;
     this.#members = await followMembers(this.#session, known, intervalMs).catch(() => known);
@@ -86,7 +86,7 @@ async function live(session: Session, view: View): Promise<void> {
     });
   }
   const draw = () => {
-    const lines = painted(frameOf(view.moments, stdout.columns || undefined)).slice(0, (stdout.rows || 24) - 1);
+    const lines = colorized(frameOf(view.samples, stdout.columns || undefined)).slice(0, (stdout.rows || 24) - 1);
     session.print([home, ...lines.map((line) => `${line}${clearRest}\n`), clearBelow]);
   };
   session.print(enter);
@@ -94,7 +94,7 @@ async function live(session: Session, view: View): Promise<void> {
   try {
     while (!signal.aborted) {
       draw();
-      await Promise.all([pause(signal), view.look()]);
+      await Promise.all([pause(signal), view.poll()]);
     }
   } finally {
     stdout.off('resize', draw);

@@ -23,14 +23,14 @@ export async function wrongEndpoint(session: Session, url: string, timeoutMs: nu
   return `the server at ${url} expects TLS. Use --endpoints=${otherUrl} with --cacert, and --cert and --key if it asks for them`;
 }
 
-interface Probed {
+interface ProbeResult {
   /** Whether the server speaks the URL's scheme. */
   readonly isSpoken: boolean;
-  /** Those of all members. Only a peer port tells them. */
+  /** Those of all members. Only a peer port reports them. */
   readonly clientUrls?: readonly string[];
 }
 
-async function probe(session: Session, url: string, timeoutMs: number): Promise<Probed> {
+async function probe(session: Session, url: string, timeoutMs: number): Promise<ProbeResult> {
   const { get } = await import('../../../net/http-client.js');
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
   try {

@@ -8,7 +8,7 @@ import { on } from '../../flags.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession } from '../session.js';
 import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
@@ -31,7 +31,7 @@ export const delCommand: Command = {
   run: inSession(async (session) => {
     const request = await deleteRequest(session.args, session.flags, session.output);
     const response = await session.call(kvService.deleteRange, request);
-    session.show(shownDelete(response, session));
+    session.show(formatDelete(response, session));
   }),
 };
 
@@ -57,7 +57,7 @@ export async function deleteRequest(
   return { ...range, prevKv: isOn('prev-kv') };
 }
 
-export function shownDelete(response: DeleteRangeResponse, style: PairStyle): Shown {
+export function formatDelete(response: DeleteRangeResponse, style: PairStyle): Printable {
   const { header, deleted, prevKvs } = response;
   return {
     simple: () => [`${deleted}\n`, ...prevKvs.map((pair) => pairText(pair, style))],

@@ -16,7 +16,7 @@ import { treeText } from '../data/tree.js';
 import { badArguments, badFeature } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
@@ -73,7 +73,7 @@ export const getCommand: Command = {
     if (valueOnly && session.format !== 'simple')
       throw badArguments('print-value-only is only for `--write-out=simple`');
     if (session.isOn('tree')) session.show({ simple: () => treeText(response.kvs, !session.isOn('keys-only')) });
-    else session.show(shownRange(response, { ...style, valueOnly }));
+    else session.show(formatRange(response, { ...style, valueOnly }));
   }),
 };
 
@@ -132,7 +132,7 @@ async function streamedRange(session: Session, request: Init<RangeRequest>): Pro
   return whole;
 }
 
-export function shownRange(response: RangeResponse, style: PairStyle): Shown {
+export function formatRange(response: RangeResponse, style: PairStyle): Printable {
   const { header, kvs, more, count } = response;
   return {
     simple: () => kvs.map((pair) => pairText(pair, style)),

@@ -10,7 +10,7 @@ import { badArguments } from '../failure.js';
 import { headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { leaseId } from '../ids.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession } from '../session.js';
 import { readInput } from '../stdin.js';
 import { type PairStyle, pairText } from './pair-text.js';
@@ -40,7 +40,7 @@ $ quoratectl put <key> -- -1
   run: inSession(async (session) => {
     const request = await putRequest(session.args, session.flags);
     const response = await session.call(kvService.put, request);
-    session.show(shownPut(response, session));
+    session.show(formatPut(response, session));
   }),
 };
 
@@ -69,7 +69,7 @@ async function valueFromInput(): Promise<Bytes> {
   return plainBytes(input);
 }
 
-export function shownPut(response: PutResponse, style: PairStyle): Shown {
+export function formatPut(response: PutResponse, style: PairStyle): Printable {
   const { header, prevKv } = response;
   return {
     simple: () => ['OK\n', prevKv === undefined ? '' : pairText(prevKv, style)],

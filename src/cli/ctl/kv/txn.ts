@@ -16,14 +16,14 @@ import { badArguments, invalidInput } from '../failure.js';
 import { field, headerFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageJson } from '../message-json.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { readLine } from '../stdin.js';
 import { comparisonOf } from './comparison.js';
-import { delCommand, deleteRequest, shownDelete } from './del.js';
-import { getCommand, getRequest, shownRange } from './get.js';
+import { delCommand, deleteRequest, formatDelete } from './del.js';
+import { formatRange, getCommand, getRequest } from './get.js';
 import type { PairStyle } from './pair-text.js';
-import { putCommand, putRequest, shownPut } from './put.js';
+import { formatPut, putCommand, putRequest } from './put.js';
 import { wordsOf } from './words.js';
 
 export const txnCommand: Command = {
@@ -50,7 +50,7 @@ Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
     const success = await readPart<RequestOp>(session, 'success requests (get, put, del):', operation);
     const failure = await readPart<RequestOp>(session, 'failure requests (get, put, del):', operation);
     const response = await session.call(kvService.txn, { compare, success, failure });
-    session.show(shownTxn(response, session));
+    session.show(formatTxn(response, session));
   }),
 };
 
@@ -85,9 +85,9 @@ async function operationOf(line: string, output: Output): Promise<Init<RequestOp
   return { requestDeleteRange: await deleteRequest(args, values, output) };
 }
 
-function shownTxn(response: TxnResponse, style: PairStyle): Shown {
+function formatTxn(response: TxnResponse, style: PairStyle): Printable {
   const { header, succeeded, responses } = response;
-  const shown = responses.map((each) => shownOperation(each, style));
+  const shown = responses.map((each) => formatOperation(each, style));
   return {
     simple: () => [succeeded ? 'SUCCESS\n' : 'FAILURE\n', ...shown.map((each) => ['\n', each.simple()])],
     fields: () => [
@@ -107,9 +107,9 @@ function shownTxn(response: TxnResponse, style: PairStyle): Shown {
   };
 }
 
-function shownOperation({ responsePut, responseRange, responseDeleteRange }: ResponseOp, style: PairStyle): Shown {
-  if (responsePut !== undefined) return shownPut(responsePut, style);
-  if (responseRange !== undefined) return shownRange(responseRange, style);
-  if (responseDeleteRange !== undefined) return shownDelete(responseDeleteRange, style);
+function formatOperation({ responsePut, responseRange, responseDeleteRange }: ResponseOp, style: PairStyle): Printable {
+  if (responsePut !== undefined) return formatPut(responsePut, style);
+  if (responseRange !== undefined) return formatRange(responseRange, style);
+  if (responseDeleteRange !== undefined) return formatDelete(responseDeleteRange, style);
   return { simple: () => '' };
 }

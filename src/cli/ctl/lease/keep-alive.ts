@@ -7,7 +7,7 @@ import { on } from '../../flags.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import { field, headerFields, hex16, leaseField } from '../fields.js';
 import { leaseId } from '../ids.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { headerJson } from './header-json.js';
 
@@ -37,7 +37,7 @@ async function keepAlive(session: Session, id: bigint): Promise<void> {
   let response = await renew();
   if (session.isOn('once') && response.TTL <= 0) throw EtcdError.of('leaseNotFound');
   while (response.TTL > 0) {
-    session.show(shownRenewal(response, session.isHex));
+    session.show(formatRenewal(response, session.isHex));
     if (session.isOn('once')) return;
     await setTimeout((response.TTL * 1000) / renewalsPerTtl);
     response = await renew();
@@ -45,7 +45,7 @@ async function keepAlive(session: Session, id: bigint): Promise<void> {
   if (session.format === 'simple') session.print(`lease ${hex16(id)} expired or revoked.\n`);
 }
 
-function shownRenewal(response: LeaseKeepAliveResponse, isHex: boolean): Shown {
+function formatRenewal(response: LeaseKeepAliveResponse, isHex: boolean): Printable {
   const { header, ID, TTL } = response;
   return {
     simple: () => `lease ${hex16(ID)} keepalived with TTL(${TTL})\n`,

@@ -2,7 +2,7 @@
 import { leaseService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { on } from '../../flags.js';
-import { shownDone } from '../confirmation.js';
+import { formatConfirmation } from '../confirmation.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import { field, headerFields, hex16, leaseField, textField } from '../fields.js';
 import { groups } from '../groups.js';
@@ -50,7 +50,9 @@ const revokeCommand: Command = {
   run: inSession(async (session) => {
     const ID = leaseId(session.onlyArgument('lease revoke command needs 1 argument'));
     const response = await attempt('revoke', session.call(leaseService.leaseRevoke, { ID }));
-    session.show(shownDone(leaseService.leaseRevoke.response, response, `lease ${hex16(ID)} revoked`, session.isHex));
+    session.show(
+      formatConfirmation(leaseService.leaseRevoke.response, response, `lease ${hex16(ID)} revoked`, session.isHex),
+    );
   }),
 };
 

@@ -4,11 +4,11 @@ import { Event, EventEventType, type KeyValue, ResponseHeader, WatchResponse } f
 import { field, headerFields, pairFields } from '../fields.js';
 import { type PairStyle, pairText } from '../kv/pair-text.js';
 import { messageJson } from '../message-json.js';
-import { messageFormats, type Shown } from '../printable.js';
+import { messageFormats, type Printable } from '../printable.js';
 
 export const typeOf = ({ type }: Event): 'PUT' | 'DELETE' => (type === EventEventType.PUT ? 'PUT' : 'DELETE');
 
-export function shownWatch(response: WatchResponse, style: PairStyle): Shown {
+export function formatWatch(response: WatchResponse, style: PairStyle): Printable {
   const { header, events, compactRevision, canceled, created, cancelReason } = response;
   const eventsJson = () => events.map((event): JsonOut => messageJson(Event, event));
   return {

@@ -16,7 +16,7 @@ import { inSession, type Session } from '../session.js';
 import { readLine } from '../stdin.js';
 import { keysOfEnvironment, type WatchArguments, watchArguments } from './arguments.js';
 import { ResponseWatch } from './response-watch.js';
-import { shownWatch, typeOf } from './watch-output.js';
+import { formatWatch, typeOf } from './watch-output.js';
 
 const watchFlags: readonly CommandFlag[] = [
   { ...on('interactive', 'Interactive mode'), short: 'i' },
@@ -60,7 +60,7 @@ async function follow(session: Session, watch: ResponseWatch, program: readonly 
       const { events, canceled, header } = response;
       if (canceled) session.output.err(`watch was canceled (${reasonOf(response)})\n`);
       else if (events.length === 0) session.print(`progress notify: ${header?.revision}\n`);
-      session.show(shownWatch(response, style));
+      session.show(formatWatch(response, style));
       if (program.length > 0) await runForEach(session, response, program);
     }
   } finally {

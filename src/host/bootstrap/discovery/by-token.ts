@@ -5,7 +5,7 @@
 import type { Logger } from '../../../base/logger.js';
 import { registrantOf } from '../../../cluster/discovery.js';
 import type { OwnMember } from './by-srv.js';
-import { Joining, joinedCluster, type Tell } from './joining.js';
+import { Joining, joinedCluster, type LogEvent } from './joining.js';
 import { type RegistryAccess, RegistryClient } from './registry-client.js';
 
 export interface TokenDiscovery extends RegistryAccess {
@@ -17,12 +17,12 @@ export interface TokenDiscovery extends RegistryAccess {
 export async function membersByToken(discovery: TokenDiscovery, own: OwnMember, log: Logger): Promise<string> {
   const { token, endpoints } = discovery;
   const fields = { 'discovery-token': token, 'discovery-endpoints': endpoints.join() };
-  const tell: Tell = (level, msg, more) => log[level](msg, { ...fields, ...more });
+  const logEvent: LogEvent = (level, msg, more) => log[level](msg, { ...fields, ...more });
   log.info('Bootstrapping cluster using v3 discovery.');
   const join = async () => {
     using registry = new RegistryClient(token, discovery, log);
     await registry.login();
-    return await new Joining(registrantOf(own.name, own.advertisePeerUrls, token), registry, tell).joined();
+    return await new Joining(registrantOf(own.name, own.advertisePeerUrls, token), registry, logEvent).joined();
   };
-  return joinedCluster(join, tell);
+  return joinedCluster(join, logEvent);
 }

@@ -4,29 +4,29 @@ import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/redact.js';
 import { isSound, registrantOf, sizeOf } from '../../../cluster/discovery.js';
 import type { OwnMember } from './by-srv.js';
-import { DiscoveryFailed, Joining, joinedCluster, type Tell, untilAnswered } from './joining.js';
+import { DiscoveryFailed, Joining, joinedCluster, type LogEvent, untilAnswered } from './joining.js';
 import { RegistryRefusal } from './registry.js';
 import { type UrlDiscovery, UrlRegistry } from './url-registry.js';
 
 /** Resolves to the members as `name=url,name=url`. Rejects with `DiscoveryFailed`. */
 export async function membersByUrl(discovery: UrlDiscovery, own: OwnMember, log: Logger): Promise<string> {
   const { url } = discovery;
-  const tell: Tell = (level, msg, more) => log[level](msg, { 'discovery-url': withoutPassword(url), ...more });
+  const logEvent: LogEvent = (level, msg, more) => log[level](msg, { 'discovery-url': withoutPassword(url), ...more });
   const join = async () => {
     const registry = new UrlRegistry(discovery, log);
-    return new Joining(registrantOf(own.name, own.advertisePeerUrls, url), registry, tell).joined();
+    return new Joining(registrantOf(own.name, own.advertisePeerUrls, url), registry, logEvent).joined();
   };
-  return joinedCluster(join, tell);
+  return joinedCluster(join, logEvent);
 }
 
 /** For a proxy: resolves to the members once there are enough, without joining them. Rejects with `DiscoveryFailed`. */
 export async function clusterAtUrl(discovery: UrlDiscovery, log: Logger): Promise<string> {
-  const tell: Tell = (level, msg, more) =>
+  const logEvent: LogEvent = (level, msg, more) =>
     log[level](msg, { 'discovery-url': withoutPassword(discovery.url), ...more });
   try {
     const registry = new UrlRegistry(discovery, log);
     let cluster: string | undefined;
-    while (cluster === undefined) cluster = await untilAnswered(() => wholeCluster(registry), tell);
+    while (cluster === undefined) cluster = await untilAnswered(() => wholeCluster(registry), logEvent);
     return cluster;
   } catch (cause) {
     throw new DiscoveryFailed(cause);

@@ -22,29 +22,29 @@ export class DiscoveryFailed extends Error {
   }
 }
 
-export type Tell = (level: 'info' | 'warn' | 'error', msg: string, fields: Fields) => void;
+export type LogEvent = (level: 'info' | 'warn' | 'error', msg: string, fields: Fields) => void;
 
 /** Resolves to the members that `join` has found, and logs how it went. Rejects with `DiscoveryFailed`. */
-export async function joinedCluster(join: () => Promise<string>, tell: Tell): Promise<string> {
+export async function joinedCluster(join: () => Promise<string>, logEvent: LogEvent): Promise<string> {
   try {
     const cluster = await join();
-    tell('info', 'discovery joined cluster successfully', { cluster });
+    logEvent('info', 'discovery joined cluster successfully', { cluster });
     return cluster;
   } catch (cause) {
-    tell('error', 'discovery failed to join cluster', { error: faultText(cause) });
+    logEvent('error', 'discovery failed to join cluster', { error: faultText(cause) });
     throw new DiscoveryFailed(cause);
   }
 }
 
 /** Tries again after each failure, unless another attempt would end in the same way. */
-export async function untilAnswered<T>(attempt: () => Promise<T>, tell: Tell): Promise<T> {
+export async function untilAnswered<T>(attempt: () => Promise<T>, logEvent: LogEvent): Promise<T> {
   for (let failures = 1; ; failures++) {
     try {
       return await attempt();
     } catch (cause) {
       if (cause instanceof RegistryRefusal) throw cause;
       const backoffMs = retryMsOf(failures);
-      tell('warn', 'retry connecting to discovery service', {
+      logEvent('warn', 'retry connecting to discovery service', {
         reason: faultText(cause),
         backoff: printDuration(backoffMs),
       });
@@ -61,12 +61,12 @@ export class Joining {
   constructor(
     readonly own: Registrant,
     readonly registry: JoinableRegistry,
-    readonly tell: Tell,
+    readonly logEvent: LogEvent,
   ) {}
 
   async joined(): Promise<string> {
     for (;;) {
-      const step = await untilAnswered(() => this.#takeStep(), this.tell);
+      const step = await untilAnswered(() => this.#takeStep(), this.logEvent);
       if (step.kind === 'joined') return step.initialCluster;
       if (step.kind === 'refused') throw new Error(step.why);
     }
@@ -79,10 +79,10 @@ export class Joining {
     if (step.kind === 'register') {
       await this.registry.register(this.own);
       this.#hasRegistered = true;
-      this.tell('info', 'register member itself successfully', this.#fieldsOf(this.own));
+      this.logEvent('info', 'register member itself successfully', this.#fieldsOf(this.own));
     } else if (step.kind === 'wait') {
       const { size, found } = step;
-      this.tell('info', 'waiting for peers from discovery service', { clusterSize: size, 'found-peers': found });
+      this.logEvent('info', 'waiting for peers from discovery service', { clusterSize: size, 'found-peers': found });
       await this.registry.changed(registry.revision);
     }
     return step;
@@ -93,8 +93,8 @@ export class Joining {
     const entry = Object.values(fields).join(' ');
     if (this.#told.has(entry)) return;
     this.#told.add(entry);
-    if (isSound(registrant)) this.tell('info', 'found peer from discovery service', fields);
-    else this.tell('warn', 'invalid peer info returned from discovery service', fields);
+    if (isSound(registrant)) this.logEvent('info', 'found peer from discovery service', fields);
+    else this.logEvent('warn', 'invalid peer info returned from discovery service', fields);
   }
 
   #fieldsOf({ id, urls }: Registrant): Fields {

@@ -130,7 +130,7 @@ function nodeOf(value: unknown): Node {
 
 const codeOf = ({ body }: HttpReply): unknown => tableOf(parseJson(body)).errorCode;
 
-/** Words an error of the v2 API as Go's client does. */
+/** Formats an error of the v2 API as Go's client does. */
 function refuse({ status, body }: HttpReply): never {
   const { errorCode, message, cause, index } = tableOf(parseJson(body));
   if (errorCode === undefined) throw new RegistryRefusal(`discovery: bad discovery endpoint (status ${status})`);

@@ -1,4 +1,4 @@
-/** The authority to change members: a connection to the leader's client port, as a user with the role root. */
+/** The client that changes the membership: a connection to the leader's client port, as a user with the role root. */
 import { faultText } from '../../../base/fault.js';
 import type { ClusterId, MemberId } from '../../../base/ids.js';
 import { Channel } from '../../../client/channel/channel.js';
@@ -18,7 +18,7 @@ export interface Credentials {
 }
 
 /** What a replacement asks of the cluster. */
-export interface MemberChanges extends Disposable {
+export interface AdminClient extends Disposable {
   /** A linearizable list, so it also proves that the cluster has a quorum. */
   list(): Promise<readonly Member[]>;
   remove(id: MemberId): Promise<void>;
@@ -27,8 +27,8 @@ export interface MemberChanges extends Disposable {
 }
 
 /** The cluster does not let this member change members. */
-export class NoAuthority extends Error {
-  override readonly name = 'NoAuthority';
+export class NotAuthorized extends Error {
+  override readonly name = 'NotAuthorized';
 
   constructor(why: string) {
     super(
@@ -38,12 +38,12 @@ export class NoAuthority extends Error {
   }
 }
 
-/** Returns a `NoAuthority` for a refusal of the user, and any other error as it is. */
-export function asAuthorityError(cause: unknown): unknown {
+/** Returns a `NotAuthorized` for a refusal of the user, and any other error as it is. */
+export function asAuthError(cause: unknown): unknown {
   const isRefused =
     cause instanceof EtcdError &&
     cause.is('userEmpty', 'userNotFound', 'authFailed', 'noPasswordUser', 'permissionDenied');
-  return isRefused ? new NoAuthority(cause.text) : cause;
+  return isRefused ? new NotAuthorized(cause.text) : cause;
 }
 
 /**
@@ -54,13 +54,13 @@ export async function connectTo(
   cluster: RunningCluster,
   own: Member | undefined,
   credentials: Credentials,
-): Promise<MemberChanges> {
+): Promise<AdminClient> {
   const voters = cluster.members.filter(({ id, isLearner }) => !isLearner && id !== own?.id);
   const endpoints = voters.flatMap(({ clientUrls }) => clientUrls);
   if (endpoints.length === 0) throw new Error('no other member serves clients');
   const channel = new Channel({ endpoints, ...tlsFor(endpoints, credentials), ...loginOf(credentials) });
   try {
-    return changesAt(channel, await leaderAmong(channel, endpoints, cluster.id));
+    return adminClientAt(channel, await leaderAmong(channel, endpoints, cluster.id));
   } catch (cause) {
     channel.close();
     throw cause;
@@ -74,7 +74,7 @@ function loginOf({ user, passwordFile }: Credentials) {
   try {
     return passwordFile === undefined ? {} : { user, password: readPassword(passwordFile) };
   } catch (cause) {
-    throw new NoAuthority(faultText(cause));
+    throw new NotAuthorized(faultText(cause));
   }
 }
 
@@ -90,11 +90,11 @@ async function leaderAmong(channel: Channel, endpoints: readonly string[], clust
   });
   return Promise.any(leading).catch(({ errors }: AggregateError) => {
     if (follower !== undefined) return follower;
-    throw errors.find((cause) => asAuthorityError(cause) instanceof NoAuthority) ?? errors[0];
+    throw errors.find((cause) => asAuthError(cause) instanceof NotAuthorized) ?? errors[0];
   });
 }
 
-function changesAt(channel: Channel, endpoint: string): MemberChanges {
+function adminClientAt(channel: Channel, endpoint: string): AdminClient {
   return {
     async list() {
       const { members } = await channel.call(clusterService.memberList, { linearizable: true }, { endpoint });

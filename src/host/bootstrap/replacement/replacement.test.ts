@@ -7,7 +7,7 @@ import { silentLogger } from '../../../base/logger.js';
 import { EtcdError } from '../../../client/errors.js';
 import type { PeerState } from '../../../cluster/first-start.js';
 import type { Member } from '../../../cluster/member.js';
-import type { MemberChanges } from './admin-client.js';
+import type { AdminClient } from './admin-client.js';
 import { Replacement } from './replacement.js';
 
 const memberOf = (name: string, id: number): Member => ({
@@ -18,7 +18,7 @@ const own = memberOf('a', 1);
 const clusterId = 9n as ClusterId;
 
 /** Keeps the members. `after` runs when a call has had its effect, and before it is answered. */
-class Cluster implements MemberChanges {
+class Cluster implements AdminClient {
   members = [own, memberOf('b', 2), memberOf('c', 3)];
   states: Record<string, PeerState> = {};
   after: () => Promise<void> = async () => {};
@@ -54,7 +54,7 @@ class Cluster implements MemberChanges {
     });
     const current = () => ({ id: clusterId, members: this.members });
     const stateOf = async ({ name }: Member) => this.states[name] ?? 'silent';
-    const entered = await replacement.enter({ own: as, cluster: current(), loggedId, learnersMax: 1, stateOf });
+    const entered = await replacement.join({ own: as, cluster: current(), loggedId, learnersMax: 1, stateOf });
     await replacement.promote(entered.own.id, current, new AbortController().signal);
     return entered.own.id;
   }

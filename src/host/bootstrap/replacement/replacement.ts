@@ -19,7 +19,7 @@ import { EtcdError } from '../../../client/errors.js';
 import { entryOf, hasRun, lostMajority, type PeerState } from '../../../cluster/first-start.js';
 import type { RunningCluster } from '../../../cluster/joining.js';
 import type { Member } from '../../../cluster/member.js';
-import { asAuthorityError, type MemberChanges, NoAuthority } from './admin-client.js';
+import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js';
 
 const retryMs = 500;
 /** Attempts between two log lines with the same error. */
@@ -29,13 +29,13 @@ const lastAnswersMs = 3000;
 
 export interface ReplacementParts {
   readonly log: Logger;
-  connect(cluster: RunningCluster, own: Member | undefined): Promise<MemberChanges>;
+  connect(cluster: RunningCluster, own: Member | undefined): Promise<AdminClient>;
   readonly counters: Pick<ServerCounters, 'replacing' | 'replacements'>;
   /** Waits for the given time. Tests replace it. */
   pause?(ms: number, signal?: AbortSignal): Promise<void>;
 }
 
-export interface Entering {
+export interface JoinRequest {
   /** This member as its flags describe it. */
   readonly own: Member;
   /** The cluster as some member has described it. The list may be stale. */
@@ -46,7 +46,7 @@ export interface Entering {
   stateOf(member: Member): Promise<PeerState | string>;
 }
 
-export interface Entered {
+export interface Joined {
   readonly cluster: RunningCluster;
   readonly own: Member;
 }
@@ -63,30 +63,30 @@ export class Replacement {
     this.#parts = parts;
   }
 
-  /** Resolves when the cluster has a place for this member that nobody has used. Waits while it has no quorum. */
-  async enter(entering: Entering): Promise<Entered> {
-    let { cluster } = entering;
+  /** Resolves when the cluster has an unused entry for this member. Waits while it has no quorum. */
+  async join(request: JoinRequest): Promise<Joined> {
+    let { cluster } = request;
     this.#parts.counters.replacing = 1;
     for (; ; await this.#pause(retryMs)) {
       try {
-        using changes = await this.#parts.connect(cluster, entryOf(entering.own, cluster.members, true));
+        using changes = await this.#parts.connect(cluster, entryOf(request.own, cluster.members, true));
         for (;;) {
           cluster = { id: cluster.id, members: await changes.list() };
-          const own = await this.#step(changes, { ...entering, cluster });
+          const own = await this.#step(changes, { ...request, cluster });
           if (own !== undefined) return { cluster, own };
         }
       } catch (thrown) {
-        const cause = asAuthorityError(thrown);
-        if (isBug(cause) || cause instanceof NoAuthority || cause instanceof Refused) throw cause;
-        cluster = await this.#lookAround({ ...entering, cluster });
+        const cause = asAuthError(thrown);
+        if (isBug(cause) || cause instanceof NotAuthorized || cause instanceof Refused) throw cause;
+        cluster = await this.#refreshMembers({ ...request, cluster });
         this.#report('cannot change the members of the cluster yet; trying again', cause);
       }
     }
   }
 
-  /** Makes one change, or returns this member's place if none is needed. */
-  async #step(changes: MemberChanges, entering: Entering): Promise<Member | undefined> {
-    const { own, cluster, loggedId, learnersMax, stateOf } = entering;
+  /** Makes one change, or returns this member's entry if none is needed. */
+  async #step(changes: AdminClient, request: JoinRequest): Promise<Member | undefined> {
+    const { own, cluster, loggedId, learnersMax, stateOf } = request;
     const { log } = this.#parts;
     const old = entryOf(own, cluster.members, true);
     if (old === undefined) {
@@ -112,7 +112,7 @@ export class Replacement {
   }
 
   /** Returns a fresher list of members if there is one. Throws if those that have data can never be a quorum. */
-  async #lookAround({ own, cluster, stateOf }: Entering): Promise<RunningCluster> {
+  async #refreshMembers({ own, cluster, stateOf }: JoinRequest): Promise<RunningCluster> {
     const old = entryOf(own, cluster.members, true);
     const others = cluster.members.filter((member) => member !== old);
     const states = (await Promise.all(others.map(stateOf))).map((state) =>
@@ -135,7 +135,7 @@ export class Replacement {
   }
 
   /**
-   * Resolves when the running member `id` is no learner any more, or when `signal` aborts. A lack of authority is only
+   * Resolves when the running member `id` is no learner any more, or when `signal` aborts. A missing permission is only
    * logged, because the learner does no harm and an operator can promote it.
    */
   async promote(id: MemberId, current: () => RunningCluster, signal: AbortSignal): Promise<void> {
@@ -158,7 +158,7 @@ export class Replacement {
     } catch (cause) {
       if (isBug(cause)) throw cause;
       if (cause instanceof EtcdError && cause.is('memberNotLearner')) return true;
-      this.#report('cannot promote this member yet; trying again', asAuthorityError(cause));
+      this.#report('cannot promote this member yet; trying again', asAuthError(cause));
       return false;
     }
   }

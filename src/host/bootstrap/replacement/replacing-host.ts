@@ -14,7 +14,7 @@ export interface ReplacingOptions {
   readonly rejoins: boolean;
 }
 
-/** An earlier start has created a log for a place in the cluster that is gone. The log has no entries. */
+/** An earlier start has created a log for a member that is no longer in the cluster. The log has no entries. */
 class LogOfAnother extends Error {}
 
 /** Like `startHost`. The data directory must be locked. */

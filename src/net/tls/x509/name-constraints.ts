@@ -1,5 +1,5 @@
 /**
- * Name constraints: an authority limits the alternative names of all certificates below it. As in Go, subjects are not
+ * Name constraints: a CA limits the alternative names of all certificates below it. As in Go, subjects are not
  * constrained. Source: RFC 5280, section 4.2.1.10.
  */
 import { isIP } from 'node:net';

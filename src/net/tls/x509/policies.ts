@@ -1,5 +1,5 @@
 /**
- * Certificate policies. They matter only if an authority requires that one policy holds for the whole chain.
+ * Certificate policies. They matter only if a CA requires that one policy holds for the whole chain.
  *
  * Source: RFC 5280, section 6.1. Any policy will do for us, so only the lowest level of its tree of policies is kept.
  */

@@ -2,7 +2,7 @@
  * Verifies a certificate by the rules of Go's `crypto/x509`, which are those of etcd.
  *
  * OpenSSL's rules differ in both directions. It tries only one issuer of a name, and looks at the key usage and the
- * Netscape type of the leaf. But it accepts authorities without basic constraints, and keys that Go does not know.
+ * Netscape type of the leaf. But it accepts CAs without basic constraints, and keys that Go does not know.
  *
  * Here, every path from the leaf to a trusted certificate is tried, and one path that meets all rules is enough.
  * `tests/differential/certificates.test.js` compares the verdicts with Go's.
@@ -45,7 +45,7 @@ export interface VerifyOptions {
 }
 
 export interface ChainFault {
-  readonly kind: 'unknownAuthority' | 'expired' | 'invalid';
+  readonly kind: 'unknownCa' | 'expired' | 'invalid';
   /** Go's text. */
   readonly error: string;
 }
@@ -72,7 +72,7 @@ class PathSearch {
   /** Each begins with the leaf and ends with a trusted certificate. */
   readonly paths: (readonly Certificate[])[] = [];
   /** Why the last attempt has failed. */
-  fault: ChainFault = { kind: 'unknownAuthority', error: unknownAuthority };
+  fault: ChainFault = { kind: 'unknownCa', error: unknownCa };
   #tried = 0;
 
   constructor(readonly options: VerifyOptions) {}
@@ -92,7 +92,7 @@ class PathSearch {
       if (path.some((each) => isSameEntity(each, issuer))) continue;
       const unsigned = signingFault(child, issuer);
       if (unsigned !== undefined) {
-        if (this.fault.error === unknownAuthority) this.fault = unknownBecause(unsigned, issuer);
+        if (this.fault.error === unknownCa) this.fault = unknownBecause(unsigned, issuer);
         continue;
       }
       const fault = ownFault(issuer, nowMs) ?? caFault(issuer, path.length - 1, isTrusted);
@@ -103,22 +103,22 @@ class PathSearch {
   }
 }
 
-const unknownAuthority = 'x509: certificate signed by unknown authority';
+const unknownCa = 'x509: certificate signed by unknown authority';
 
 function unknownBecause(why: string, { subject, serial }: Certificate): ChainFault {
   const candidate = `candidate authority certificate ${quote(subject.commonName || `serial:${serial}`)}`;
-  const error = `${unknownAuthority} (possibly because of ${quote(why)} while trying to verify ${candidate})`;
-  return { kind: 'unknownAuthority', error };
+  const error = `${unknownCa} (possibly because of ${quote(why)} while trying to verify ${candidate})`;
+  return { kind: 'unknownCa', error };
 }
 
-/** Authorities that have signed each other would form a loop. */
+/** CAs that have signed each other would form a loop. */
 const isSameEntity = (a: Certificate, b: Certificate): boolean =>
   a.subject.id === b.subject.id &&
   a.key.encoded.equals(b.key.encoded) &&
   a.alternativeNames?.id === b.alternativeNames?.id;
 
 function signingFault(child: Certificate, issuer: Certificate): string | undefined {
-  // Older versions have no way to say that they are authorities.
+  // Older versions have no way to say that they are CAs.
   const isCa = issuer.basicConstraints?.isCa ?? issuer.version < 3;
   if (isCa && issuer.mayNotSignCertificates !== true) return issuer.key.signatureFault(child.signature);
   return 'x509: invalid signature: parent certificate cannot sign this kind of certificate';

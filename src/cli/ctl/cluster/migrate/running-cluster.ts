@@ -11,7 +11,7 @@ import { errors } from '../../../../wire/errors.js';
 import { securityOf } from '../../connect.js';
 import { compareData } from '../../diagnostics/data-comparison.js';
 import { diagnose } from '../../diagnostics/diagnosis.js';
-import { factsOf, findMembers, type MemberFacts } from '../../diagnostics/member-info.js';
+import { findMembers, infoOf, type MemberInfo } from '../../diagnostics/member-info.js';
 import { errorText, isExpected } from '../../failure.js';
 import { metricsOf } from '../../metrics.js';
 import type { Session } from '../../session.js';
@@ -28,9 +28,9 @@ import {
   unchecked,
 } from './findings.js';
 
-/** What a member that answers tells over HTTP. */
+/** What a member reports over HTTP. */
 interface Pages {
-  readonly member: MemberFacts;
+  readonly member: MemberInfo;
   readonly isQuorate: boolean;
   readonly clusterVersion: string | undefined;
   readonly quotaBytes: number;
@@ -45,7 +45,7 @@ const isDenial = (text: string) => text === errors.permissionDenied.text || text
 export async function examineCluster(session: Session): Promise<Examination> {
   session.configure();
   const timeoutMs = session.durationMs('command-timeout');
-  const members = await factsOf(session, await findMembers(session, timeoutMs), timeoutMs);
+  const members = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
   const denied = members.find(({ fault }) => isDenial(fault));
   if (denied !== undefined)
     return { cluster: undefined, findings: [unchecked(`${denied.name} does not tell: ${denied.fault}.`, asRoot)] };
@@ -57,7 +57,7 @@ export async function examineCluster(session: Session): Promise<Examination> {
   return { cluster: clusterOf(members, pages), findings };
 }
 
-function clusterOf(members: readonly MemberFacts[], pages: readonly Pages[]): Cluster {
+function clusterOf(members: readonly MemberInfo[], pages: readonly Pages[]): Cluster {
   const statuses = members.flatMap(({ status }) => status ?? []);
   const [lowest] = statuses.flatMap(({ version }) => parseVersion(version) ?? []).sort(compareVersions);
   return {
@@ -75,7 +75,7 @@ function clusterOf(members: readonly MemberFacts[], pages: readonly Pages[]): Cl
 }
 
 /** What `doctor` calls broken stands in the way, because each step of a move takes one more member away. */
-async function healthFindings(session: Session, members: readonly MemberFacts[]): Promise<Finding[]> {
+async function healthFindings(session: Session, members: readonly MemberInfo[]): Promise<Finding[]> {
   // A learner of etcd refuses to hash its data.
   const data = await compareData(
     session,
@@ -98,7 +98,7 @@ async function healthFindings(session: Session, members: readonly MemberFacts[])
   ];
 }
 
-async function pagesOf(session: Session, member: MemberFacts): Promise<Pages> {
+async function pagesOf(session: Session, member: MemberInfo): Promise<Pages> {
   const timeoutMs = session.durationMs('command-timeout');
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
   const page = (path: string) => get(member.endpoint, path, { timeoutMs, dialing });

@@ -1,0 +1,47 @@
+/**
+ * The syntax and the error texts of Go's `flag` package: `-name` equals `--name`, a value follows `=` or is the next
+ * argument, a boolean never takes the next argument, and the flags end at `--` or at the first other argument.
+ *
+ * Libraries refuse `-name value`, read `--pre-vote false` as a pair, and have their own error texts. Scripts written for
+ * etcd rely on all three. `command-flags.ts` has cobra's syntax, which differs.
+ */
+import { quote } from '../base/go-text.js';
+import { redactArguments, redactValue } from '../base/redact.js';
+
+export type ScannedFlag =
+  | { readonly ok: true; readonly name: string; readonly value: string }
+  | { readonly ok: false; readonly why: string; readonly unknownName?: string };
+
+/** `isBoolean` returns undefined for an unknown flag. Unlike Go, the scan continues after an error. */
+export function scanFlags(words: readonly string[], isBoolean: (name: string) => boolean | undefined) {
+  const flags: ScannedFlag[] = [];
+  const args = [...words];
+  while (/^-./s.test(args[0] ?? '')) {
+    const word = args.shift() ?? '';
+    if (word === '--') break;
+    const { name, inline } = splitFlag(word);
+    if (name === '') flags.push({ ok: false, why: `bad flag syntax: ${redactArguments([word])[0]}` });
+    else if (isBoolean(name) === undefined) {
+      flags.push({ ok: false, why: `flag provided but not defined: -${name}`, unknownName: name });
+      // What follows is probably its value.
+      if (inline === undefined && args[0]?.startsWith('-') === false) args.shift();
+    } else {
+      const value = inline ?? (isBoolean(name) ? 'true' : args.shift());
+      flags.push(
+        value === undefined ? { ok: false, why: `flag needs an argument: -${name}` } : { ok: true, name, value },
+      );
+    }
+  }
+  return { flags, args };
+}
+
+/** The name is empty if `word` is not a valid flag. */
+export function splitFlag(word: string): { readonly name: string; readonly inline: string | undefined } {
+  const [, name = '', inline] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(word) ?? [];
+  return { name, inline };
+}
+
+export function invalidValueText(name: string, value: string, why: string, isBoolean: boolean): string {
+  if (isBoolean) return `invalid boolean value ${quote(value)} for -${name}: ${why}`;
+  return `invalid value ${quote(redactValue(name, value))} for flag -${name}: ${why}`;
+}

@@ -53,7 +53,7 @@ const server = {
   commands: [],
   flags: [
     ...[...Object.values(options), ...oldFlags.values()].map((each) =>
-      flag(each.flag ?? '', each.kind.boolean === true),
+      flag(each.flag ?? '', each.type.boolean === true),
     ),
     flag('config-file', false),
     flag('check-config', true),

@@ -65,16 +65,16 @@ const stopper = (flag) => (flag === 'heartbeat-interval' ? 'election-timeout' : 
 
 /** Every flag gets two texts. Two of a kind have different ones. */
 export function flagSweep() {
-  return flagged.flatMap(({ flag, kind }, i) =>
-    some(texts[kind.goType] ?? otherTexts, 2, i).map((text) => ({
+  return flagged.flatMap(({ flag, type }, i) =>
+    some(texts[type.goType] ?? otherTexts, 2, i).map((text) => ({
       args: [`--${flag}=${text}`, `--${stopper(flag)}=0`],
     })),
   );
 }
 
 export function variableSweep() {
-  return flagged.flatMap(({ flag, kind }, i) =>
-    some(texts[kind.goType] ?? otherTexts, 1, i + 3).map((text) => ({
+  return flagged.flatMap(({ flag, type }, i) =>
+    some(texts[type.goType] ?? otherTexts, 1, i + 3).map((text) => ({
       env: { [environmentName(flag)]: text },
       args: [`--${stopper(flag)}=0`],
     })),

@@ -10,7 +10,7 @@ import { grpcDefaults } from '../../wire/grpc/server.js';
 const mib = 2 ** 20;
 /** The buffers for requests add up to more than 1 GiB, and a request is copied on its way into the store. */
 const fullBuffersBytes = 4096 * mib;
-/** For a follower that is catching up, a leader keeps up to eight times the size of the log's cache. */
+/** For a follower that is catching up, a leader keeps up to 16 times the size of the log's cache. */
 const fullCachesBytes = 2048 * mib;
 /** The default size of the smallest buffer that must take whole requests. */
 const smallestBufferBytes = 64 * mib;

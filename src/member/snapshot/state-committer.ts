@@ -27,7 +27,7 @@ export interface CommitLimits {
 }
 
 /** Limits for a reachable follower that is still catching up: a multiple of `logBytesMax`, and a number of entries. */
-const awaitedFactor = 8;
+const awaitedFactor = 16;
 const awaitedEntriesMax = 1_000_000;
 
 /** The state that is made durable. */

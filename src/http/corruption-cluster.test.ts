@@ -9,7 +9,7 @@ import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import { CorruptionChecker } from '../member/background/corruption.js';
 import { kvHashing } from '../member/background/kv-hashing.js';
 import type { Peers } from '../member/peers.js';
-import { FewMembers, type TestMember } from '../server/fixtures/few-members.js';
+import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { hashKvHandler } from './hash-kv-peers.js';
 
 /** Computes hashes at once. */
@@ -24,7 +24,7 @@ function hashingOf({ parts }: TestMember) {
   };
 }
 
-function peersOf(few: FewMembers): Pick<Peers, 'ask'> {
+function peersOf(few: MemoryCluster): Pick<Peers, 'ask'> {
   return {
     ask(id, { path, headers, body }, answered) {
       const asked = few.member(Number(id));
@@ -40,7 +40,7 @@ function peersOf(few: FewMembers): Pick<Peers, 'ask'> {
   };
 }
 
-function checkerOf(few: FewMembers, peer: TestMember): CorruptionChecker {
+function checkerOf(few: MemoryCluster, peer: TestMember): CorruptionChecker {
   const { member, members, store } = peer.parts;
   const { memberId, clusterId, requestTimeoutMs } = member;
   const asks = { memberId, clusterId, members, peers: peersOf(few), log: silentLogger, requestTimeoutMs };
@@ -52,7 +52,7 @@ const alarmsOf = ({ parts }: TestMember) =>
   parts.alarms.list(AlarmType.CORRUPT).map(({ memberId }) => Number(memberId));
 
 test('a member whose values differ from the others', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   for (let i = 0; i < 20; i++) leader.put(`k${i % 5}`, String(i % 10));
   few.settle();

@@ -10,7 +10,7 @@ import { noBytes, text } from '../base/bytes.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { storeMaintenance } from '../rpc/store-maintenance.js';
 import { endpointsOf } from '../server/endpoints.js';
-import { FewMembers } from '../server/fixtures/few-members.js';
+import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 import { memberServices } from '../server/services.js';
 import { noProcess } from '../sim/host.js';
@@ -28,7 +28,7 @@ const source = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), '
 const raftPaths = [...new Set(readFileSync(source, 'utf8').match(/(?<=')\/raft[a-z/]*/g))];
 
 test('every row has a route', () => {
-  const { parts } = new FewMembers(1, { servesV2: true }).untilLed();
+  const { parts } = new MemoryCluster(1, { servesV2: true }).untilLed();
   const taskQueue = new TaskQueue();
   const maintenance = storeMaintenance(parts, taskQueue, () => {});
   const services = memberServices(parts, taskQueue, maintenance, {

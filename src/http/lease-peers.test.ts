@@ -15,7 +15,7 @@ import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from '../gen/
 import { Deadlines } from '../lease/deadlines.js';
 import { Lessor, noOtherLeader } from '../lease/lessor.js';
 import { LeaseStore } from '../lease/store.js';
-import type { ReadWaiter } from '../member/front.js';
+import type { ReadWaiter } from '../member/member-api.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { leasePeerRoutes } from './lease-peers.js';
 import type { HttpResponse } from './message.js';

@@ -9,7 +9,7 @@ import type { LeaseId } from '../base/ids.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
 import type { Lessor } from '../lease/lessor.js';
-import type { ReadWaiter } from '../member/front.js';
+import type { ReadWaiter } from '../member/member-api.js';
 import { leaseBodyType, leasesInternalPath, leasesPath } from '../member/peer-lessor.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';

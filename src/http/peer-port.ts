@@ -9,7 +9,7 @@ import type { Logger } from '../base/logger.js';
 import { type Member, memberJson } from '../cluster/member.js';
 import { membershipTexts } from '../cluster/texts.js';
 import type { ChangeWaiter } from '../member/background/reconfiguration.js';
-import type { ReadWaiter } from '../member/front.js';
+import type { ReadWaiter } from '../member/member-api.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { errorResponse, type Handler, jsonResponse } from './message.js';
 import { rootRefusal } from './root-refusal.js';

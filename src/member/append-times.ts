@@ -12,7 +12,7 @@ import type { MemberId } from '../base/ids.js';
 import { RecentTimes } from '../base/recent-times.js';
 
 /** An entry on its way. */
-class Followed {
+class TimedEntry {
   readonly times = new RecentTimes();
   /** 0 if no entry is followed. */
   #index = 0;
@@ -37,8 +37,8 @@ class Followed {
 
 export class AppendTimes {
   readonly #nowMs: () => number;
-  readonly #commit = new Followed();
-  readonly #followers = new Map<MemberId, Followed>();
+  readonly #commit = new TimedEntry();
+  readonly #followers = new Map<MemberId, TimedEntry>();
 
   constructor(nowMs: () => number) {
     this.#nowMs = nowMs;
@@ -66,7 +66,7 @@ export class AppendTimes {
   sent(to: MemberId, index: number): void {
     let followed = this.#followers.get(to);
     if (followed === undefined) {
-      followed = new Followed();
+      followed = new TimedEntry();
       this.#followers.set(to, followed);
     }
     followed.begin(index, this.#nowMs);

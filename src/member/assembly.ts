@@ -33,18 +33,18 @@ import { Reconfiguration } from './background/reconfiguration.js';
 import { StorageVersion } from './background/storage-version.js';
 import { V2Tasks } from './background/v2-tasks.js';
 import { ClusterEvents } from './cluster-events.js';
-import { Departure } from './departure.js';
 import { withoutCarriedV2 } from './old-v2-store.js';
 import type { MemberOptions } from './options.js';
+import { PeerSync } from './peer-sync.js';
 import type { Peers } from './peers.js';
-import { found, raftNode } from './raft-node.js';
+import { PermanentStop } from './permanent-stop.js';
+import { bootstrapRaft, raftNode } from './raft-node.js';
 import { appliedPosition, type RecoveredLog, raftStorage, withoutTornStart } from './recovered-log.js';
 import { guardedDump } from './repair/guarded-dump.js';
 import { Repair, type RepairHost } from './repair/repair.js';
 import { Replica } from './replica.js';
 import { ReplicatedState, type ReplicatedStateParts } from './replicated-state.js';
 import { RequestIds } from './request-ids.js';
-import { Roster } from './roster.js';
 import { SkippedEntries } from './skipped-entries.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
 import { timedDump } from './snapshot/database-dump.js';
@@ -79,7 +79,7 @@ interface MemberCore {
   readonly alarms: AlarmStore;
   readonly members: MembershipStore;
   readonly events: ClusterEvents;
-  readonly departure: Departure;
+  readonly departure: PermanentStop;
   readonly storageVersion: StorageVersion;
   readonly v2: V2Store;
   readonly hub: WatchHub;
@@ -152,8 +152,8 @@ function coreOf(
   const { machine, members, store } = state;
   const position = appliedPosition(values, recovered);
 
-  const roster = new Roster(options.memberId, members, world.peers);
-  const departure = new Departure(log, nowMs);
+  const roster = new PeerSync(options.memberId, members, world.peers);
+  const departure = new PermanentStop(log, nowMs);
   const storageVersion = new StorageVersion(options, { values, members, log });
   const events = new ClusterEvents(options, { members, roster, departure, storageVersion, log });
   const skipped = new SkippedEntries(options.skippedEntries, { values, log });
@@ -215,7 +215,7 @@ function coreOf(
   // After a repair, the values may be empty, or older than the last membership change.
   if (votes?.progress.isActive === true) roster.introduce(votes.identity?.members ?? []);
   events.loaded();
-  if (storage.lastIndex() === 0 && recovered.hardState === undefined) found(node, parts.founders());
+  if (storage.lastIndex() === 0 && recovered.hardState === undefined) bootstrapRaft(node, parts.founders());
   const kept = { guard, auth, tokens, store, kv, leases, alarms, members, v2, hub, storage };
   return { ...kept, member, events, departure, storageVersion, ids, committer, restoring, repair, dump };
 }

@@ -6,7 +6,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../apply/request-field.js';
 import type { Fields, Logger } from '../base/logger.js';
 import { CompactionRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
-import { FewMembers, type TestMember } from '../server/fixtures/few-members.js';
+import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 
 const sizes = 'current-db-size-bytes current-db-size current-db-size-in-use-bytes current-db-size-in-use';
 const snapshot =
@@ -78,7 +78,7 @@ function compact(member: TestMember, revision: number): void {
 
 test('a compaction, and one that was interrupted by a restart', () => {
   const lines = new Lines();
-  const few = new FewMembers(1, { compactionBatchLimit: 1, compactionSleepMs: 1000 }, lines);
+  const few = new MemoryCluster(1, { compactionBatchLimit: 1, compactionSleepMs: 1000 }, lines);
   few.until(() => few.leader !== undefined, 'a leader');
   const member = few.member(1);
   for (let i = 0; i < 10; i++) member.put('a', String(i));
@@ -97,7 +97,7 @@ test('a compaction, and one that was interrupted by a restart', () => {
 
 test('a snapshot, and a follower that receives it', () => {
   const lines = new Lines();
-  const few = new FewMembers(3, { snapshotCount: 20, catchUpEntries: 5 }, lines);
+  const few = new MemoryCluster(3, { snapshotCount: 20, catchUpEntries: 5 }, lines);
   few.until(() => few.leader !== undefined && few.leader.id !== 3n, 'a leader that is not the third');
   few.settle();
   few.isolate(3);

@@ -11,15 +11,15 @@ import type { MembershipStore } from '../cluster/store.js';
 import { compareVersions, minorOf, parseVersion, shortVersion, type Version } from '../cluster/version.js';
 import { type ConfChange, confChangeType } from '../wire/raftpb/types.js';
 import type { StorageVersion } from './background/storage-version.js';
-import type { Departure } from './departure.js';
 import type { MemberOptions } from './options.js';
-import type { Roster } from './roster.js';
+import type { PeerSync } from './peer-sync.js';
+import type { PermanentStop } from './permanent-stop.js';
 
 export class ClusterEvents {
   readonly #own: MemberOptions;
   readonly #members: MembershipStore;
-  readonly #roster: Roster;
-  readonly #departure: Departure;
+  readonly #roster: PeerSync;
+  readonly #departure: PermanentStop;
   readonly #storageVersion: StorageVersion;
   readonly #log: Logger;
   #onRole: (isLearner: boolean) => void = () => {};
@@ -28,8 +28,8 @@ export class ClusterEvents {
     own: MemberOptions,
     parts: {
       readonly members: MembershipStore;
-      readonly roster: Roster;
-      readonly departure: Departure;
+      readonly roster: PeerSync;
+      readonly departure: PermanentStop;
       readonly storageVersion: StorageVersion;
       readonly log: Logger;
     },

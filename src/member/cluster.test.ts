@@ -5,13 +5,13 @@ import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import { newMessage } from '../raft/message.js';
-import { FewMembers } from '../server/fixtures/few-members.js';
+import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 import { confChangeType, entryType, type Message, messageType } from '../wire/raftpb/types.js';
 
 const { prop, readIndex, heartbeatResp, heartbeat } = messageType;
 
 test('every member takes writes and reads, with one message per follower and turn', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   const puts = few.members.map((member) => member.put(`k${member.id}`, '1'));
@@ -43,7 +43,7 @@ test('every member takes writes and reads, with one message per follower and tur
 
 test('a follower answers a read after half a second if the question or the answer was lost', () => {
   for (const lost of [readIndex, messageType.readIndexResp, heartbeatResp]) {
-    const few = new FewMembers(3);
+    const few = new MemoryCluster(3);
     const leader = few.untilLed();
     few.settle();
     const follower = few.member(leader.id === 1n ? 2 : 1);
@@ -60,7 +60,7 @@ test('a follower answers a read after half a second if the question or the answe
 });
 
 test('a membership change is dropped when its client has gone', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   few.untilLed();
   few.settle();
   few.isolate(3);
@@ -82,7 +82,7 @@ test('a membership change is dropped when its client has gone', () => {
 });
 
 test('reads that arrive during a round share the next one', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   const follower = few.member(leader.id === 1n ? 2 : 1);
@@ -98,7 +98,7 @@ test('reads that arrive during a round share the next one', () => {
 });
 
 test('an isolated leader answers no reads, and fails them when it learns of the next leader', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const old = few.untilLed();
   few.settle();
   few.isolate(Number(old.id));
@@ -124,7 +124,7 @@ test('an isolated leader answers no reads, and fails them when it learns of the 
 });
 
 test('proposals that wait while there is no leader go to the next one', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const old = few.untilLed();
   few.settle();
   old.crash();
@@ -138,7 +138,7 @@ test('proposals that wait while there is no leader go to the next one', () => {
 });
 
 test('a lost proposal times out, with an error that depends on the connection to the leader', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   const follower = few.member(leader.id === 1n ? 2 : 1);
@@ -153,7 +153,7 @@ test('a lost proposal times out, with an error that depends on the connection to
 });
 
 test('if a proposal was lost with its leader, only the next leader reports that as the cause', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const old = few.untilLed();
   few.settle();
   const puts = few.members.filter((member) => member !== old).map((member) => ({ member, told: member.put('k') }));
@@ -166,7 +166,7 @@ test('if a proposal was lost with its leader, only the next leader reports that 
 });
 
 test('a new leader answers reads only after it has committed an entry of its term', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const old = few.untilLed();
   few.settle();
   old.crash();
@@ -182,7 +182,7 @@ test('a new leader answers reads only after it has committed an entry of its ter
 });
 
 test('a member acknowledges no entries that are not on its disk', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   const followers = few.members.filter((member) => member !== leader);
@@ -201,7 +201,7 @@ test('a member acknowledges no entries that are not on its disk', () => {
 });
 
 test('crashes of any member lose no acknowledged write', () => {
-  const few = new FewMembers(3, { snapshotCount: 10, catchUpEntries: 3 });
+  const few = new MemoryCluster(3, { snapshotCount: 10, catchUpEntries: 3 });
   few.untilLed();
   let answered = 0;
   for (let round = 0; round < 12; round++) {
@@ -223,7 +223,7 @@ test('crashes of any member lose no acknowledged write', () => {
 });
 
 test('invalid and forged messages change nothing', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   const peer = leader.id === 1n ? (2n as MemberId) : (1n as MemberId);
@@ -268,7 +268,7 @@ test('invalid and forged messages change nothing', () => {
 });
 
 test('a removed member learns of it and stops, and the others ignore it', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   const gone = few.member(leader.id === 3n ? 2 : 3);
@@ -289,7 +289,7 @@ test('a removed member learns of it and stops, and the others ignore it', () => 
 });
 
 test('a removed leader stops after the others have learned of its removal', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   leader.replica.proposeConfChange(
@@ -306,7 +306,7 @@ test('a removed leader stops after the others have learned of its removal', () =
 });
 
 test('writes count against the limit of bytes in flight only until they are answered', () => {
-  const few = new FewMembers(1, { bufferScale: 1 / 64 });
+  const few = new MemoryCluster(1, { bufferScale: 1 / 64 });
   const leader = few.untilLed();
   few.settle();
   for (let round = 0; round < 2; round++) {
@@ -317,7 +317,7 @@ test('writes count against the limit of bytes in flight only until they are answ
 });
 
 test('a member that lags too far behind in applying refuses new requests', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   leader.isStalled = true;

@@ -8,7 +8,7 @@ import { MembershipStore } from '../cluster/store.js';
 import { decodeConfChange, encodeConfChange } from '../raft/conf-change-codec.js';
 import { emptyConfState } from '../raft/memory-storage.js';
 import { type ConfChangeType, confChangeType, type Entry } from '../wire/raftpb/types.js';
-import { forcedAlone } from './force-new.js';
+import { forceSingleMember } from './force-new.js';
 import { emptyLog, type RecoveredLog } from './recovered-log.js';
 
 const id = (n: bigint) => n as MemberId;
@@ -33,7 +33,7 @@ function force(recovered: RecoveredLog, index: number) {
     for (const voter of recovered.snapshot.confState?.voters ?? []) members.apply(confChange(addNode, voter));
     return members;
   };
-  const forced = forcedAlone(recovered, { index, members: store() }, id(1n));
+  const forced = forceSingleMember(recovered, { index, members: store() }, id(1n));
   const members = store();
   for (const entry of forced.recovered.entries) {
     const decoded = entry.type === 0 ? undefined : decodeConfChange(entry);

@@ -16,7 +16,7 @@ import type { WalBatch } from '../wire/wal/batch.js';
 import type { RecoveredLog } from './recovered-log.js';
 import { applyChange } from './trusted-members.js';
 
-export interface Forced {
+export interface ForcedCluster {
   readonly recovered: RecoveredLog;
   /** Must be durable before the member starts. */
   readonly batch: WalBatch;
@@ -31,7 +31,11 @@ export interface AppliedMembers {
 }
 
 /** Throws if the member cannot become the only voter. Nothing has been written then. */
-export function forcedAlone(log: RecoveredLog, { index, members }: AppliedMembers, self: MemberId): Forced {
+export function forceSingleMember(
+  log: RecoveredLog,
+  { index, members }: AppliedMembers,
+  self: MemberId,
+): ForcedCluster {
   const before: HardState = log.hardState ?? { term: log.snapshot.term, vote: self, commit: log.snapshot.index };
   const known = Math.max(before.commit, index, log.snapshot.index);
   const committed: Entry[] = [];

@@ -7,7 +7,7 @@ import { requestField } from '../apply/request-field.js';
 import type { LeaseId } from '../base/ids.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { newMessage } from '../raft/message.js';
-import { FewMembers, type TestMember } from '../server/fixtures/few-members.js';
+import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
 
 const lease = 7n as LeaseId;
@@ -20,16 +20,16 @@ function grant(member: TestMember, ID: bigint, TTL: bigint): string[] {
 const revocation = (ID: bigint) => toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID }));
 
 function led(options = {}) {
-  const few = new FewMembers(3, { leaseCheckpointMs: 0, ...options });
+  const few = new MemoryCluster(3, { leaseCheckpointMs: 0, ...options });
   const leader = few.untilLed();
   few.settle();
   return { few, leader };
 }
 
-const holders = (few: FewMembers) =>
+const holders = (few: MemoryCluster) =>
   few.members.filter(({ parts }) => parts.leases.has(lease)).map(({ id }) => Number(id));
 
-function goneAfterMs(few: FewMembers): number {
+function goneAfterMs(few: MemoryCluster): number {
   const fromMs = few.nowMs;
   few.until(() => holders(few).length === 0, 'the end of the lease', 60_000);
   return few.nowMs - fromMs;
@@ -170,7 +170,7 @@ test('a checkpoint in flight is cleared before its lease is renewed', () => {
   few.until(() => settled, 'the cleared checkpoint');
 });
 
-function goneAfterSurvivors(few: FewMembers, dead: TestMember): number {
+function goneAfterSurvivors(few: MemoryCluster, dead: TestMember): number {
   const fromMs = few.nowMs;
   few.until(() => few.members.every((member) => member === dead || !member.parts.leases.has(lease)), 'the end', 60_000);
   return few.nowMs - fromMs;

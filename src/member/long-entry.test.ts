@@ -5,7 +5,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
-import { FewMembers } from '../server/fixtures/few-members.js';
+import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 import { Writer } from '../wire/proto/writer.js';
 
 const keyCount = 300;
@@ -19,7 +19,7 @@ function deletion(): Bytes {
 }
 
 test('the cluster keeps working during a large deletion', () => {
-  const few = new FewMembers(3, { sliceCost: 40 });
+  const few = new MemoryCluster(3, { sliceCost: 40 });
   const leader = few.untilLed();
   for (let i = 0; i < keyCount; i++) leader.put(`k${i}`);
   few.settle();

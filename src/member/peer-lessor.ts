@@ -20,7 +20,7 @@ import { type LeaderLessor, noSuchLease, type RenewWaiter, type TimeToLiveWaiter
 import type { ErrorName } from '../wire/errors.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { readInternalTimeToLive } from '../wire/messages/lease-time-to-live.js';
-import type { MemberFront } from './front.js';
+import type { MemberApi } from './member-api.js';
 import type { Peers } from './peers.js';
 
 /** Paths on the peer port, and the content type of their bodies. */
@@ -37,7 +37,7 @@ const ok = 200;
 const notFound = 404;
 
 export interface PeerLessorParts {
-  readonly front: Pick<MemberFront, 'leader' | 'memberId' | 'nowMs'>;
+  readonly front: Pick<MemberApi, 'leader' | 'memberId' | 'nowMs'>;
   readonly peers: Pick<Peers, 'ask'>;
   readonly taskQueue: TaskQueue;
   readonly requestTimeoutMs: number;
@@ -46,7 +46,7 @@ export interface PeerLessorParts {
 }
 
 /** A question for the leader. */
-abstract class Question {
+abstract class LeaderRequest {
   abstract readonly path: string;
   abstract readonly body: Bytes;
   askAtMs = 0;
@@ -63,7 +63,7 @@ abstract class Question {
   abstract failed(error: ErrorName): void;
 }
 
-class Renewal extends Question {
+class Renewal extends LeaderRequest {
   readonly path = leasesPath;
   readonly body: Bytes;
 
@@ -96,7 +96,7 @@ class Renewal extends Question {
   }
 }
 
-class TimeQuestion extends Question {
+class TimeToLiveRequest extends LeaderRequest {
   readonly path = leasesInternalPath;
   readonly body: Bytes;
 
@@ -136,11 +136,11 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
   readonly #parts: PeerLessorParts;
   #own: LeaderLessor | undefined;
   /** Questions that pause before their next attempt. */
-  #waiting: Question[] = [];
+  #waiting: LeaderRequest[] = [];
   /** The number of questions in flight. */
   #asking = 0;
   /** Questions that wait until fewer are in flight, in the order of their arrival. */
-  #queued: Question[] = [];
+  #queued: LeaderRequest[] = [];
 
   constructor(parts: PeerLessorParts) {
     this.#parts = parts;
@@ -156,7 +156,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
   }
 
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
-    this.#ask(new TimeQuestion(id, this.#untilMs(), withKeys, waiter));
+    this.#ask(new TimeToLiveRequest(id, this.#untilMs(), withKeys, waiter));
   }
 
   /** Retries the questions whose pause is over. */
@@ -176,7 +176,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
     return this.#parts.front.nowMs() + this.#parts.requestTimeoutMs;
   }
 
-  #ask(question: Question): void {
+  #ask(question: LeaderRequest): void {
     const { front, peers, leadsHere } = this.#parts;
     const { leader, memberId } = front;
     const leftMs = question.untilMs - front.nowMs();
@@ -201,7 +201,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
     });
   }
 
-  #queue(question: Question): void {
+  #queue(question: LeaderRequest): void {
     this.#queued.push(question);
     if (this.#queued.length === 1) this.#parts.taskQueue.wake(this);
   }
@@ -225,7 +225,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
     }
   }
 
-  #askLater(question: Question): void {
+  #askLater(question: LeaderRequest): void {
     const { front, taskQueue } = this.#parts;
     question.askAtMs = Math.min(front.nowMs() + pauseMs, question.untilMs);
     this.#waiting.push(question);

@@ -7,7 +7,7 @@ import type { Outcome } from '../apply/outcome.js';
 import { SerialMap } from '../base/serial-map.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { InFlight } from './admission.js';
-import type { ProposalWaiter } from './front.js';
+import type { ProposalWaiter } from './member-api.js';
 
 class Pending {
   constructor(

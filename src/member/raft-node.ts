@@ -48,7 +48,7 @@ export function raftNode(options: MemberOptions, { storage, applied, world, log 
 }
 
 /** Writes the first entries of a new cluster's log, which add its founders. */
-export function found(node: RawNode, founders: readonly ClusterMember[]): void {
+export function bootstrapRaft(node: RawNode, founders: readonly ClusterMember[]): void {
   if (founders.length === 0) return;
   const peers = founders.map((member) => ({
     id: member.id,

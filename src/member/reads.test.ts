@@ -2,13 +2,13 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Fields, Logger } from '../base/logger.js';
-import { FewMembers } from '../server/fixtures/few-members.js';
+import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 
 test('a question that gets no answer is repeated, and the log says so', () => {
   const told: unknown[] = [];
   const warn = (msg: string, fields: Fields = {}) => told.push([msg, Object.keys(fields)]);
   const log: Logger = { debugEnabled: false, debug() {}, info() {}, error() {}, warn, named: () => log };
-  const few = new FewMembers(3, {}, log);
+  const few = new MemoryCluster(3, {}, log);
   const leader = few.untilLed();
   few.settle();
   told.length = 0;
@@ -19,7 +19,7 @@ test('a question that gets no answer is repeated, and the log says so', () => {
 });
 
 test('reads of a minority time out, while it still believes in a leader and after that', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   few.settle();
   const { counters, member } = leader.parts;

@@ -26,12 +26,12 @@ import type { Applier } from './applier.js';
 import { ApplyTimes } from './apply-times.js';
 import { CommittedEntries } from './committed-entries.js';
 import { ConfChangeProposals } from './conf-change-proposals.js';
-import type { Departure } from './departure.js';
-import type { MemberFront, ProposalWaiter, ReadWaiter, RequestField } from './front.js';
 import { KnownLeader } from './known-leader.js';
 import { LogWriter } from './log-writer.js';
+import type { MemberApi, ProposalWaiter, ReadWaiter, RequestField } from './member-api.js';
 import { requestTimeoutMsOf } from './options.js';
 import { PeerMessages } from './peer-messages.js';
+import type { PermanentStop } from './permanent-stop.js';
 import { ProposalBatch } from './proposal-batch.js';
 import { Proposals } from './proposals.js';
 import { ReadIndexing } from './read-indexing.js';
@@ -65,7 +65,7 @@ export interface ReplicaParts {
   readonly members: MembershipStore;
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
-  readonly departure: Departure;
+  readonly departure: PermanentStop;
   readonly snapshotSends: SnapshotSends;
   readonly ids: RequestIds;
   readonly log: Logger;
@@ -85,7 +85,7 @@ export interface ReplicaListener {
   membersChanged(): void;
 }
 
-export class Replica implements MemberFront {
+export class Replica implements MemberApi {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly #config: ReplicaConfig;

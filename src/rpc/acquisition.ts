@@ -41,7 +41,7 @@ import { bareError, type ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { Span } from '../wire/traces/span.js';
 import type { Answers } from './answers.js';
-import type { Room } from './lease.js';
+import type { SpaceQuota } from './lease.js';
 
 /**
  * TTL of a lease that the server grants itself: the default of `concurrency.NewSession`. Nothing renews such a lease.
@@ -52,7 +52,7 @@ export interface AcquisitionParts {
   readonly answers: Answers;
   readonly store: Store;
   readonly hub: WatchHub;
-  readonly room: Room;
+  readonly room: SpaceQuota;
   readonly taskQueue: TaskQueue;
   nextLeaseId(): LeaseId;
 }

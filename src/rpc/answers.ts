@@ -13,7 +13,7 @@ import { type Guard, openGuard, type Refusal } from '../auth/guard.js';
 import type { LocalLogins } from '../auth/local-logins.js';
 import type { Bytes } from '../base/bytes.js';
 import { noMember } from '../base/ids.js';
-import type { MemberFront } from '../member/front.js';
+import type { MemberApi } from '../member/member-api.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { type Call, grpcCode } from '../wire/grpc/service.js';
@@ -27,7 +27,7 @@ import { Writer } from '../wire/proto/writer.js';
 const keptBytesMax = 1 << 20;
 
 export class Answers {
-  readonly front: MemberFront;
+  readonly front: MemberApi;
   readonly guard: Guard;
   readonly internalLeases: InternalLeases;
   readonly header: ResponseHeader;
@@ -35,7 +35,7 @@ export class Answers {
   #writer = new Writer(4096);
 
   constructor(
-    front: MemberFront,
+    front: MemberApi,
     guard: Guard = openGuard,
     internalLeases = noInternalLeases,
     localLogins?: LocalLogins,
@@ -109,14 +109,14 @@ export class Answers {
   }
 
   /**
-   * The caller's permission for as long as the call lasts; undefined if the call was refused. `judge` asks the guard what
+   * The caller's permission for as long as the call lasts; undefined if the call was refused. `authorize` asks the guard what
    * the call needs.
    */
-  lasting(call: Call, judge: (caller: Caller) => Refusal): CallPermission | undefined {
+  callPermission(call: Call, authorize: (caller: Caller) => Refusal): CallPermission | undefined {
     const caller = this.callerOf(call);
     if (caller === undefined) return undefined;
-    const refusal = judge(caller);
-    if (refusal === undefined) return new CallPermission(this.guard, caller, judge, this.guard.revision);
+    const refusal = authorize(caller);
+    if (refusal === undefined) return new CallPermission(this.guard, caller, authorize, this.guard.revision);
     refuse(call, refusal);
     return undefined;
   }

@@ -1,4 +1,4 @@
-// Proves: users see themselves and their own roles, and only the role root manages users and roles. A change is judged
+// Proves: users see themselves and their own roles, and only the role root manages users and roles. A change is checked
 // again when it is applied. Every kind of call that goes on loses what its user lost, and no other call does.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
@@ -10,7 +10,7 @@ import { Permission_Type as Type } from '../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease, Maintenance, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import { Election } from '../gen/v3electionpb/v3election_pb.js';
-import { FewServers, type TypedCall } from '../server/fixtures/few-servers.js';
+import { MemoryServers, type TypedCall } from '../server/fixtures/memory-servers.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 
 const {
@@ -30,8 +30,8 @@ const denied = 'etcdserver: permission denied';
 const range = { key: utf8('a'), rangeEnd: utf8('b') };
 
 /** Users with the given names, each with a role of the same name that may do everything in `range`. */
-function serversWith(...users: readonly string[]): { servers: FewServers; tokens: Record<string, string> } {
-  const servers = new FewServers(1);
+function serversWith(...users: readonly string[]): { servers: MemoryServers; tokens: Record<string, string> } {
+  const servers = new MemoryServers(1);
   servers.enableAuth(...users);
   const root = servers.login(1, 'root');
   for (const name of users) {
@@ -80,7 +80,7 @@ test('passwords that bcrypt cannot hash are refused', () => {
 });
 
 test('a log with a password in plain text, as etcd before 3.5 wrote it, is not served, and the password not shown', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const member = servers.member(1);
   const { input } = userAdd;
   member.propose(requestField.userAdd, toBinary(input, create(input, { name: 'ada', password: 'hunter2' })));
@@ -89,14 +89,14 @@ test('a log with a password in plain text, as etcd before 3.5 wrote it, is not s
   equal(member.refusal.includes('hunter2'), false);
 });
 
-test('a change is judged again when it is applied', () => {
+test('a change is checked again when it is applied', () => {
   const hashing: (() => void)[] = [];
   const slow: Passwords = {
     check: plainPasswords.check,
     hash: (...hash) => (isSlow ? hashing.push(() => plainPasswords.hash(...hash)) : plainPasswords.hash(...hash)),
   };
   let isSlow = false;
-  const servers = new FewServers(3, {}, slow);
+  const servers = new MemoryServers(3, {}, slow);
   servers.enableAuth('chief');
   const root = servers.login(1, 'root');
   servers.request(1, userGrantRole, { user: 'chief', role: 'root' }, root);
@@ -113,7 +113,7 @@ test('a change is judged again when it is applied', () => {
 });
 
 /** Puts enough data under `a/` that no call can send it in one turn. */
-function fill(servers: FewServers, token: string): void {
+function fill(servers: MemoryServers, token: string): void {
   const value = new Uint8Array(100_000);
   for (let i = 0; i < 30; i++) servers.request(1, KV.method.put, { key: utf8(`a/${i}`), value }, token);
 }
@@ -121,8 +121,8 @@ function fill(servers: FewServers, token: string): void {
 /** Begins the same call for ada and bob, takes ada's permission away, and lets both calls go on. */
 function interrupted<Method extends DescMethod>(
   method: Method,
-  fields: Parameters<typeof FewServers.prototype.call<Method>>[2],
-  wake: (servers: FewServers, root: string) => void = () => {},
+  fields: Parameters<typeof MemoryServers.prototype.call<Method>>[2],
+  wake: (servers: MemoryServers, root: string) => void = () => {},
 ): [ada: TypedCall<Method>, bob: TypedCall<Method>] {
   const { servers, tokens } = serversWith('ada', 'bob');
   const { root = '' } = tokens;
@@ -165,7 +165,7 @@ test('a range or snapshot that began without users stops when auth is enabled', 
     [KV.method.rangeStream, range],
     [Maintenance.method.snapshot, {}],
   ] as const) {
-    const servers = new FewServers(1);
+    const servers = new MemoryServers(1);
     servers.request(1, userAdd, { name: 'root', password: 'root' });
     servers.request(1, userGrantRole, { user: 'root', role: 'root' });
     fill(servers, '');
@@ -180,7 +180,7 @@ test('a range or snapshot that began without users stops when auth is enabled', 
   }
 });
 
-const putKey = (servers: FewServers, token: string) =>
+const putKey = (servers: MemoryServers, token: string) =>
   void servers.request(1, KV.method.put, { key: utf8('a/new') }, token);
 
 test('a watch of a key, a prefix or another range ends when its user loses the permission', () => {
@@ -198,7 +198,7 @@ test('a watch of a key, a prefix or another range ends when its user loses the p
 });
 
 test('an observer of an election gets nothing more when its user loses the permission', () => {
-  const campaign = (servers: FewServers, token: string) =>
+  const campaign = (servers: MemoryServers, token: string) =>
     void servers.request(1, Election.method.campaign, { name: utf8('a/election') }, token);
   const [ada, bob] = interrupted(Election.method.observe, { name: utf8('a/election') }, campaign);
   // As in etcd, the stream of an observer ends without an error.
@@ -207,7 +207,7 @@ test('an observer of an election gets nothing more when its user loses the permi
 });
 
 test('the keys of a lease are not told if permissions change while the leader is asked', () => {
-  const servers = new FewServers(3);
+  const servers = new MemoryServers(3);
   servers.enableAuth('ada');
   const leader = Number(servers.untilLed().id);
   const follower = leader === 1 ? 2 : 1;

@@ -1,7 +1,7 @@
 /**
  * `etcdserverpb.Auth`: manages users, roles and permissions. Logins are in `login.ts`.
  *
- * Reads are answered from this member's store after a read index. Changes are proposed, and judged again when they are
+ * Reads are answered from this member's store after a read index. Changes are proposed, and checked again when they are
  * applied. A new password is hashed before it is proposed, so the log never contains a password.
  */
 import { type DescMessage, type MessageShape, toBinary } from '@bufbuild/protobuf';
@@ -207,18 +207,18 @@ class AuthService {
   }
 
   /**
-   * Runs `then` if the caller has the role root. Applying the request judges this again. The check here keeps strangers
+   * Runs `then` if the caller has the role root. Applying the request checks this again. The check here keeps strangers
    * from filling the log and from having passwords hashed.
    */
   #whenRoot<Response extends DescMessage>(reply: Reply<Response>, then: (caller: Caller) => void): void {
     const { guard, front } = this.#answers;
-    const judge = () => {
+    const authorize = () => {
       const caller = reply.admitted('root');
       if (caller !== undefined) then(caller);
     };
     // The role may have been granted by an entry that this member has yet to apply.
-    if (guard.isOpen) judge();
-    else front.readIndex(whenConfirmed(reply, judge));
+    if (guard.isOpen) authorize();
+    else front.readIndex(whenConfirmed(reply, authorize));
   }
 
   #readMethod<Request extends DescMessage, Response extends DescMessage>(

@@ -15,7 +15,7 @@ import type { Call } from '../wire/grpc/service.js';
 import { keyOfKeyValue } from '../wire/messages/key-value.js';
 import type { Acquisition } from './acquisition.js';
 import type { Answers } from './answers.js';
-import { StandingCall } from './standing-method.js';
+import { BlockingCall } from './blocking-method.js';
 
 const kvTag = 0x12;
 
@@ -27,7 +27,7 @@ export function leaderResponse(answers: Answers, revision: number, kv: Bytes): B
   return writer.copy();
 }
 
-export class Observer extends StandingCall implements WatchSink {
+export class Observer extends BlockingCall implements WatchSink {
   readonly #acquisition: Acquisition;
   readonly #call: Call;
   readonly #prefix: Bytes;

@@ -30,9 +30,9 @@ import {
   type Step,
   type Txn,
 } from './acquisition.js';
+import { BlockingCall, BlockingMethod } from './blocking-method.js';
 import { leaderResponse, Observer } from './election-observer.js';
 import { generatedHeader, unguardedMethod } from './generated-method.js';
-import { StandingCall, StandingMethod } from './standing-method.js';
 
 export function electionMethods(parts: AcquisitionParts): [string, Method][] {
   const { answers } = parts;
@@ -40,7 +40,7 @@ export function electionMethods(parts: AcquisitionParts): [string, Method][] {
   return [
     [
       path('Campaign'),
-      new StandingMethod('unary', answers, CampaignRequestSchema, (call, { name, lease, value }) => {
+      new BlockingMethod('unary', answers, CampaignRequestSchema, (call, { name, lease, value }) => {
         const acquisition = Acquisition.of(parts, call);
         return acquisition && new Campaign(acquisition, call, { name, value, lease: lease as LeaseId });
       }),
@@ -49,7 +49,7 @@ export function electionMethods(parts: AcquisitionParts): [string, Method][] {
     [path('Leader'), leaderMethod(parts)],
     [
       path('Observe'),
-      new StandingMethod('serverStream', answers, LeaderRequestSchema, (call, { name }) => {
+      new BlockingMethod('serverStream', answers, LeaderRequestSchema, (call, { name }) => {
         // As in etcd, the stream of a caller who may not read just ends.
         const acquisition = Acquisition.of(parts, call, () => call.end());
         return acquisition && new Observer(acquisition, call, prefixOf(name));
@@ -141,7 +141,7 @@ function leaderMethod(parts: AcquisitionParts): Method {
 }
 
 /** One call of `Campaign`, from its request until the caller leads. */
-class Campaign extends StandingCall {
+class Campaign extends BlockingCall {
   readonly #acquisition: Acquisition;
   readonly #call: Call;
   readonly #name: Bytes;

@@ -12,8 +12,8 @@ import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { HealthCheckRequestSchema, HealthListRequestSchema } from '../gen/grpc/health/v1/health_pb.js';
 import * as election from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
-import { requestField } from '../member/front.js';
-import { FewMembers } from '../server/fixtures/few-members.js';
+import { requestField } from '../member/member-api.js';
+import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
@@ -35,7 +35,7 @@ function asked<Schema extends DescMessage>(
 }
 const nobodyIsAsked = { message: noBytes, questions: [] };
 const rootIsAsked = { message: noBytes, questions: ['root'] };
-/** A change of users or roles is judged before it is proposed, and again when it is applied. */
+/** A change of users or roles is checked before it is proposed, and again when it is applied. */
 const rootIsAskedTwice = ['root', 'root'];
 
 /** One request for each method, and the questions that the guard gets about it for a user without the role root. */
@@ -171,7 +171,7 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
 
 class Server {
   readonly guard = new RecordingGuard();
-  readonly few = new FewMembers(1, {}, undefined, this.guard);
+  readonly few = new MemoryCluster(1, {}, undefined, this.guard);
   readonly taskQueue = new TaskQueue();
   readonly services;
 

@@ -11,7 +11,7 @@ import { Lock } from '../gen/v3lockpb/v3lock_pb.js';
 import { leasePeerRoutes } from '../http/lease-peers.js';
 import { ttlSecondsMax } from '../lease/store.js';
 import { buckets } from '../mvcc/buckets.js';
-import { FewServers } from '../server/fixtures/few-servers.js';
+import { MemoryServers } from '../server/fixtures/memory-servers.js';
 import { askV2, serveV2 } from '../server/fixtures/v2-member.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { memberMarker, storeLease } from '../v2/marker-leases.js';
@@ -21,8 +21,8 @@ const notFound = 'etcdserver: requested lease not found';
 const exists = 'etcdserver: lease already exists';
 const key = utf8('a');
 
-function withV2Key(count: number): FewServers {
-  const servers = new FewServers(count, { servesV2: true, strictReconfigCheck: false });
+function withV2Key(count: number): MemoryServers {
+  const servers = new MemoryServers(count, { servesV2: true, strictReconfigCheck: false });
   const put = askV2(serveV2(servers.member(1)), 'PUT', '/keys/a?value=1');
   servers.until(() => put.status === 201, 'the v2 key');
   servers.settle();
@@ -73,7 +73,7 @@ test('a Go member that asks on the peer port does not find it either', () => {
 });
 
 test('no client can grant one, also where v2 is not used, but similar ids are free', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const similar = storeLease + 77n;
   equal(servers.request(1, leaseGrant, { ID: storeLease, TTL: 60n }).refusal, exists);
   equal(servers.request(1, leaseGrant, { ID: memberMarker(servers.member(1).id), TTL: 60n }).refusal, exists);

@@ -26,7 +26,7 @@ import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messa
 import { type RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import type { DecodeFailure } from '../wire/proto/failure.js';
 import { refuse } from './answers.js';
-import { LaterRead } from './later-read.js';
+import { PendingRead } from './pending-read.js';
 import { RangeMethod, type RangeParts } from './range.js';
 import { RangeStreamMethod } from './range-stream.js';
 import { ReadTxns } from './read-txn.js';
@@ -168,7 +168,7 @@ class TxnMethod extends WriteMethod {
     if (outcome !== undefined) return this.#answerLasting(call, request, outcome, beganMs);
     if (isNow) return this.#answerLater(call, request, beganMs);
     front.readIndex(
-      new LaterRead(call, () => {
+      new PendingRead(call, () => {
         if (this.#isForbidden(call, request)) return;
         const found = this.#reads.runNow(request);
         if (found === undefined) this.#answerLater(call, request, beganMs);
@@ -217,7 +217,7 @@ class TxnMethod extends WriteMethod {
   /** A large answer stops if its caller loses the permission while it is sent. */
   #answerLasting(call: Call, request: TxnRequest, outcome: Outcome, beganMs: number): void {
     if (!isLarge(outcome)) return this.#answer(call, outcome, beganMs);
-    const permission = this.answers.lasting(call, (caller) => this.#refusal(caller, request));
+    const permission = this.answers.callPermission(call, (caller) => this.#refusal(caller, request));
     if (permission !== undefined) this.#answer(call, outcome, beganMs, permission);
   }
 

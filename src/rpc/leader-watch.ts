@@ -6,7 +6,7 @@
  * Source: etcd's `monitorLeader`.
  */
 import { noMember } from '../base/ids.js';
-import type { MemberFront } from '../member/front.js';
+import type { MemberApi } from '../member/member-api.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';
 
@@ -15,14 +15,14 @@ const missedChecksMax = 3;
 const sweepEvery = 1024;
 
 export class LeaderWatch {
-  readonly #front: Pick<MemberFront, 'leader'>;
+  readonly #front: Pick<MemberApi, 'leader'>;
   readonly #electionMs: number;
   #streams = new Map<Call, Method>();
   #sweepAt = sweepEvery;
   #checkAtMs = 0;
   #missedChecks = 0;
 
-  constructor(front: Pick<MemberFront, 'leader'>, electionMs: number) {
+  constructor(front: Pick<MemberApi, 'leader'>, electionMs: number) {
     this.#front = front;
     this.#electionMs = electionMs;
   }

@@ -30,7 +30,7 @@ class KeepAliveStream implements RenewWaiter {
   ) {}
 
   /** A caller may renew a lease only if it may write all keys that are attached to it. */
-  judge(id: LeaseId): void {
+  authorize(id: LeaseId): void {
     const { answers } = this.parts;
     const caller = answers.admitted(this.call);
     if (caller === undefined) return;
@@ -100,7 +100,7 @@ export class KeepAliveMethod implements Method {
     const { id } = this.#request;
     stream.span = call.span?.child('lease_renew', { id });
     if (this.#parts.answers.guard.isOpen) stream.begin(id);
-    else stream.judge(id);
+    else stream.authorize(id);
   }
 
   halfClosed(call: Call): void {

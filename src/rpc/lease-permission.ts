@@ -15,17 +15,17 @@ export interface LeasePermissionParts {
 }
 
 /**
- * Checks whether the caller may read, or write, all keys that are attached to a lease. `judged` gets the refusal, or
+ * Checks whether the caller may read, or write, all keys that are attached to a lease. `checked` gets the refusal, or
  * undefined. A lease that is unknown here has no keys.
  */
 export function checkLease(
   { answers, store: leases, taskQueue }: LeasePermissionParts,
   caller: Caller,
   asked: { readonly id: LeaseId; readonly access: 'read' | 'write' },
-  judged: (refusal: Refusal) => void,
+  checked: (refusal: Refusal) => void,
 ): void {
   const { guard } = answers;
   const slot = guard.isOpen ? -1 : leases.slotOf(asked.id);
-  if (slot < 0) return judged(undefined);
-  inSlices(taskQueue, (budget) => leaseRefusal({ guard, caller, leases, budget }, slot, asked.access), judged);
+  if (slot < 0) return checked(undefined);
+  inSlices(taskQueue, (budget) => leaseRefusal({ guard, caller, leases, budget }, slot, asked.access), checked);
 }

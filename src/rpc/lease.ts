@@ -19,7 +19,7 @@ import {
 import type { Deadlines } from '../lease/deadlines.js';
 import type { Lessor } from '../lease/lessor.js';
 import type { LeaseStore } from '../lease/store.js';
-import { requestField } from '../member/front.js';
+import { requestField } from '../member/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import { writeLeaseTimeToLive } from '../wire/messages/lease-time-to-live.js';
@@ -30,7 +30,7 @@ import { KeepAliveMethod } from './lease-keep-alive.js';
 import { checkLease } from './lease-permission.js';
 
 /** Free space in the value store: see `apply/quota.ts`. */
-export interface Room {
+export interface SpaceQuota {
   hasRoom(cost: number): boolean;
   /** Raises the alarm that this member is out of space. */
   outOfSpace(): void;
@@ -41,7 +41,7 @@ export interface LeaseParts {
   readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   readonly lessor: Lessor;
-  readonly room: Room;
+  readonly room: SpaceQuota;
   readonly taskQueue: TaskQueue;
   nextLeaseId(): LeaseId;
 }

@@ -6,7 +6,7 @@ import { methodDemands } from '../auth/demands.js';
 import { localLoginMethods, localLoginPath } from '../auth/local-logins.js';
 import { utf8 } from '../base/bytes.js';
 import { Auth, KV, Lease, Maintenance } from '../gen/etcdserverpb/rpc_pb.js';
-import { FewServers } from '../server/fixtures/few-servers.js';
+import { MemoryServers } from '../server/fixtures/memory-servers.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { Method } from '../wire/grpc/service.js';
 
@@ -14,7 +14,7 @@ const invalid = 'etcdserver: invalid auth token';
 const { input, output } = Auth.method.authenticate;
 
 /** Returns the token, or the refusal. */
-function logIn(servers: FewServers, name: string, password = name): string {
+function logIn(servers: MemoryServers, name: string, password = name): string {
   const call = new RecordingCall(servers.methods(1).get(localLoginPath) as Method, localLoginPath, {});
   call.write(toBinary(input, create(input, { name, password })));
   servers.until(() => call.ended, 'the login');
@@ -22,11 +22,11 @@ function logIn(servers: FewServers, name: string, password = name): string {
   return answer === undefined ? (call.status?.text ?? '') : fromBinary(output, answer).token;
 }
 
-const status = (servers: FewServers, token: string, at = 1) =>
+const status = (servers: MemoryServers, token: string, at = 1) =>
   servers.request(at, Maintenance.method.status, {}, token).refusal;
 
 test('it works without a quorum, with the rights of its user', () => {
-  const servers = new FewServers(2);
+  const servers = new MemoryServers(2);
   servers.enableAuth('ada');
   servers.member(2).crash();
   servers.pass(3000);
@@ -37,7 +37,7 @@ test('it works without a quorum, with the rights of its user', () => {
 });
 
 test('its token is valid for no other method, and at no other member', () => {
-  const servers = new FewServers(2);
+  const servers = new MemoryServers(2);
   servers.enableAuth();
   const token = logIn(servers, 'root');
   const key = utf8('a');
@@ -54,7 +54,7 @@ test('its token is valid for no other method, and at no other member', () => {
 });
 
 test('it ends with a new password, and when it is not used', () => {
-  const servers = new FewServers(1, { tokenLifetimeMs: 2000 });
+  const servers = new MemoryServers(1, { tokenLifetimeMs: 2000 });
   servers.enableAuth('ada');
   const token = logIn(servers, 'ada');
   servers.request(1, Auth.method.userChangePassword, { name: 'ada', password: 'new' }, servers.login(1, 'root'));

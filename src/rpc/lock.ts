@@ -27,14 +27,14 @@ import {
   refuseBare,
   type Txn,
 } from './acquisition.js';
+import { BlockingCall, BlockingMethod } from './blocking-method.js';
 import { generatedHeader, unguardedMethod } from './generated-method.js';
-import { StandingCall, StandingMethod } from './standing-method.js';
 
 export function lockMethods(parts: AcquisitionParts): [string, Method][] {
   return [
     [
       '/v3lockpb.Lock/Lock',
-      new StandingMethod('unary', parts.answers, LockRequestSchema, (call, { name, lease }) => {
+      new BlockingMethod('unary', parts.answers, LockRequestSchema, (call, { name, lease }) => {
         const acquisition = Acquisition.of(parts, call);
         return acquisition && new Lock(acquisition, call, name, lease as LeaseId);
       }),
@@ -59,7 +59,7 @@ function unlockMethod(parts: AcquisitionParts): Method {
 }
 
 /** One call of `Lock`, from its request until the caller holds the lock. */
-class Lock extends StandingCall {
+class Lock extends BlockingCall {
   readonly #acquisition: Acquisition;
   readonly #call: Call;
   readonly #prefix: Bytes;

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import type { Passwords } from '../auth/passwords.js';
 import { utf8 } from '../base/bytes.js';
 import { Auth, KV, Lease, Watch } from '../gen/etcdserverpb/rpc_pb.js';
-import { FewServers } from '../server/fixtures/few-servers.js';
+import { MemoryServers } from '../server/fixtures/memory-servers.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 
 const { authenticate, authDisable, authEnable, roleAdd, userAdd, userChangePassword, userDelete, userGrantRole } =
@@ -16,7 +16,7 @@ const wrong = 'etcdserver: authentication failed, invalid user ID or password';
 const invalidToken = 'etcdserver: invalid auth token';
 
 /** Which members accept a token. */
-function accepting(servers: FewServers, token: string): number[] {
+function accepting(servers: MemoryServers, token: string): number[] {
   return servers.members
     .filter(({ isUp }) => isUp)
     .map(({ id }) => Number(id))
@@ -28,7 +28,7 @@ function accepting(servers: FewServers, token: string): number[] {
 }
 
 test('a token is accepted by members that have not applied its login yet', () => {
-  const servers = new FewServers(3);
+  const servers = new MemoryServers(3);
   servers.enableAuth('ada');
   const leader = servers.untilLed();
   const followers = servers.members.filter((member) => member !== leader);
@@ -43,7 +43,7 @@ test('a token is accepted by members that have not applied its login yet', () =>
 });
 
 test('who cannot log in is told what etcd tells', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const refused = (name: string, password: string) => servers.request(1, authenticate, { name, password }).refusal;
   equal(refused('ada', 'ada'), 'etcdserver: authentication is not enabled');
   servers.request(1, userAdd, { name: 'certified', options: { noPassword: true } });
@@ -57,7 +57,7 @@ test('who cannot log in is told what etcd tells', () => {
 });
 
 test('a new password, a deletion and the end of auth end tokens everywhere', () => {
-  const servers = new FewServers(3);
+  const servers = new MemoryServers(3);
   servers.enableAuth('ada', 'bob', 'eve');
   const root = servers.login(1, 'root');
   const [ada, second, bob, eve] = ['ada', 'ada', 'bob', 'eve'].map((name) => servers.login(2, name)) as [
@@ -85,7 +85,7 @@ test('a new password, a deletion and the end of auth end tokens everywhere', () 
 });
 
 test('a restarted member has forgotten all tokens', () => {
-  const servers = new FewServers(3);
+  const servers = new MemoryServers(3);
   servers.enableAuth('ada');
   const token = servers.login(1, 'ada');
   servers.settle();
@@ -98,7 +98,7 @@ test('a restarted member has forgotten all tokens', () => {
 });
 
 test('a snapshot ends the logins of those whose password it changes, and no others', () => {
-  const servers = new FewServers(3, { snapshotCount: 20, catchUpEntries: 5 });
+  const servers = new MemoryServers(3, { snapshotCount: 20, catchUpEntries: 5 });
   servers.enableAuth('ada', 'bob');
   const tokens = ['root', 'ada', 'bob'].map((name) => servers.login(1, name));
   const [root = '', ada = '', bob = ''] = tokens;
@@ -137,7 +137,7 @@ class SlowPasswords implements Passwords {
 
 test('a login with a password that changes in the meantime fails, and other changes only delay it', () => {
   const passwords = new SlowPasswords();
-  const servers = new FewServers(3, {}, passwords);
+  const servers = new MemoryServers(3, {}, passwords);
   servers.enableAuth('ada', 'bob');
   const checkNext = () => {
     servers.until(() => passwords.waiting.length > 0, 'a check');

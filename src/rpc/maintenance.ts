@@ -20,13 +20,13 @@ import {
   StatusResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { KvHashing } from '../member/background/kv-hashing.js';
-import { type MemberFront, requestField } from '../member/front.js';
+import { type MemberApi, requestField } from '../member/member-api.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode, type Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
 import { generatedHeader, generatedMethod, unguardedMethod, whenApplied } from './generated-method.js';
 
-/** What this service needs from the member, in addition to `MemberFront`. */
+/** What this service needs from the member, in addition to `MemberApi`. */
 export interface StoreMaintenance extends KvHashing {
   readonly alarms: AlarmStore;
   readonly raftIndex: number;
@@ -142,7 +142,7 @@ function status(answers: Answers, maintenance: StoreMaintenance) {
 }
 
 /** Errors in etcd's format: `memberID:<decimal> alarm:NOSPACE `. An id of 0 is left out. */
-function faults(front: MemberFront, alarms: AlarmStore): string[] {
+function faults(front: MemberApi, alarms: AlarmStore): string[] {
   const missing = front.leader === noMember ? [errors.noLeader.text] : [];
   const raised = alarms.list(AlarmType.NONE).map(({ memberId, alarm }) => {
     const member = memberId === noMember ? '' : `memberID:${memberId} `;

@@ -8,7 +8,7 @@ import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import { sliceCost, type Work } from '../base/work.js';
-import type { ReadWaiter } from '../member/front.js';
+import type { ReadWaiter } from '../member/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -118,7 +118,7 @@ class RangeStream implements BackgroundTask, ReadWaiter {
   *#send(): Work<void> {
     const { answers } = this.#parts;
     const { key, rangeEnd } = this.#request;
-    const permission = answers.lasting(
+    const permission = answers.callPermission(
       this.#call,
       (caller) => answers.guard.read(caller, key, rangeEnd) ?? answers.outdated(caller),
     );

@@ -8,7 +8,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import type { MemberFront } from '../member/front.js';
+import type { MemberApi } from '../member/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -18,7 +18,7 @@ import { writeRangeEnd, writeRangeKv } from '../wire/messages/kv-responses.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { type Answers, refuse, refuseMalformed } from './answers.js';
 import { LargeRange, wholeBytesMax, wholeKeysMax } from './large-range.js';
-import { LaterRead } from './later-read.js';
+import { PendingRead } from './pending-read.js';
 import { validateRange } from './validate.js';
 
 export interface RangeParts {
@@ -32,7 +32,7 @@ export class RangeMethod implements Method {
   readonly kind = 'unary';
   readonly #parts: RangeParts;
   readonly #answers: Answers;
-  readonly #front: MemberFront;
+  readonly #front: MemberApi;
   readonly #store: Store;
   readonly #request = new RangeRequest();
   readonly #requestSeconds: Histogram;
@@ -62,7 +62,7 @@ export class RangeMethod implements Method {
     const kept = bytes.slice(start, end);
     call.state = kept;
     this.#front.readIndex(
-      new LaterRead(call, () => {
+      new PendingRead(call, () => {
         request.decode(kept, 0, kept.length);
         this.#answerTimed(call, request, beganMs);
       }),
@@ -116,7 +116,7 @@ export class RangeMethod implements Method {
       this.#cursor = new RangeCursor(this.#store);
       const [key, rangeEnd] = [request.key.slice(), request.rangeEnd.slice()];
       const { guard } = this.#answers;
-      const permission = this.#answers.lasting(call, (caller) => guard.read(caller, key, rangeEnd));
+      const permission = this.#answers.callPermission(call, (caller) => guard.read(caller, key, rangeEnd));
       if (permission === undefined) {
         cursor.close();
         return undefined;

@@ -13,12 +13,18 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { type SlowCall, SlowCalls } from '../wire/grpc/slow-calls.js';
-import { logRequestStats, type Standing } from './request-stats.js';
+import { type EncodedRequest, logRequestStats } from './request-stats.js';
 
 const method = { kind: 'unary', message() {} } as const;
-const standing = (field: number, bytes: Uint8Array): Standing => ({ field, bytes, start: 0, end: bytes.length });
+const standing = (field: number, bytes: Uint8Array): EncodedRequest => ({ field, bytes, start: 0, end: bytes.length });
 
-function told(path: string, entry: Standing | undefined, answer: Uint8Array, kept?: Uint8Array, request?: Uint8Array) {
+function told(
+  path: string,
+  entry: EncodedRequest | undefined,
+  answer: Uint8Array,
+  kept?: Uint8Array,
+  request?: Uint8Array,
+) {
   const lines: Fields[] = [];
   const log: Logger = { ...silentLogger, debugEnabled: false, warn: (_msg, fields) => lines.push(fields ?? {}) };
   const call = Object.assign(new RecordingCall(method), { path, state: kept });

@@ -17,7 +17,7 @@ import { Reader } from '../wire/proto/reader.js';
 import { LargeRange } from './large-range.js';
 
 /** A request in `bytes[start, end)`. */
-export interface Standing {
+export interface EncodedRequest {
   readonly field: number;
   readonly bytes: Bytes;
   readonly start: number;
@@ -31,7 +31,7 @@ export interface RequestStatsParts {
   /** The time of day `agoMs` ago, as the logger prints it. */
   timeAgo(agoMs: number): string;
   /** The entry whose outcome is being delivered; undefined if there is none. */
-  applying(): Standing | undefined;
+  applying(): EncodedRequest | undefined;
 }
 
 interface Kind {
@@ -80,7 +80,7 @@ function countsOf(parts: RequestStatsParts, kind: Kind, slow: SlowCall) {
     const content = requestText(kind.field, kept.request, 0, kept.request.length);
     return { requestCount: 0, responseCount: kept.count, content };
   }
-  const standing = standingOf(parts, kind.field, slow);
+  const standing = encodedRequestOf(parts, kind.field, slow);
   const content =
     standing === undefined ? '' : requestText(standing.field, standing.bytes, standing.start, standing.end);
   const responseCount = kind.countTag === undefined ? 0 : numberAt(answer, kind.countTag);
@@ -90,11 +90,11 @@ function countsOf(parts: RequestStatsParts, kind: Kind, slow: SlowCall) {
 }
 
 /** The request of a call that ends now; undefined if nobody has it any more. */
-export function standingOf(
+export function encodedRequestOf(
   { applying }: Pick<RequestStatsParts, 'applying'>,
   field: number,
   { call, request }: SlowCall,
-): Standing | undefined {
+): EncodedRequest | undefined {
   const kept = call.state instanceof Uint8Array ? call.state : request;
   if (kept !== undefined) return { field, bytes: kept, start: 0, end: kept.length };
   const entry = applying();
@@ -102,7 +102,7 @@ export function standingOf(
 }
 
 /** The number of operations in the branch that was taken. */
-function operationsRun({ bytes, start, end }: Standing, answer: Bytes): number {
+function operationsRun({ bytes, start, end }: EncodedRequest, answer: Bytes): number {
   const txn = new TxnRequest();
   if (answer === noBytes || txn.decode(bytes, start, end) !== decodeFailure.none) return 0;
   return numberAt(answer, succeededTag) === 0 ? txn.failure.length : txn.success.length;

@@ -14,7 +14,7 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
-import type { Standing } from './request-stats.js';
+import type { EncodedRequest } from './request-stats.js';
 import { RequestTraces } from './request-traces.js';
 
 const method = { kind: 'unary', message() {} } as const;
@@ -29,7 +29,7 @@ function told(
   path: string,
   tookMs: number,
   slow: Partial<SlowCall>,
-  { applying, kept, calls = 1 }: { applying?: Standing; kept?: Uint8Array; calls?: number } = {},
+  { applying, kept, calls = 1 }: { applying?: EncodedRequest; kept?: Uint8Array; calls?: number } = {},
 ): Fields[] {
   const lines: Fields[] = [];
   const log: Logger = { ...silentLogger, info: (msg, fields) => lines.push({ msg, ...fields }) };

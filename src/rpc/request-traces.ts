@@ -10,7 +10,7 @@ import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { CompactionRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';
 import { LargeRange } from './large-range.js';
-import { numberAt, type RequestStatsParts, standingOf } from './request-stats.js';
+import { encodedRequestOf, numberAt, type RequestStatsParts } from './request-stats.js';
 
 export interface RequestTracesParts extends Omit<RequestStatsParts, 'warningMs'> {
   nowMs(): number;
@@ -135,7 +135,7 @@ export class RequestTraces {
 
   #requestOf({ field }: Kind, slow: SlowCall): Bytes {
     if (slow.call.state instanceof LargeRange) return slow.call.state.request;
-    const standing = standingOf(this.#parts, field, slow);
+    const standing = encodedRequestOf(this.#parts, field, slow);
     return standing?.bytes.subarray(standing.start, standing.end) ?? noBytes;
   }
 

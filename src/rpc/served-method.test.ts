@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { Credentials } from '../auth/caller.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
-import type { ReadWaiter } from '../member/front.js';
+import type { ReadWaiter } from '../member/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { LeaderWatch } from './leader-watch.js';

@@ -5,7 +5,7 @@
  */
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
-import type { ReadWaiter } from '../member/front.js';
+import type { ReadWaiter } from '../member/member-api.js';
 import type { Repair } from '../member/repair/repair.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';

@@ -56,7 +56,7 @@ class SnapshotMethod implements Method {
   message(call: Call): void {
     const { answers, taskQueue } = this.#parts;
     if (answers.refusedWithoutLeader(call)) return;
-    const permission = answers.lasting(call, (caller) => answers.guard.root(caller));
+    const permission = answers.callPermission(call, (caller) => answers.guard.root(caller));
     if (permission === undefined) return;
     const stream = new SnapshotStream(call, this.#parts, permission);
     call.state = stream;

@@ -7,7 +7,7 @@
 
 import { check } from '../base/check.js';
 import { ServerCounters } from '../base/counters.js';
-import type { MemberFront } from '../member/front.js';
+import type { MemberApi } from '../member/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import { headRoomBytes } from '../mvcc/watch/event-batch.js';
 import type { Watcher } from '../mvcc/watch/watcher.js';
@@ -21,14 +21,14 @@ import { Writer } from '../wire/proto/writer.js';
 export const invalidWatchId = -1;
 
 export class WatchAnswers {
-  readonly #front: MemberFront;
+  readonly #front: MemberApi;
   readonly #counters: ServerCounters;
   readonly #header: ResponseHeader;
   readonly #head = new Writer(128);
   /** Responses of at least this size are split for watchers that asked for fragments. */
   readonly #fragmentBytes: number;
 
-  constructor(front: MemberFront, fragmentBytes: number, counters = new ServerCounters()) {
+  constructor(front: MemberApi, fragmentBytes: number, counters = new ServerCounters()) {
     this.#front = front;
     this.#counters = counters;
     this.#header = new ResponseHeader(front.clusterId, front.memberId);

@@ -11,7 +11,7 @@ import {
   type WatchResponse,
   WatchResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { MemberFront } from '../member/front.js';
+import type { MemberApi } from '../member/member-api.js';
 import { WatchHub } from '../mvcc/watch/hub.js';
 import { PlainHistory } from '../server/fixtures/plain-history.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
@@ -29,7 +29,7 @@ class Server {
   constructor(maxRequestBytes = 1_572_864) {
     this.history.listener = this.hub;
     const { history } = this;
-    const front: Partial<MemberFront> = {
+    const front: Partial<MemberApi> = {
       clusterId: 0xc1n as ClusterId,
       memberId: 0xa2n as MemberId,
       term: 7,
@@ -40,7 +40,7 @@ class Server {
     };
     const parts = { hub: this.hub, random: (below: number) => below - 1 };
     const options = { maxRequestBytes, progressNotifyMs: 1000 };
-    this.method = new WatchMethod({ ...parts, answers: new Answers(front as MemberFront, this.guard) }, options);
+    this.method = new WatchMethod({ ...parts, answers: new Answers(front as MemberApi, this.guard) }, options);
   }
 
   put(key: string, value: string): void {

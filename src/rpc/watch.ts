@@ -12,7 +12,7 @@ import type { Bytes } from '../base/bytes.js';
 import { compareBytes, text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { endOfKey } from '../base/range-ends.js';
-import type { MemberFront } from '../member/front.js';
+import type { MemberApi } from '../member/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
 import { endOfGroup } from '../mvcc/watch/ranges.js';
@@ -80,7 +80,7 @@ class ClientWatch implements WatchSink {
 
   /**
    * Why the caller may no longer read what it watches. After a change of users, roles or permissions, all watchers are
-   * judged again before the next event is sent. Those that have lost their permission end with their next event.
+   * checked again before the next event is sent. Those that have lost their permission end with their next event.
    */
   #refusal(watcher: Watcher): Refusal {
     const { revision } = this.guard;
@@ -104,7 +104,7 @@ class ClientWatch implements WatchSink {
 export class WatchMethod implements Method {
   readonly kind = 'bidi';
   readonly standing = true;
-  readonly #front: MemberFront;
+  readonly #front: MemberApi;
   readonly #hub: WatchHub;
   readonly #parts: WatchParts;
   readonly #progressNotifyMs: number;

@@ -10,7 +10,7 @@ import type { CallPermission } from '../auth/call-permission.js';
 import type { Caller } from '../auth/caller.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import type { MemberFront, ProposalWaiter } from '../member/front.js';
+import type { MemberApi, ProposalWaiter } from '../member/member-api.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
@@ -19,7 +19,7 @@ import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
 import type { Span } from '../wire/traces/span.js';
 import { type Answers, refuse, refuseMalformed, refuseTooLarge } from './answers.js';
 import { LargeAnswer } from './large-answer.js';
-import { LaterRead } from './later-read.js';
+import { PendingRead } from './pending-read.js';
 import { LargeReadTxn } from './read-txn.js';
 
 export interface WriteParts {
@@ -95,7 +95,7 @@ export abstract class WriteMethod implements Method {
   readonly kind = 'unary';
   protected readonly parts: WriteParts;
   protected readonly answers: Answers;
-  readonly #front: MemberFront;
+  readonly #front: MemberApi;
   protected abstract readonly field: RequestField;
 
   constructor(parts: WriteParts) {
@@ -137,7 +137,7 @@ export abstract class WriteMethod implements Method {
     if (this.answers.callerOf(call) === undefined) return;
     const { alarms } = this.parts;
     const decide = () => (alarms?.noSpace ? refuse(call, 'noSpace') : this.message(call, bytes, 0, bytes.length));
-    this.#front.readIndex(new LaterRead(call, decide));
+    this.#front.readIndex(new PendingRead(call, decide));
   }
 
   drained(call: Call): void {

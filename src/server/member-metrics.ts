@@ -1,4 +1,4 @@
-/** Copies figures that the member keeps for its own use into the counters. Called for each scrape. */
+/** Copies values that the member keeps for its own use into the counters. Called for each scrape. */
 import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';
 import type { Assembled } from '../member/assembly.js';

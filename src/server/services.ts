@@ -13,7 +13,7 @@ import { CorruptionChecker } from '../member/background/corruption.js';
 import { corruptionTimers } from '../member/background/corruption-timer.js';
 import { HashCheck } from '../member/background/hash-check.js';
 import type { KvHashing } from '../member/background/kv-hashing.js';
-import type { ReadWaiter } from '../member/front.js';
+import type { ReadWaiter } from '../member/member-api.js';
 import { PeerLessor } from '../member/peer-lessor.js';
 import { Answers } from '../rpc/answers.js';
 import { authMethods } from '../rpc/auth.js';

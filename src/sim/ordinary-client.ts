@@ -12,10 +12,10 @@ import {
   Compare_CompareTarget as CompareTarget,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { type Action, type Condition, type Operation, put, type Range } from '../server/fixtures/action.js';
-import { gathered, txnOperationsMax } from '../server/fixtures/gathered.js';
-import { valuesOf } from '../server/fixtures/habits.js';
+import { batched, txnOperationsMax } from '../server/fixtures/batched.js';
 import { keyNames, nameKinds } from '../server/fixtures/key-names.js';
 import { ordinaryUse } from '../server/fixtures/ordinary-use.js';
+import { valuesOf } from '../server/fixtures/workloads.js';
 import { type ClientParts, op } from './random-client.js';
 
 /** Every eighth run has such a client. */
@@ -43,7 +43,7 @@ export class OrdinaryClient {
     this.#parts = parts;
     this.#lent = lent;
     this.#random = parts.random.fork();
-    this.#actions = gathered(lifeOf(this.#random), this.#random.pick([1, 20, 100, txnOperationsMax]));
+    this.#actions = batched(lifeOf(this.#random), this.#random.pick([1, 20, 100, txnOperationsMax]));
     this.#restsOneIn = this.#random.pick([1, 1, 10]);
     this.#atOnce = this.#random.pick([30, 200]);
     this.#left = 400 + this.#random.below(800);

@@ -4,7 +4,7 @@
  */
 import { type Bytes, text } from '../base/bytes.js';
 import { Slab } from '../base/slab.js';
-import { Phrase, writeAscii } from '../wire/ascii.js';
+import { AsciiLiteral, writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Content, Node } from './node.js';
 import { writeGoneNode, writeNode } from './node-json.js';
@@ -42,9 +42,9 @@ interface Change {
 /** Events are forgotten in the order in which they have happened. */
 const slab = new Slab();
 const out = new Writer();
-const beforeAction = new Phrase('{"action":"');
-const beforeNode = new Phrase('","node":');
-const beforePrevious = new Phrase(',"prevNode":');
+const beforeAction = new AsciiLiteral('{"action":"');
+const beforeNode = new AsciiLiteral('","node":');
+const beforePrevious = new AsciiLiteral(',"prevNode":');
 
 export function eventOf(change: Change): EventFacts {
   const { action, index, node, before, isRefresh } = change;

@@ -1,6 +1,6 @@
 /** The response to a read, written in pieces. If the store may change between them, it must be open in `Listings`. */
 import { type Bytes, noBytes } from '../base/bytes.js';
-import { Phrase, writeAscii } from '../wire/ascii.js';
+import { AsciiLiteral, writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Listings } from './listings.js';
 import type { Content, Node } from './node.js';
@@ -29,7 +29,7 @@ interface Open {
 
 const usualNodeBytes = 128;
 const out = new Writer();
-const beforeNode = new Phrase('{"action":"get","node":');
+const beforeNode = new AsciiLiteral('{"action":"get","node":');
 
 export class Listing {
   readonly path: string;

@@ -1,16 +1,16 @@
 /** How clients see a node. What is empty is left out, except the value of a file. */
 
-import { Phrase, writeAscii, writeInteger } from '../wire/ascii.js';
+import { AsciiLiteral, writeAscii, writeInteger } from '../wire/ascii.js';
 import type { Writer } from '../wire/proto/writer.js';
 import { writeString } from './json-bytes.js';
 import { type Content, type Node, permanent } from './node.js';
 import { timeText } from './time-text.js';
 
-const beforeKey = new Phrase('{"key":"');
-const beforeValue = new Phrase(',"value":"');
-const beforeTtl = new Phrase(',"ttl":');
-const beforeModified = new Phrase(',"modifiedIndex":');
-const beforeCreated = new Phrase(',"createdIndex":');
+const beforeKey = new AsciiLiteral('{"key":"');
+const beforeValue = new AsciiLiteral(',"value":"');
+const beforeTtl = new AsciiLiteral(',"ttl":');
+const beforeModified = new AsciiLiteral(',"modifiedIndex":');
+const beforeCreated = new AsciiLiteral(',"createdIndex":');
 
 /** The node without its children, as it is or was with `content`. */
 export function writeNode(out: Writer, node: Node, content: Content, nowMs: number): void {
@@ -68,7 +68,7 @@ function writeKey(out: Writer, { path, children }: Node): void {
   writeAscii(out, children === undefined ? '"' : '","dir":true');
 }
 
-function writeUnlessZero(out: Writer, name: Phrase, number: number): void {
+function writeUnlessZero(out: Writer, name: AsciiLiteral, number: number): void {
   if (number === 0) return;
   name.writeTo(out);
   writeInteger(out, number);

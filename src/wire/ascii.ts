@@ -38,7 +38,7 @@ export function writeAscii(out: Writer, text: string): void {
 }
 
 /** Text that hot code writes again and again. Its bytes are copied twice as fast as the characters of a string. */
-export class Phrase {
+export class AsciiLiteral {
   readonly #bytes: Bytes;
 
   constructor(text: string) {

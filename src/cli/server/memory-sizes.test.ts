@@ -12,11 +12,11 @@ function mebibytes(limitMib: number): number[] {
 }
 
 test('the sizes follow the limit between 256 MiB and 4 GiB', () => {
-  deepEqual(mebibytes(64), [32, 16, 4, 4]);
-  deepEqual(mebibytes(256), [32, 16, 4, 4]);
-  deepEqual(mebibytes(1024), [128, 64, 16, 16]);
-  deepEqual(mebibytes(4096), [512, 256, 32, 32]);
-  deepEqual(mebibytes(65_536), [512, 256, 32, 32]);
+  deepEqual(mebibytes(64), [32, 16, 2, 4]);
+  deepEqual(mebibytes(256), [32, 16, 2, 4]);
+  deepEqual(mebibytes(1024), [128, 64, 8, 16]);
+  deepEqual(mebibytes(4096), [512, 256, 16, 32]);
+  deepEqual(mebibytes(65_536), [512, 256, 16, 32]);
 });
 
 test('a higher --max-request-bytes keeps the buffers large enough', () => {

@@ -3,7 +3,7 @@ import { uint64Bytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { Unservable } from '../../base/unservable.js';
 import { MembershipStore } from '../../cluster/store.js';
-import { forcedAlone } from '../../member/force-new.js';
+import { forceSingleMember } from '../../member/force-new.js';
 import { carryV2Store } from '../../member/old-v2-store.js';
 import { loadMembers } from '../../member/recorded-members.js';
 import type { RecoveredLog } from '../../member/recovered-log.js';
@@ -46,7 +46,7 @@ export async function importV2Data(
   const index = readRecordedNumber(values, appliedKey);
   const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(values, members);
-  const { discarded, batch } = forcedAlone(log, { index, members }, self);
+  const { discarded, batch } = forceSingleMember(log, { index, members }, self);
   if (index < log.snapshot.index || (batch.entries.length > 0 && forceNewCluster !== true)) {
     throw new Unservable(
       `${dataDir} has keys or users of the v2 API, which only a member that goes on alone can keep; nothing was changed`,

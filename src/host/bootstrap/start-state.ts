@@ -10,7 +10,7 @@ import type { Logger } from '../../base/logger.js';
 import type { Member as ClusterMember } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Identity, Storage } from '../../disk/storage.js';
-import { forcedAlone } from '../../member/force-new.js';
+import { forceSingleMember } from '../../member/force-new.js';
 import { loadMembers } from '../../member/recorded-members.js';
 import { isFromBackup, type RecoveredLog } from '../../member/recovered-log.js';
 import type { RepairDirectory } from '../../member/repair/directory.js';
@@ -74,7 +74,7 @@ async function forceAlone(storage: Storage, recovered: RecoveredLog, log: Logger
   const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(storage.values, members);
   const index = readRecordedNumber(storage.values, appliedKey);
-  const forced = forcedAlone(recovered, { index, members }, storage.identity.memberId);
+  const forced = forceSingleMember(recovered, { index, members }, storage.identity.memberId);
   if (forced.discarded > 0) {
     log.info('discarding uncommitted WAL entries', { 'number-of-discarded-entries': forced.discarded });
   }

@@ -4,8 +4,8 @@ import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromJson, type JsonValue } from '@bufbuild/protobuf';
 import { methodDemands } from '../../auth/demands.js';
-import { FewServers } from '../../server/fixtures/few-servers.js';
 import { type JsonCall, JsonClient } from '../../server/fixtures/json-client.js';
+import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { gatewayPaths, methodPathOf } from './paths.js';
 
 const key = 'YQ==';
@@ -40,7 +40,7 @@ const requests: Readonly<Record<string, JsonValue>> = {
 
 /** A server with a key that is attached to lease 1, and with the user bob, who has no permissions. */
 function secured() {
-  const servers = new FewServers(1, { usersByCertificate: true });
+  const servers = new MemoryServers(1, { usersByCertificate: true });
   const client = new JsonClient(servers);
   client.post('/v3/lease/grant', { ID: '1', TTL: '600' });
   client.post('/v3/kv/put', { key, lease: '1' });
@@ -130,7 +130,7 @@ test('a login that one member has checked tells its status, and no keys', () => 
 });
 
 test('without users, certificates do not matter', () => {
-  const servers = new FewServers(1, { usersByCertificate: true });
+  const servers = new MemoryServers(1, { usersByCertificate: true });
   const client = new JsonClient(servers);
   const call = client.open('/v3/kv/put', {}, { commonName: 'root', secure: true }).say({ key }).finish();
   servers.until(() => call.ended, 'a put');

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 import { methodDemands } from '../../auth/demands.js';
 import { utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
-import { FewServers } from '../../server/fixtures/few-servers.js';
 import { JsonClient, messageBytesMax } from '../../server/fixtures/json-client.js';
+import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { gatewayPaths, methodPathOf } from './paths.js';
 
 const base64 = (plain: string) => Buffer.from(plain).toString('base64');
@@ -19,7 +19,7 @@ test('every method of etcd has a path, except two that its gateway lacks', () =>
 });
 
 test('puts and gets', () => {
-  const client = new JsonClient(new FewServers(1));
+  const client = new JsonClient(new MemoryServers(1));
   const put = client.post('/v3/kv/put', { key, value: base64('1') });
   deepEqual([put.status, put.headers['Content-Type']], [200, 'application/json']);
   equal(put.headers['Content-Length'], String(put.body.length));
@@ -28,7 +28,7 @@ test('puts and gets', () => {
 });
 
 test('errors', () => {
-  const client = new JsonClient(new FewServers(1));
+  const client = new JsonClient(new MemoryServers(1));
   const refusal = (path: string, json: unknown) => {
     const { status, body } = client.post(path, json);
     return `${status} ${body}`;
@@ -43,7 +43,7 @@ test('errors', () => {
 });
 
 test('a request may be cut anywhere', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const client = new JsonClient(servers);
   forSeeds(50, (random) => {
     const value = base64(`Grüße ${random.uint32()}`);
@@ -60,7 +60,7 @@ test('a request may be cut anywhere', () => {
 });
 
 test('what exceeds the limit is not kept', () => {
-  const client = new JsonClient(new FewServers(1));
+  const client = new JsonClient(new MemoryServers(1));
   const call = client.open('/v3/kv/put').say('{"value":"');
   for (let i = 0; i < 100; i++) call.say('A'.repeat(messageBytesMax / 10));
   call.say('"}').finish();
@@ -69,7 +69,7 @@ test('what exceeds the limit is not kept', () => {
 });
 
 test('a client that leaves before its request is complete changes nothing', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const client = new JsonClient(servers);
   client.open('/v3/kv/put').say({ key }).leave();
   servers.pass(1000);
@@ -77,7 +77,7 @@ test('a client that leaves before its request is complete changes nothing', () =
 });
 
 test('a deadline ends a request that waits', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const client = new JsonClient(servers);
   const name = base64('lock');
   client.post('/v3/lock/lock', { name });

@@ -4,8 +4,8 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
-import { FewServers } from '../../server/fixtures/few-servers.js';
 import { type JsonCall, JsonClient } from '../../server/fixtures/json-client.js';
+import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 
 const base64 = (plain: string) => Buffer.from(plain).toString('base64');
 const key = base64('a');
@@ -15,7 +15,7 @@ const revisionsOf = (call: JsonCall): number[] =>
   call.lines.flatMap(({ result }) => result.events ?? []).map(({ kv }) => Number(kv.mod_revision));
 
 function start() {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   return { servers, client: new JsonClient(servers) };
 }
 

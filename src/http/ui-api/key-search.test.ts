@@ -6,13 +6,13 @@ import { KeyRanges } from '../../auth/key-ranges.js';
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { Random } from '../../base/random.js';
-import { FewMembers } from '../../server/fixtures/few-members.js';
+import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { KeySearch } from './key-search.js';
 import type { TreePage } from './key-tree.js';
 import { patternOf } from './pattern/pattern.js';
 
 function memberWith(count: number) {
-  const few = new FewMembers(1);
+  const few = new MemoryCluster(1);
   few.untilLed();
   const { store } = few.member(1).parts;
   for (let i = 0; i < count; i++) few.member(1).put(`${i % 3 === 0 ? 'app' : 'job'}/${i}`, 'x');
@@ -76,7 +76,7 @@ test('a search answers after a second, and the next one goes on', () => {
 });
 
 test('a pattern that always needs new states holds up nobody, and is refused for a key that is too long for it', () => {
-  const few = new FewMembers(1);
+  const few = new MemoryCluster(1);
   few.untilLed();
   const random = new Random(1);
   const long = Array.from({ length: 100_000 }, () => random.pick(['a', 'b'])).join('');

@@ -11,7 +11,7 @@ import { Permission_Type as Type } from '../../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
 import { kvHashing } from '../../member/background/kv-hashing.js';
 import { hashKvPath } from '../../member/background/peer-hashes.js';
-import { FewServers } from '../../server/fixtures/few-servers.js';
+import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { ask } from '../fixtures/value-exchange.js';
 import { hashKvHandler } from '../hash-kv-peers.js';
 import type { HttpRequest } from '../message.js';
@@ -28,7 +28,7 @@ const rules = { cors: ['*'], hostWhitelist: ['*'] };
 /** Servers whose members answer each other, and a function that asks one of them. */
 function served(count: number) {
   const taskQueue = new TaskQueue();
-  const servers = new FewServers(count);
+  const servers = new MemoryServers(count);
   const localLoginsOf: LocalLogins[] = [];
   const routes = new Map(
     servers.members.map(({ id, parts }) => {
@@ -80,7 +80,7 @@ function served(count: number) {
   return { servers, get, localLoginsOf };
 }
 
-function connect(servers: FewServers, from: bigint, to: bigint): void {
+function connect(servers: MemoryServers, from: bigint, to: bigint): void {
   const member = servers.members.find(({ id }) => id === from);
   const peer = servers.members.find(({ id }) => id === to);
   if (peer !== undefined) member?.activeSince.set(peer.id, 0);

@@ -2,13 +2,13 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Auth } from '../../gen/etcdserverpb/rpc_pb.js';
-import { FewServers } from '../../server/fixtures/few-servers.js';
+import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
 
 const basic = (name: string) => `Basic ${btoa(`${name}:${name}`)}`;
 
 class Stage {
-  readonly servers = new FewServers(1, { servesV2: true });
+  readonly servers = new MemoryServers(1, { servesV2: true });
   /** The header `Authorization` of root. */
   root = '';
 

@@ -6,7 +6,7 @@ import { requestField } from '../../apply/request-field.js';
 import type { MemberId } from '../../base/ids.js';
 import type { MemberOptions } from '../../member/options.js';
 import { buckets } from '../../mvcc/buckets.js';
-import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
+import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { askV2, serveV2, type V2Answer } from '../../server/fixtures/v2-member.js';
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
@@ -17,23 +17,23 @@ function send(member: TestMember, method: string, target: string, body = ''): V2
   return askV2(serveV2(member), method, `/keys${target}`, { headers, body });
 }
 
-function answer(few: FewMembers, member: TestMember, method: string, target: string, form?: string): string {
+function answer(few: MemoryCluster, member: TestMember, method: string, target: string, form?: string): string {
   const sent = send(member, method, target, form);
   few.until(() => sent.status > 0, `${method} ${target}`);
   return `${sent.status} ${sent.body.trim()}`;
 }
 
-const put = (few: FewMembers, member: TestMember, path: string, value = '1') =>
+const put = (few: MemoryCluster, member: TestMember, path: string, value = '1') =>
   answer(few, member, 'PUT', path, `value=${value}`).slice(0, 3);
-const tree = (few: FewMembers, member: TestMember) => answer(few, member, 'GET', '?recursive=true&sorted=true');
+const tree = (few: MemoryCluster, member: TestMember) => answer(few, member, 'GET', '?recursive=true&sorted=true');
 
-function cluster(count: number, options: Partial<MemberOptions> = {}): FewMembers {
-  const few = new FewMembers(count, { servesV2: true, ...options });
+function cluster(count: number, options: Partial<MemberOptions> = {}): MemoryCluster {
+  const few = new MemoryCluster(count, { servesV2: true, ...options });
   few.untilLed();
   return few;
 }
 
-function allEqual(few: FewMembers): void {
+function allEqual(few: MemoryCluster): void {
   few.settle();
   const trees = few.members.map((member) => tree(few, member));
   deepEqual(new Set(trees).size, 1, trees.join('\n'));

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { text } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
-import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
+import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { askV2, serveV2, type V2Answer } from '../../server/fixtures/v2-member.js';
 import { isFault, V2Store } from '../../v2/store.js';
 
@@ -29,7 +29,7 @@ function crash(member: TestMember): void {
   member.crash();
 }
 
-function disturb(few: FewMembers, random: Random): void {
+function disturb(few: MemoryCluster, random: Random): void {
   const member = random.pick(few.members);
   if (!member.isUp) return member.restart();
   const up = few.members.filter(({ isUp }) => isUp).length;
@@ -41,7 +41,7 @@ function disturb(few: FewMembers, random: Random): void {
 test('members agree after faults of all kinds', () => {
   let snapshots = 0;
   forSeeds(4, (random) => {
-    const few = new FewMembers(3, { servesV2: true, snapshotCount: 15, catchUpEntries: 3 });
+    const few = new MemoryCluster(3, { servesV2: true, snapshotCount: 15, catchUpEntries: 3 });
     few.untilLed();
     /** The answers to creations. Their keys are never deleted. */
     const creations = new Map<string, V2Answer>();

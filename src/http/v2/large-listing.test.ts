@@ -4,8 +4,8 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, text } from '../../base/bytes.js';
 import { TaskQueue } from '../../base/task-queue.js';
-import { FewMembers } from '../../server/fixtures/few-members.js';
-import { FewServers } from '../../server/fixtures/few-servers.js';
+import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
+import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
 import { keptBytesHigh } from '../../v2/listings.js';
 import { Exchange, type Serve } from '../exchange.js';
@@ -13,7 +13,7 @@ import { Exchange, type Serve } from '../exchange.js';
 const count = 5000;
 
 test('a write does not wait for a listing, and is not in it', () => {
-  const few = new FewMembers(1, { servesV2: true });
+  const few = new MemoryCluster(1, { servesV2: true });
   const member = few.untilLed();
   const taskQueue = new TaskQueue();
   const serve = serveV2(member, taskQueue);
@@ -50,7 +50,7 @@ test('a write does not wait for a listing, and is not in it', () => {
 });
 
 test('a few large values are listed in slices, too', () => {
-  const few = new FewMembers(1, { servesV2: true });
+  const few = new MemoryCluster(1, { servesV2: true });
   const taskQueue = new TaskQueue();
   const serve = serveV2(few.untilLed(), taskQueue);
   const writes = Array.from({ length: 10 }, (_, i) => askV2(serve, 'PUT', `/keys/d/${i}?value=${'<'.repeat(100_000)}`));
@@ -100,7 +100,7 @@ class SlowClient extends Exchange {
 }
 
 function slowlyListed() {
-  const few = new FewMembers(1, { servesV2: true });
+  const few = new MemoryCluster(1, { servesV2: true });
   const member = few.untilLed();
   const taskQueue = new TaskQueue();
   const serve = serveV2(member, taskQueue);
@@ -145,7 +145,7 @@ test('a client that has stopped reading is cut off when much is kept, and one th
 });
 
 test('a listing is cut off when its client loses the permission', () => {
-  const servers = new FewServers(1, { servesV2: true });
+  const servers = new MemoryServers(1, { servesV2: true });
   const taskQueue = new TaskQueue();
   const serve = serveV2(servers.untilLed(), taskQueue);
   const written = askV2(serve, 'PUT', `/keys/a?value=${'x'.repeat(300_000)}`);

@@ -5,7 +5,7 @@ import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
-import { FewMembers } from '../../server/fixtures/few-members.js';
+import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { serveV2 } from '../../server/fixtures/v2-member.js';
 import type { EventFacts } from '../../v2/event.js';
 import { Watchers } from '../../v2/watchers.js';
@@ -14,7 +14,7 @@ import { Poll } from './poll.js';
 
 /** A member, and connections to it. */
 class Stage {
-  readonly few = new FewMembers(1, { servesV2: true });
+  readonly few = new MemoryCluster(1, { servesV2: true });
   readonly #member = this.few.untilLed();
   readonly #server = new Http1Server(serveV2(this.#member), http1Limits(1_000_000));
 

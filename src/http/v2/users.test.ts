@@ -2,12 +2,12 @@
 // `tests/differential/v2` compares all of their endpoints with etcd.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { FewMembers } from '../../server/fixtures/few-members.js';
-import { FewServers } from '../../server/fixtures/few-servers.js';
+import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
+import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
 import { privateRoot } from '../../v2/node.js';
 
-const few = new FewMembers(3, { servesV2: true });
+const few = new MemoryCluster(3, { servesV2: true });
 few.untilLed();
 let turn = 0;
 
@@ -64,7 +64,7 @@ test('their files are no keys', () => {
 });
 
 test('users of the v3 API alone leave v2 to root', () => {
-  const secured = new FewServers(1, { servesV2: true });
+  const secured = new MemoryServers(1, { servesV2: true });
   secured.enableAuth('ada');
   const answers = ['', secured.login(1, 'ada'), secured.login(1, 'root')].map((authorization) =>
     ['/keys', '/members', '/machines', '/auth/enable', '/stats/store'].map((path) => {

@@ -19,8 +19,8 @@ import {
 import type { Deadlines } from '../../lease/deadlines.js';
 import type { AutoCompactor } from '../../mvcc/auto-compaction.js';
 import type { Store } from '../../mvcc/store.js';
-import type { Departure } from '../departure.js';
 import type { MemberOptions } from '../options.js';
+import type { PermanentStop } from '../permanent-stop.js';
 import type { Replica, ReplicaListener } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
 import type { World } from '../world.js';
@@ -48,7 +48,7 @@ export interface BackgroundTaskParts {
   readonly members: MembershipStore;
   readonly reconfiguration: Reconfiguration;
   readonly transfer: LeaderTransfer;
-  readonly departure: Departure;
+  readonly departure: PermanentStop;
   readonly v2: V2Tasks;
   readonly autoCompactor: AutoCompactor | undefined;
 }

@@ -4,11 +4,11 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
-import { FewMembers } from '../../server/fixtures/few-members.js';
+import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import type { ErrorName } from '../../wire/errors.js';
 
 /** Sets the versions that the servers report, by member. An empty one means that the server does not answer. */
-function runs(few: FewMembers, versions: Record<number, string>): void {
+function runs(few: MemoryCluster, versions: Record<number, string>): void {
   few.answer = ({ id }, { path }, answered) => {
     const version = path === '/version' ? (versions[Number(id)] ?? '3.7.1') : '';
     if (version === '') answered(undefined);
@@ -16,8 +16,8 @@ function runs(few: FewMembers, versions: Record<number, string>): void {
   };
 }
 
-function led(versions: Record<number, string>): FewMembers {
-  const few = new FewMembers(3);
+function led(versions: Record<number, string>): MemoryCluster {
+  const few = new MemoryCluster(3);
   runs(few, versions);
   const leader = few.untilLed();
   if (leader.id !== 1n) leader.replica.transferLeader(1n as MemberId);
@@ -26,8 +26,8 @@ function led(versions: Record<number, string>): FewMembers {
   return few;
 }
 
-const versionsOf = (few: FewMembers) => few.members.map(({ parts }) => parts.members.version);
-const storedBy = (few: FewMembers) => few.members.map(({ parts }) => parts.storageVersion.current);
+const versionsOf = (few: MemoryCluster) => few.members.map(({ parts }) => parts.members.version);
+const storedBy = (few: MemoryCluster) => few.members.map(({ parts }) => parts.storageVersion.current);
 
 test('the highest version that all servers support', () => {
   const few = led({});

@@ -21,12 +21,12 @@ import {
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { errors } from '../../wire/errors.js';
 import type { PeerHash } from '../../wire/messages/hash-kv-json.js';
-import { type MemberFront, requestField } from '../front.js';
+import { type MemberApi, requestField } from '../member-api.js';
 import type { HashKvAnswer, KvHashing } from './kv-hashing.js';
 import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from './peer-hashes.js';
 
 export interface CorruptionParts extends PeerHashParts {
-  readonly front: Pick<MemberFront, 'readIndex' | 'propose'>;
+  readonly front: Pick<MemberApi, 'readIndex' | 'propose'>;
   readonly hashing: KvHashing;
   /** The hashes that finished compactions have left. */
   compactionHashes(): readonly KvHash[];

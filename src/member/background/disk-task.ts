@@ -10,14 +10,14 @@ import {
   AlarmRequestSchema,
   AlarmType,
 } from '../../gen/etcdserverpb/rpc_pb.js';
-import { type MemberFront, requestField } from '../front.js';
+import { type MemberApi, requestField } from '../member-api.js';
 import type { LeaderTransfer } from './leader-transfer.js';
 import { proposeOwn } from './own-requests.js';
 
 const handOverEveryMs = 10_000;
 
 export interface DiskTaskParts {
-  readonly member: Pick<MemberFront, 'memberId' | 'isLeader' | 'propose'>;
+  readonly member: Pick<MemberApi, 'memberId' | 'isLeader' | 'propose'>;
   readonly alarms: Pick<AlarmStore, 'list'>;
   readonly transfer: Pick<LeaderTransfer, 'beforeStop'>;
   readonly store: { readonly counters: { readonly puts: number } };

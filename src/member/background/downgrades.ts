@@ -16,12 +16,12 @@ import {
 } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { MemberFront } from '../front.js';
+import type { MemberApi } from '../member-api.js';
 import { type Ended, proposeOwn } from './own-requests.js';
 import { askVersions, type VersionParts } from './server-versions.js';
 
 export class Downgrades {
-  readonly #front: MemberFront;
+  readonly #front: MemberApi;
   readonly #members: MembershipStore;
   readonly #parts: VersionParts;
 

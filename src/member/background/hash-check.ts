@@ -24,7 +24,7 @@ import {
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { Store } from '../../mvcc/store.js';
-import { type MemberFront, requestField } from '../front.js';
+import { type MemberApi, requestField } from '../member-api.js';
 import { compareHash, type HashRound, type HashRoundParts } from './hash-round.js';
 import { compareHashes, type HashVerdict } from './hash-verdict.js';
 import { proposeOwn } from './own-requests.js';
@@ -50,7 +50,7 @@ const requestsPerInterval = 4;
 const requestTimeoutMs = 10_000;
 
 export interface HashCheckParts extends HashRoundParts {
-  readonly member: HashRoundParts['member'] & Pick<MemberFront, 'propose' | 'nowMs'>;
+  readonly member: HashRoundParts['member'] & Pick<MemberApi, 'propose' | 'nowMs'>;
   readonly store: Pick<Store, 'revision' | 'compactedRevision' | 'resets'> & {
     readonly hashes: { readonly all: readonly KvHash[] };
     readonly values: { sizeInUseBytes(): number };

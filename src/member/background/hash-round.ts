@@ -8,7 +8,7 @@ import { type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
-import type { MemberFront } from '../front.js';
+import type { MemberApi } from '../member-api.js';
 import type { Peers } from '../peers.js';
 import type { MemberHash } from './hash-verdict.js';
 import type { KvHashing } from './kv-hashing.js';
@@ -18,7 +18,7 @@ import { askPeerHashes, type PeerHashAnswer } from './peer-hashes.js';
 const askTimeoutMs = 5 * 60_000;
 
 export interface HashRoundParts {
-  readonly member: Pick<MemberFront, 'memberId' | 'clusterId' | 'leader' | 'revision' | 'readIndex'>;
+  readonly member: Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'revision' | 'readIndex'>;
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'ask' | 'activeSinceMs'>;
   readonly hashing: KvHashing;

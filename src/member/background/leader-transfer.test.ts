@@ -3,7 +3,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
-import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
+import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 
 const id = (n: number) => BigInt(n) as MemberId;
 
@@ -17,8 +17,8 @@ function move({ parts, replica }: TestMember, to: number, timeoutMs = 3000, gone
   return told;
 }
 
-function three(): FewMembers {
-  const few = new FewMembers(3);
+function three(): MemoryCluster {
+  const few = new MemoryCluster(3);
   const leader = few.untilLed();
   if (leader.id !== id(1)) leader.replica.transferLeader(id(1));
   few.until(() => few.leader?.id === id(1), 'member 1 leads');

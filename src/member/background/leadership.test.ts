@@ -2,7 +2,7 @@
 // leads by then.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ReadWaiter } from '../front.js';
+import type { ReadWaiter } from '../member-api.js';
 import { Leadership } from './leadership.js';
 
 class Front {

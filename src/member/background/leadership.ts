@@ -13,9 +13,9 @@
  *
  * Source: thesis section 6.4.1 for confirmations that stay valid, 3.10 for leadership transfers.
  */
-import type { MemberFront, ReadWaiter } from '../front.js';
+import type { MemberApi, ReadWaiter } from '../member-api.js';
 
-export interface LeadershipFront extends Pick<MemberFront, 'isLeader' | 'nowMs' | 'readIndex' | 'term'> {
+export interface LeadershipFront extends Pick<MemberApi, 'isLeader' | 'nowMs' | 'readIndex' | 'term'> {
   readonly isHandingOver: boolean;
 }
 

@@ -17,7 +17,7 @@ import type { Deadlines } from '../../lease/deadlines.js';
 import { Expiry } from '../../lease/expiry.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { errors } from '../../wire/errors.js';
-import type { ProposalWaiter, ReadWaiter } from '../front.js';
+import type { ProposalWaiter, ReadWaiter } from '../member-api.js';
 import type { Replica } from '../replica.js';
 import { Leadership, type LeadershipTimes } from './leadership.js';
 

@@ -3,12 +3,12 @@ import type { Outcome } from '../../apply/outcome.js';
 import type { RequestField } from '../../apply/request-field.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { MemberFront } from '../front.js';
+import type { MemberApi } from '../member-api.js';
 
 /** Called with the error if the request was refused or failed, and otherwise with undefined. */
 export type Ended = (error: ErrorName | undefined) => void;
 
-export function proposeOwn(front: Pick<MemberFront, 'propose'>, field: RequestField, bytes: Bytes, ended: Ended): void {
+export function proposeOwn(front: Pick<MemberApi, 'propose'>, field: RequestField, bytes: Bytes, ended: Ended): void {
   front.propose(field, bytes, 0, bytes.length, {
     applied: (outcome: Outcome) => ended(outcome.kind === 'refused' ? outcome.error : undefined),
     failed: ended,

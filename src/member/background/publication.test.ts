@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { RequestField } from '../../apply/request-field.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
-import type { ProposalWaiter } from '../front.js';
+import type { ProposalWaiter } from '../member-api.js';
 import { Publication } from './publication.js';
 
 class Front {

@@ -13,13 +13,13 @@ import { idToHex, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { ClusterMemberAttrSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import { errors } from '../../wire/errors.js';
-import type { MemberFront } from '../front.js';
+import type { MemberApi } from '../member-api.js';
 import type { MemberOptions } from '../options.js';
 import type { Replica } from '../replica.js';
 import type { RestoringFollower } from '../snapshot/restoring.js';
 import { proposeOwn } from './own-requests.js';
 
-type PublishingMember = Pick<MemberFront, 'memberId' | 'clusterId' | 'leader' | 'term' | 'propose'> &
+type PublishingMember = Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'term' | 'propose'> &
   Pick<Replica, 'requestTimeoutMs'>;
 
 export class Publication implements RestoringFollower {

@@ -6,7 +6,7 @@ import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import { type Member, memberJson } from '../../cluster/member.js';
-import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
+import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import type { PeerAnswer } from '../peers.js';
 
 const id = (n: number) => BigInt(n) as MemberId;
@@ -33,13 +33,13 @@ const promote = ({ parts }: TestMember, n: number) =>
   toldOf((waiter) => parts.reconfiguration.promote(id(n), undefined, waiter));
 
 /** Connects all members to each other, since long ago. */
-function connect(few: FewMembers): void {
+function connect(few: MemoryCluster): void {
   for (const member of few.members)
     for (const other of few.members) if (member !== other) member.activeSince.set(other.id, -10_000);
 }
 
 /** Serves the promotion requests of the peer port. */
-function servePromotions(few: FewMembers): void {
+function servePromotions(few: MemoryCluster): void {
   few.answer = (member, { path }, answered) => {
     const [, asked] = /^\/members\/promote\/(\d+)$/.exec(path) ?? [];
     if (asked === undefined) return answered(undefined);
@@ -55,7 +55,7 @@ function servePromotions(few: FewMembers): void {
   };
 }
 
-function ledBy(few: FewMembers, n: number): TestMember {
+function ledBy(few: MemoryCluster, n: number): TestMember {
   const leader = few.untilLed();
   few.settle();
   if (leader.id !== id(n)) leader.replica.transferLeader(id(n));
@@ -65,7 +65,7 @@ function ledBy(few: FewMembers, n: number): TestMember {
 }
 
 test('a cluster of two grows only when both have been connected for a while', () => {
-  const few = new FewMembers(2);
+  const few = new MemoryCluster(2);
   const leader = ledBy(few, 1);
   deepEqual(add(leader, { id: id(3), peerUrls: [url(3)] }), ['unhealthy']);
   connect(few);
@@ -78,7 +78,7 @@ test('a cluster of two grows only when both have been connected for a while', ()
 });
 
 test('the client is told why the store refuses a change, and nothing else happens', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   ledBy(few, 1);
   connect(few);
   const asker = few.member(2);
@@ -98,7 +98,7 @@ test('the client is told why the store refuses a change, and nothing else happen
 });
 
 test('a member that is down can be removed, but not one that the quorum needs', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = ledBy(few, 1);
   connect(few);
   few.member(3).crash();
@@ -112,13 +112,13 @@ test('a member that is down can be removed, but not one that the quorum needs', 
 
 test('the last member cannot be removed, even without strict checks', () => {
   for (const strictReconfigCheck of [true, false]) {
-    const few = new FewMembers(1, { strictReconfigCheck });
+    const few = new MemoryCluster(1, { strictReconfigCheck });
     deepEqual(remove(few.untilLed(), 1), ['notEnoughStarted']);
   }
 });
 
 test('a learner is promoted once it has nearly the whole log, no matter which member is asked', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = ledBy(few, 1);
   connect(few);
   servePromotions(few);
@@ -139,7 +139,7 @@ test('a learner is promoted once it has nearly the whole log, no matter which me
 });
 
 test('a follower decides by itself if the leader does not know the token', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   ledBy(few, 1);
   connect(few);
   add(few.member(1), { id: id(4), isLearner: true });
@@ -161,7 +161,7 @@ test('a follower decides by itself if the leader does not know the token', () =>
 });
 
 test('a promotion that is requested without a leader waits for the next one, or times out', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   ledBy(few, 1);
   servePromotions(few);
   few.member(1).crash();
@@ -178,7 +178,7 @@ test('a promotion that is requested without a leader waits for the next one, or 
 });
 
 test('a removed leader stops one second after its removal, and another one leads', () => {
-  const few = new FewMembers(3);
+  const few = new MemoryCluster(3);
   const leader = ledBy(few, 1);
   connect(few);
   const told = remove(leader, 1);

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { MemberId } from '../../base/ids.js';
 import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
-import { requestField } from '../front.js';
+import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
+import { requestField } from '../member-api.js';
 
 const { NOSPACE, CORRUPT, NONE } = AlarmType;
 
@@ -18,7 +18,7 @@ const alarmsOf = ({ parts }: TestMember) => parts.alarms.list(NONE).map(({ membe
 
 for (const role of ['follower', 'leader'])
   test(`a removed ${role} takes its alarms along`, () => {
-    const few = new FewMembers(3, { strictReconfigCheck: false });
+    const few = new MemoryCluster(3, { strictReconfigCheck: false });
     const leader = few.untilLed();
     const [one, other] = few.members.filter((member) => member !== leader) as [TestMember, TestMember];
     const [removed, staying] = role === 'leader' ? [leader, [one, other]] : [other, [one, leader]];

@@ -17,11 +17,11 @@ import {
   AlarmRequestSchema,
   AlarmType,
 } from '../../gen/etcdserverpb/rpc_pb.js';
-import { type MemberFront, requestField } from '../front.js';
+import { type MemberApi, requestField } from '../member-api.js';
 import { proposeOwn } from './own-requests.js';
 
 export interface RemovedAlarmsParts {
-  readonly member: Pick<MemberFront, 'memberId' | 'propose'>;
+  readonly member: Pick<MemberApi, 'memberId' | 'propose'>;
   readonly alarms: Pick<AlarmStore, 'list'>;
   readonly members: Pick<MembershipStore, 'isRemoved'>;
   readonly log: Logger;

@@ -16,7 +16,7 @@ import {
   PutRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { HashAllJob, HashKvJob } from '../../mvcc/hash-job.js';
-import { FewMembers, type TestMember } from '../../server/fixtures/few-members.js';
+import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { confChangeType, messageType } from '../../wire/raftpb/types.js';
 
 const options = { snapshotCount: 20, catchUpEntries: 5 };
@@ -42,7 +42,11 @@ function putWithLease(member: TestMember, key: string, lease: bigint): string[] 
 }
 
 /** Creates a cluster whose third member is a follower, and was isolated while many entries were applied. */
-function withOneAway(few = new FewMembers(3, options)): { few: FewMembers; leader: TestMember; away: TestMember } {
+function withOneAway(few = new MemoryCluster(3, options)): {
+  few: MemoryCluster;
+  leader: TestMember;
+  away: TestMember;
+} {
   few.until(() => few.leader !== undefined && few.leader.id !== 3n, 'a leader that is not the third');
   few.settle();
   const leader = few.leader as TestMember;
@@ -85,7 +89,7 @@ function watch(member: TestMember, key: string): number[] {
 }
 
 test('after a snapshot, the state, leases, alarms, watches and reads are correct, and the log continues', () => {
-  const few = new FewMembers(3, options);
+  const few = new MemoryCluster(3, options);
   few.until(() => few.leader !== undefined && few.leader.id !== 3n, 'a leader that is not the third');
   few.settle();
   const seen = watch(few.member(3), 'watched');

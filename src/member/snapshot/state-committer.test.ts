@@ -101,7 +101,7 @@ test('a member with followers keeps entries for them, up to half of the limit', 
 });
 
 test('more is kept for a follower that is catching up, within bounds, and without more frequent snapshots', () => {
-  const { bytesMax, snapshots } = run([1n, 2n, 3n], 1000, 10);
+  const { bytesMax, snapshots } = run([1n, 2n, 3n], 1200, 10);
   ok(bytesMax > 15 * logBytesMax && bytesMax <= 17 * logBytesMax, `${bytesMax} bytes`);
   ok(snapshots.length > 20 && snapshots.length < 40, `${snapshots.length} snapshots`);
 });

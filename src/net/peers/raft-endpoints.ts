@@ -12,7 +12,7 @@ import { incompatibility } from '../../cluster/peer-check.js';
 import { bodiless, type Exchange, type Receiver } from '../../http/exchange.js';
 import { errorResponse, textType } from '../../http/message.js';
 import { describeMessageType } from '../../raft/describe.js';
-import { isSound } from '../../wire/peer/sound.js';
+import { isValidMessage } from '../../wire/peer/validate.js';
 import { decodeMessage } from '../../wire/raftpb/codec.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
@@ -129,7 +129,7 @@ export class RaftEndpoints {
       refuse(exchange, 500, 'error processing raft message');
       return;
     }
-    if (!isSound(message)) return malformed();
+    if (!isValidMessage(message)) return malformed();
     if (message.type === messageType.snap) {
       // Snapshots must be posted with their database. Without it, raft would rely on values that do not exist.
       log.warn('unexpected Raft message type', { ...this.#own, 'message-type': describeMessageType(message.type) });

@@ -3,7 +3,7 @@ import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { CallDeadlines, type TimedCall } from './call-deadlines.js';
-import { MessageStream } from './intake.js';
+import { MessageStream } from './message-receiver.js';
 
 test('exactly the calls that a search of all calls would find are late', () => {
   forSeeds(100, (random) => {

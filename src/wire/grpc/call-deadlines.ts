@@ -4,7 +4,7 @@
  * Calls start and end constantly, so they are not sorted by deadline. Only the earliest possible deadline is stored,
  * and all calls are searched once that time has come.
  */
-import type { MessageStream } from './intake.js';
+import type { MessageStream } from './message-receiver.js';
 
 /** A call that may have a deadline. */
 export interface TimedCall extends MessageStream {

@@ -3,7 +3,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import type { Header } from '../http2/hpack-encoder.js';
 import type { ClientConnection } from './client.js';
-import { MessageStream } from './intake.js';
+import { MessageStream } from './message-receiver.js';
 import { grpcContentType } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
 import type { GrpcCode } from './service.js';

@@ -19,13 +19,13 @@ import { errorCode } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { CallHead, ClientCall, type ClientEvents } from './client-call.js';
-import { Intake, type IntakeLimits, type MessageSink } from './intake.js';
+import { MessageReceiver, type MessageSink, type ReceiverLimits } from './message-receiver.js';
 import { sendMessage } from './messages.js';
 import { ResponseHead, statusOfReset } from './response-head.js';
 import { type GrpcCode, grpcCode } from './service.js';
 import { encodeTimeout } from './status.js';
 
-export interface ClientLimits extends ConnectionLimits, IntakeLimits {}
+export interface ClientLimits extends ConnectionLimits, ReceiverLimits {}
 
 export const clientDefaults: ClientLimits = {
   ...connectionDefaults,
@@ -50,7 +50,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   readonly http2: Connection<ClientCall>;
   readonly #host: ClientHost;
   readonly #limits: ClientLimits;
-  readonly #intake: Intake<ClientCall>;
+  readonly #intake: MessageReceiver<ClientCall>;
   /** Heads with a token are given up when the token is. */
   readonly #blocks = new WeakMap<CallHead, RepeatedBlock>();
   /** Calls that wait until the server allows another stream. */
@@ -61,7 +61,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     this.#host = host;
     this.#limits = { ...clientDefaults, ...options };
     this.http2 = new Connection('client', this.#limits, this, host);
-    this.#intake = new Intake(this.http2, this.#limits, this);
+    this.#intake = new MessageReceiver(this.http2, this.#limits, this);
   }
 
   receive(chunk: Bytes, nowMs: number): void {

@@ -1,7 +1,7 @@
 /** One call on the server: the `Call` that its method sees, and what the connection stores about it. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Span } from '../traces/span.js';
-import { MessageStream } from './intake.js';
+import { MessageStream } from './message-receiver.js';
 import type { PlainExchange } from './plain.js';
 import { type RequestHead, uncounted } from './request-head.js';
 import type { ServerConnection } from './server.js';

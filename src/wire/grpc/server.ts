@@ -28,8 +28,8 @@ import type { Tracer } from '../traces/tracer.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { beginCall, endCall } from './call-span.js';
 import { decompress, type Inflate } from './decompression.js';
-import { Intake, type IntakeLimits, type MessageSink } from './intake.js';
 import { type MemoryLimits, MemoryShare } from './memory-share.js';
+import { MessageReceiver, type MessageSink, type ReceiverLimits } from './message-receiver.js';
 import { messagePrefixBytes, sendMessage, writePrefix } from './messages.js';
 import { PlainExchange, type PlainHandler } from './plain.js';
 import { grpcContentType, type Refusal, Registry } from './request-head.js';
@@ -38,7 +38,7 @@ import { type GrpcCode, grpcCode, type Services } from './service.js';
 import { type SlowCallOptions, SlowCalls } from './slow-calls.js';
 import { encodeStatusText } from './status.js';
 
-export interface GrpcLimits extends ConnectionLimits, IntakeLimits, MemoryLimits {}
+export interface GrpcLimits extends ConnectionLimits, ReceiverLimits, MemoryLimits {}
 
 export const grpcDefaults: GrpcLimits = {
   ...connectionDefaults,
@@ -130,7 +130,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   readonly #tracer: Tracer | undefined;
   readonly #memory: MemoryShare;
   readonly #limits: GrpcLimits;
-  readonly #intake: Intake<ServerCall>;
+  readonly #intake: MessageReceiver<ServerCall>;
   readonly #okHeaders: RepeatedBlock;
   readonly #okTrailers: RepeatedBlock;
   readonly #deadlines = new CallDeadlines();
@@ -148,7 +148,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.#limits = limits;
     this.facts = host.facts;
     this.http2 = new Connection('server', limits, this, host);
-    this.#intake = new Intake(this.http2, limits, this);
+    this.#intake = new MessageReceiver(this.http2, limits, this);
     const { encoder } = this.http2.sender;
     this.#okHeaders = new RepeatedBlock(encoder, [statusOk, { name: 'content-type', value: grpcContentType }]);
     this.#okTrailers = new RepeatedBlock(encoder, [{ name: 'grpc-status', value: '0' }]);

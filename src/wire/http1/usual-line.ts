@@ -1,6 +1,6 @@
 /**
  * Recognizes the first line of nearly all requests in its bytes: `GET /a?b HTTP/1.1`. Any other line is for
- * `parseRequestHead` to judge.
+ * `parseRequestHead` to check.
  */
 const methods = ['PUT', 'GET', 'POST', 'DELETE'];
 /** What follows the target. */

@@ -8,10 +8,9 @@
  * sends GOAWAY and ends everything. Nothing that the peer sends may cause an exception.
  */
 import { type Bytes, utf8 } from '../../base/bytes.js';
-import { Conduct, offence } from './conduct.js';
-import { Credit } from './credit.js';
 import { Drain } from './drain.js';
 import { EndedByPeer } from './ended-by-peer.js';
+import { FloodGuard, offence } from './flood-guard.js';
 import { FrameReader, type FrameSink } from './frame-reader.js';
 import { HeaderFault, HeaderReader, type HeadersRead } from './header-reader.js';
 import { contentLength, isRequest, isResponse, isTrailers } from './header-rules.js';
@@ -29,6 +28,7 @@ import {
   readUint32,
   windowBytesDefault,
 } from './protocol.js';
+import { ReceiveWindow } from './receive-window.js';
 import { Sender } from './sender.js';
 import { ownSettings, PeerSettings } from './settings.js';
 import type { Stream } from './stream.js';
@@ -48,11 +48,11 @@ export class Connection<S extends Stream> implements FrameSink {
 
   readonly #streams = new Streams<S>();
   readonly #endedByPeer = new EndedByPeer();
-  readonly #credit: Credit;
+  readonly #credit: ReceiveWindow;
   readonly #pings: Pings;
   readonly #drain: Drain;
   /** Undefined for clients. A client has chosen its server, so it does not limit it. */
-  readonly #conduct: Conduct | undefined;
+  readonly #conduct: FloodGuard | undefined;
 
   #state: 'open' | 'draining' | 'failed' = 'open';
   #settingsSeen = false;
@@ -70,14 +70,14 @@ export class Connection<S extends Stream> implements FrameSink {
     this.isServer = role === 'server';
     this.nowMs = host.nowMs;
     this.#bornMs = host.nowMs;
-    this.#conduct = this.isServer ? new Conduct(host.nowMs) : undefined;
+    this.#conduct = this.isServer ? new FloodGuard(host.nowMs) : undefined;
     this.#pings = new Pings(limits.keepalive, host.nowMs);
     this.sender = new Sender(host.pool, host.wake, {
       sentEnd: (stream: S) => this.#sentEnd(stream),
       drained: (stream: S) => events.drained(stream),
     });
     this.peer = new PeerSettings(this.sender, this.#streams);
-    this.#credit = new Credit(this.sender, limits.connectionWindowBytes, limits.streamWindowBytes);
+    this.#credit = new ReceiveWindow(this.sender, limits.connectionWindowBytes, limits.streamWindowBytes);
     this.#drain = new Drain(this.sender);
     this.#reader = new FrameReader(this, this.isServer);
     this.#headerReader = new HeaderReader(limits.headerListBytesMax);
@@ -217,7 +217,7 @@ export class Connection<S extends Stream> implements FrameSink {
     if (!this.#credit.spend(cost)) return this.fail(errorCode.flowControlError, 'connection window exceeded');
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.remoteClosed) return this.#lateData(stream, id, flags);
-    // This is not a method of `Credit`, because that made each request measurably slower (2% of the transport's time).
+    // This is not a method of `ReceiveWindow`, because that made each request measurably slower (2% of the transport's time).
     stream.receiveWindow -= cost;
     if (stream.receiveWindow < 0) return this.#streamError(id, errorCode.flowControlError);
     const ended = (flags & flag.endStream) !== 0;

@@ -18,7 +18,7 @@ const keyTag = 0x2a;
 const reader = new Reader();
 
 /** The remaining time of a lease, and its keys as encoded fields of this message. */
-type Left = { readonly ttlSeconds: number; readonly grantedSeconds: number; readonly keys: Bytes };
+type RemainingTtl = { readonly ttlSeconds: number; readonly grantedSeconds: number; readonly keys: Bytes };
 
 export class LeaseTimeToLiveResponse {
   id = 0n as LeaseId;
@@ -63,7 +63,7 @@ export function readInternalTimeToLive(body: Bytes): LeaseTimeToLiveResponse | u
   return isWhole && answer.decode(body, outer.fieldStart, end) === decodeFailure.none ? answer : undefined;
 }
 
-export function writeInternalTimeToLive(to: Writer, id: LeaseId, found: Left): void {
+export function writeInternalTimeToLive(to: Writer, id: LeaseId, found: RemainingTtl): void {
   const start = to.open(innerTag);
   // etcd leaves this header empty.
   to.bytesField(headerTag, noBytes, 0, 0);
@@ -76,7 +76,11 @@ export function writeLeaseKey(to: Writer, key: Bytes): void {
 }
 
 /** Writes everything except the header, which must come first. */
-export function writeLeaseTimeToLive(to: Writer, id: LeaseId, { ttlSeconds, grantedSeconds, keys }: Left): void {
+export function writeLeaseTimeToLive(
+  to: Writer,
+  id: LeaseId,
+  { ttlSeconds, grantedSeconds, keys }: RemainingTtl,
+): void {
   to.int64Field(idTag, id);
   to.int64Field(ttlTag, ttlSeconds);
   to.int64Field(grantedTag, grantedSeconds);

@@ -12,7 +12,7 @@ import type { MemberId } from '../../base/ids.js';
 import type { Writer } from '../proto/writer.js';
 import { decodeEntry, decodeMessage, entrySize, messageSize, writeEntry, writeMessage } from '../raftpb/codec.js';
 import { type Entry, type Message, messageType } from '../raftpb/types.js';
-import { Intake, readUint64 } from './intake.js';
+import { ChunkReader, readUint64 } from './chunk-reader.js';
 import {
   messageBytesMax,
   type StreamDecoder,
@@ -20,7 +20,7 @@ import {
   type StreamFault,
   writeUint64,
 } from './message-stream.js';
-import { indexMax, isSound } from './sound.js';
+import { indexMax, isValidMessage } from './validate.js';
 
 const kind = { heartbeat: 0, entries: 1, message: 2 } as const;
 const numberBytes = 8;
@@ -62,7 +62,7 @@ type State = 'kind' | 'count' | 'size' | 'entry' | 'commit' | 'messageSize' | 'm
 
 export class AppendDecoder implements StreamDecoder {
   fault: StreamFault | undefined;
-  readonly #intake = new Intake();
+  readonly #intake = new ChunkReader();
   readonly #local: MemberId;
   readonly #remote: MemberId;
   #state: State = 'kind';
@@ -171,7 +171,7 @@ export class AppendDecoder implements StreamDecoder {
 
   #takeMessage(message: Message | number): Message | undefined {
     this.#state = 'kind';
-    if (typeof message === 'number' || !isSound(message)) return this.#fail('malformed');
+    if (typeof message === 'number' || !isValidMessage(message)) return this.#fail('malformed');
     this.#term = message.term;
     this.#index = message.index + message.entries.length;
     return message;

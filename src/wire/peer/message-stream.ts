@@ -9,8 +9,8 @@ import { noMember } from '../../base/ids.js';
 import type { Writer } from '../proto/writer.js';
 import { decodeMessage, messageSize, writeMessage } from '../raftpb/codec.js';
 import { type Message, messageType } from '../raftpb/types.js';
-import { Intake, readUint64 } from './intake.js';
-import { isSound } from './sound.js';
+import { ChunkReader, readUint64 } from './chunk-reader.js';
+import { isValidMessage } from './validate.js';
 
 /** Longer messages are rejected. Source: etcd `readBytesLimit`. */
 export const messageBytesMax = 512 * 1024 * 1024;
@@ -65,7 +65,7 @@ export interface StreamDecoder {
 
 export class MessageDecoder implements StreamDecoder {
   fault: StreamFault | undefined;
-  readonly #intake = new Intake();
+  readonly #intake = new ChunkReader();
   readonly #bytesMax: number;
   /** Length of the message being received. Negative until the length has arrived. */
   #length = -1;
@@ -91,7 +91,7 @@ export class MessageDecoder implements StreamDecoder {
       if (!intake.take(this.#length)) return undefined;
       const message = decodeMessage(intake.bytes, intake.start, intake.start + this.#length);
       this.#length = -1;
-      if (typeof message === 'number' || !isSound(message)) return this.#fail('malformed');
+      if (typeof message === 'number' || !isValidMessage(message)) return this.#fail('malformed');
       if (!isLinkHeartbeat(message)) return message;
     }
     return undefined;

@@ -2,9 +2,9 @@
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { decodeMessage } from '../raftpb/codec.js';
 import type { Message } from '../raftpb/types.js';
-import { Intake, readUint64 } from './intake.js';
+import { ChunkReader, readUint64 } from './chunk-reader.js';
 import type { StreamFault } from './message-stream.js';
-import { isSound } from './sound.js';
+import { isValidMessage } from './validate.js';
 
 /** Source: etcd `snapshotLimitByte`. The database that follows the message may have any length. */
 export const snapshotMessageBytesMax = 64 * 1024 * 1024;
@@ -15,7 +15,7 @@ export class SnapshotPostReader {
   /** Undefined until the whole message has arrived. The database begins after it. */
   message: Message | undefined;
   messageBytes = 0;
-  readonly #intake = new Intake();
+  readonly #intake = new ChunkReader();
   #length = -1;
 
   /** Whether a length or a message has arrived in part. */
@@ -34,7 +34,7 @@ export class SnapshotPostReader {
     return intake.bytes.subarray(intake.start, intake.start + rest);
   }
 
-  #readMessage(intake: Intake): void {
+  #readMessage(intake: ChunkReader): void {
     if (this.fault !== undefined) return;
     if (this.#length < 0) {
       if (!intake.take(lengthBytes)) return;
@@ -46,7 +46,7 @@ export class SnapshotPostReader {
     }
     if (!intake.take(this.#length)) return;
     const message = decodeMessage(intake.bytes, intake.start, intake.start + this.#length);
-    if (typeof message === 'number' || !isSound(message)) this.fault = 'malformed';
+    if (typeof message === 'number' || !isValidMessage(message)) this.fault = 'malformed';
     else {
       this.message = message;
       this.messageBytes = this.#length;

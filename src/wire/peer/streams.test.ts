@@ -18,7 +18,7 @@ import {
   writeUint64,
 } from './message-stream.js';
 import { SnapshotPostReader } from './snapshot-post.js';
-import { indexMax } from './sound.js';
+import { indexMax } from './validate.js';
 
 const [local, remote] = [0xa1n as MemberId, 0xb2n as MemberId];
 

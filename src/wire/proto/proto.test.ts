@@ -136,7 +136,7 @@ test('field numbers in groups have the same limit as in Go, and a group must end
 
 test('UTF-8 validation agrees with a strict decoder', () => {
   const strict = new TextDecoder('utf-8', { fatal: true });
-  const judge = (bytes: Uint8Array) => {
+  const oracle = (bytes: Uint8Array) => {
     try {
       strict.decode(bytes);
       return true;
@@ -148,7 +148,7 @@ test('UTF-8 validation agrees with a strict decoder', () => {
   const follows = [0x41, 0x7f, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc0];
   forSeeds(3000, (random) => {
     const bytes = Uint8Array.from({ length: random.below(6) }, () => random.pick(random.oneIn(3) ? leads : follows));
-    equal(isUtf8(bytes, 0, bytes.length), judge(bytes), String(bytes));
+    equal(isUtf8(bytes, 0, bytes.length), oracle(bytes), String(bytes));
   });
   for (const text of ['', 'é', '€', '😀', '\uFEFFx']) {
     const bytes = utf8(text);

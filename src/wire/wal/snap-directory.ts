@@ -10,7 +10,7 @@ import { type Checksum, hex16 } from './format.js';
 import { decodeSnapFile, encodeSnapFile, parseSnapDbName, snapName } from './snap-file.js';
 
 /** A snapshot's position in the log. */
-type Place = { readonly term: number; readonly index: number };
+type LogPosition = { readonly term: number; readonly index: number };
 
 export class SnapDirectory {
   readonly #disk: Disk;
@@ -63,7 +63,7 @@ export class SnapDirectory {
    * Returns the newest readable snapshot, or undefined when there is none (etcd's "snap: no available snapshot"). With
    * `recorded`, only snapshots that the log records count.
    */
-  newest(recorded?: readonly Place[]): Snapshot | undefined {
+  newest(recorded?: readonly LogPosition[]): Snapshot | undefined {
     const names = this.#names().filter((name) => name.endsWith('.snap'));
     for (const name of names.reverse()) {
       const snapshot = this.#read(name);

@@ -25,7 +25,7 @@ import type { Disk, DiskFailure, DiskFile, Done } from './disk.js';
 import { WalEncoder } from './encoder.js';
 import { type Checksum, parentOf, segmentBytes, segmentName } from './format.js';
 import type { WalTail } from './open.js';
-import { SegmentSupply } from './supply.js';
+import { SegmentPreallocator } from './preallocator.js';
 
 export interface WriterOptions {
   readonly disk: Disk;
@@ -66,7 +66,7 @@ export class WalWriter {
   readonly #directory: string;
   readonly #metadata: Bytes;
   readonly #encoder: WalEncoder;
-  readonly #supply: SegmentSupply;
+  readonly #supply: SegmentPreallocator;
   readonly #options: WriterOptions;
   readonly #segmentBytes: number;
 
@@ -124,7 +124,7 @@ export class WalWriter {
     this.#file.syncNow();
     disk.syncDirectoryNow(tail.directory);
     disk.syncDirectoryNow(parentOf(tail.directory));
-    this.#supply = new SegmentSupply(disk, tail.directory, this.#segmentBytes, (failure) => this.#fail(failure));
+    this.#supply = new SegmentPreallocator(disk, tail.directory, this.#segmentBytes, (failure) => this.#fail(failure));
     this.#filling = this.#region();
   }
 

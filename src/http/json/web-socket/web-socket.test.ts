@@ -2,8 +2,8 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes, text, utf8 } from '../../../base/bytes.js';
-import { FewServers } from '../../../server/fixtures/few-servers.js';
 import { type JsonCall, JsonClient } from '../../../server/fixtures/json-client.js';
+import { MemoryServers } from '../../../server/fixtures/memory-servers.js';
 import { opcode } from './frames.js';
 
 const key = 'YQ==';
@@ -44,7 +44,7 @@ const messagesOf = (socket: JsonCall) =>
     .map((frame) => JSON.parse(frame.slice(2)));
 
 test('a watch', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const client = new JsonClient(servers);
   const socket = open(client, '/v3/watch');
   equal(socket.status, 101);
@@ -68,7 +68,7 @@ test('a watch', () => {
 });
 
 test('a request with one response', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const socket = open(new JsonClient(servers), '/v3/kv/put');
   say(socket, opcode.text, JSON.stringify({ key }));
   servers.until(() => socket.ended, 'the response');
@@ -76,7 +76,7 @@ test('a request with one response', () => {
 });
 
 test('a token as a protocol, as browsers send it', () => {
-  const servers = new FewServers(1);
+  const servers = new MemoryServers(1);
   const client = new JsonClient(servers);
   servers.enableAuth();
   const ask = (headers: object) => {

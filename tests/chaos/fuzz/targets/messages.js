@@ -27,7 +27,7 @@ import { WatchRequest } from '../../../../dist/wire/messages/watch-request.js';
 import { AppendDecoder, AppendEncoder } from '../../../../dist/wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder } from '../../../../dist/wire/peer/message-stream.js';
 import { SnapshotPostReader } from '../../../../dist/wire/peer/snapshot-post.js';
-import { isSound } from '../../../../dist/wire/peer/sound.js';
+import { isValidMessage } from '../../../../dist/wire/peer/validate.js';
 import { decode, encode, Undecodable } from '../../../../dist/wire/proto/table-codec.js';
 import { decodeMessage, isKnownEntry, writeMessage } from '../../../../dist/wire/raftpb/codec.js';
 import * as changes from '../../../../dist/wire/raftpb/codec-conf-change.js';
@@ -183,7 +183,7 @@ const stream = (valid, newDecoder) => ({
   parse(input) {
     const { messages, fault } = sameInChunks(input, (chunks) => drain(newDecoder(), chunks));
     for (const message of messages) {
-      ok(isSound(message), 'a message is sound');
+      ok(isValidMessage(message), 'a message is sound');
       faultOf(message, local, { isRemoved: () => false });
     }
     return fault === undefined;

@@ -1,12 +1,12 @@
 // Proves: a stream whose user reads nothing blocks its own peer, and no other stream.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Credit } from './credit.js';
+import { ReceiveWindow } from './receive-window.js';
 import { Stream } from './stream.js';
 
 test('other streams continue while one is blocked', () => {
   const granted = new Map<number, number>();
-  const credit = new Credit(
+  const credit = new ReceiveWindow(
     { windowUpdate: (id, increment) => granted.set(id, (granted.get(id) ?? 0) + increment) },
     1_000,
     100,
@@ -29,7 +29,7 @@ test('other streams continue while one is blocked', () => {
 
 test('extra credit is added to what is owed, and a peer that has ended its stream gets neither', () => {
   const granted: number[] = [];
-  const credit = new Credit({ windowUpdate: (_, increment) => granted.push(increment) }, 1_000, 100);
+  const credit = new ReceiveWindow({ windowUpdate: (_, increment) => granted.push(increment) }, 1_000, 100);
   const stream = new Stream(1);
   credit.taken(stream, 10);
   credit.grant(stream, 500);

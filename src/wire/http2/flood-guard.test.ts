@@ -1,10 +1,10 @@
 // Proves: every kind of flood is stopped, each at its own price, and neither normal use nor waiting is penalised.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Conduct, offence } from './conduct.js';
+import { FloodGuard, offence } from './flood-guard.js';
 
 /** How often a client may do something at one moment before it is disconnected. */
-function allowed(doOnce: (conduct: Conduct) => boolean, conduct = new Conduct(0)): number {
+function allowed(doOnce: (conduct: FloodGuard) => boolean, conduct = new FloodGuard(0)): number {
   let times = 0;
   while (times < 1_000_000 && doOnce(conduct)) times++;
   return times;
@@ -38,7 +38,7 @@ test('canceling a call is free once its client has waited for it', () => {
 });
 
 test('completed calls and data sent by the server pay for idle frames', () => {
-  const busy = new Conduct(0);
+  const busy = new FloodGuard(0);
   for (let i = 0; i < 100_000; i++) {
     busy.callBegun();
     busy.callEnded();
@@ -49,7 +49,7 @@ test('completed calls and data sent by the server pay for idle frames', () => {
     9_991,
     'each after the first costs one more than is earned',
   );
-  const other = new Conduct(0);
+  const other = new FloodGuard(0);
   for (let i = 0; i < 10_000; i++) other.callEnded();
   equal(
     allowed((conduct) => conduct.charge(0, 1), other),

@@ -36,7 +36,7 @@ export class MessageStream extends Stream {
 /** If more than this is missing of a message, it is delivered in parts to a user that accepts them. */
 const heldBytesMax = 65_536;
 
-export interface IntakeLimits {
+export interface ReceiverLimits {
   readonly messageBytesMax: number;
   readonly loanBytesMax: number;
 }
@@ -50,14 +50,14 @@ export interface MessageSink<S extends MessageStream> {
   tooLarge(stream: S, length: number): void;
 }
 
-export class Intake<S extends MessageStream> {
+export class MessageReceiver<S extends MessageStream> {
   heldBytes = 0;
   #loanedBytes = 0;
   #borrowers: S[] = [];
 
   constructor(
     readonly http2: Connection<S>,
-    readonly limits: IntakeLimits,
+    readonly limits: ReceiverLimits,
     readonly sink: MessageSink<S>,
   ) {}
 

@@ -14,7 +14,7 @@ import type { Unservable } from '../base/unservable.js';
  */
 const lingerMs = 1000;
 
-export class Departure {
+export class PermanentStop {
   readonly #log: Logger;
   readonly #nowMs: () => number;
   #leaveAtMs = Number.POSITIVE_INFINITY;

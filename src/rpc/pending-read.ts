@@ -1,10 +1,10 @@
-import type { ReadWaiter } from '../member/front.js';
+import type { ReadWaiter } from '../member/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';
 
 /** A read that waits for its read index. */
-export class LaterRead implements ReadWaiter {
+export class PendingRead implements ReadWaiter {
   constructor(
     private readonly call: Call,
     private readonly read: () => void,

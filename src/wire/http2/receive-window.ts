@@ -10,18 +10,18 @@
 import type { Stream } from './stream.js';
 
 /** The part of `Sender` that sends window updates. */
-export interface CreditFrames {
+export interface WindowFrames {
   windowUpdate(id: number, increment: number): void;
 }
 
-export class Credit {
-  readonly #frames: CreditFrames;
+export class ReceiveWindow {
+  readonly #frames: WindowFrames;
   readonly #connectionBytes: number;
   readonly #streamBytes: number;
   /** Remaining credit of the connection. */
   #left: number;
 
-  constructor(frames: CreditFrames, connectionBytes: number, streamBytes: number) {
+  constructor(frames: WindowFrames, connectionBytes: number, streamBytes: number) {
     this.#frames = frames;
     this.#connectionBytes = connectionBytes;
     this.#streamBytes = streamBytes;

@@ -9,7 +9,7 @@ import type { Member } from '../cluster/member.js';
 import type { MembershipStore } from '../cluster/store.js';
 import type { Peers } from './peers.js';
 
-export class Roster {
+export class PeerSync {
   readonly #own: MemberId;
   readonly #store: MembershipStore;
   readonly #peers: Peers;

@@ -32,7 +32,7 @@ export const offence = {
   longHeaderList: 200,
 } as const;
 
-export class Conduct {
+export class FloodGuard {
   readonly #idleFrames: Budget;
   readonly #resets: Budget;
   /** Calls opened and ended since idle frames were last charged. */

@@ -9,7 +9,7 @@ import { type Message, messageType } from '../raftpb/types.js';
 /** A cluster that writes 100,000 entries a second gets here after 89 years. Sums with this number stay exact. */
 export const indexMax = 2 ** 48;
 
-export function isSound(message: Message): boolean {
+export function isValidMessage(message: Message): boolean {
   const { term, logTerm, index, commit, rejectHint, snapshot } = message;
   if (Math.max(term, logTerm, index, commit, rejectHint) > indexMax) return false;
   if (snapshot !== undefined && Math.max(snapshot.metadata.index, snapshot.metadata.term) > indexMax) return false;

@@ -9,7 +9,7 @@ import { check } from '../../base/check.js';
 
 const firstHeldBytes = 256;
 
-export class Intake {
+export class ChunkReader {
   /** The piece that `take` returned last: `bytes[start, start + count)`. */
   bytes: Bytes = noBytes;
   start = 0;

@@ -34,7 +34,7 @@ export interface ReadWaiter {
   failed(error: ErrorName): void;
 }
 
-export interface MemberFront {
+export interface MemberApi {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly term: number;

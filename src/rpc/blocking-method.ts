@@ -9,14 +9,14 @@ import { decodeGenerated } from '../wire/messages/generated.js';
 import { type Answers, refuseMalformed } from './answers.js';
 
 /** One such call in progress. */
-export abstract class StandingCall {
+export abstract class BlockingCall {
   /** The client is gone, and the call has ended. */
   abstract cancel(): void;
   /** The client has room for more. */
   drained(): void {}
 }
 
-export class StandingMethod<Request extends DescMessage> implements Method {
+export class BlockingMethod<Request extends DescMessage> implements Method {
   readonly standing = true;
 
   constructor(
@@ -24,7 +24,7 @@ export class StandingMethod<Request extends DescMessage> implements Method {
     readonly answers: Answers,
     readonly schema: Request,
     /** Returns undefined if the call was refused. */
-    readonly begin: (call: Call, request: MessageShape<Request>) => StandingCall | undefined,
+    readonly begin: (call: Call, request: MessageShape<Request>) => BlockingCall | undefined,
   ) {}
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
@@ -35,10 +35,10 @@ export class StandingMethod<Request extends DescMessage> implements Method {
   }
 
   canceled(call: Call): void {
-    if (call.state instanceof StandingCall) call.state.cancel();
+    if (call.state instanceof BlockingCall) call.state.cancel();
   }
 
   drained(call: Call): void {
-    if (call.state instanceof StandingCall) call.state.drained();
+    if (call.state instanceof BlockingCall) call.state.drained();
   }
 }

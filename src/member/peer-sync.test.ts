@@ -5,8 +5,8 @@ import type { MemberId } from '../base/ids.js';
 import { encodeContext } from '../cluster/member.js';
 import { MembershipStore } from '../cluster/store.js';
 import { type ConfChangeType, confChangeType } from '../wire/raftpb/types.js';
+import { PeerSync } from './peer-sync.js';
 import { noPeers } from './peers.js';
-import { Roster } from './roster.js';
 
 const { addNode, removeNode, updateNode } = confChangeType;
 const member = (n: bigint, url: string) => ({
@@ -20,7 +20,7 @@ const member = (n: bigint, url: string) => ({
 test('members are added, updated and removed', () => {
   const told: string[] = [];
   const store = new MembershipStore(1);
-  const roster = new Roster(1n as MemberId, store, {
+  const roster = new PeerSync(1n as MemberId, store, {
     ...noPeers,
     add: (id, urls) => told.push(`add ${id} ${urls}`),
     update: (id, urls) => told.push(`update ${id} ${urls}`),

@@ -18,7 +18,7 @@ const beginAtPart = 1 / 64;
 const shortWriteBytes = 12 << 10;
 const newestShare = 1 / 64;
 
-export class SegmentSupply {
+export class SegmentPreallocator {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #segmentBytes: number;

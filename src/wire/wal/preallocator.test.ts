@@ -2,7 +2,7 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Disk, DiskFile } from './disk.js';
-import { SegmentSupply } from './supply.js';
+import { SegmentPreallocator } from './preallocator.js';
 
 const segmentBytes = 64 << 20;
 
@@ -17,7 +17,7 @@ function zeroesFor(writeBytes: number): number {
   };
   let finish = () => {};
   const disk: Partial<Disk> = { removeNow() {}, open: () => file as DiskFile };
-  const supply = new SegmentSupply(disk as Disk, 'wal', segmentBytes, (failure) => ok(false, failure));
+  const supply = new SegmentPreallocator(disk as Disk, 'wal', segmentBytes, (failure) => ok(false, failure));
   for (let offset = writeBytes; offset < segmentBytes; offset += writeBytes) {
     supply.keepAhead(offset, writeBytes);
     finish();

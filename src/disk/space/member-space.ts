@@ -2,13 +2,13 @@
  * Watches the free space of a member's volumes, keeps their reserves filled, and says when the member must take no more
  * data. The log has a volume of its own if `--wal-dir` is on another file system.
  */
-import { statSync } from 'node:fs';
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import type { Fields, Logger } from '../../base/logger.js';
+import { asideFolderIn } from '../../member/repair/replacement.js';
 import type { LogShedding } from './log-shedding.js';
-import { setAsideBytesIn } from './set-aside.js';
 import { mebibyte, reserveBytesMin, Volume, type VolumeOptions } from './volume.js';
 
 /** The reserve in a `--wal-dir`. A Go etcd ignores names with this end. */
@@ -37,7 +37,7 @@ export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' |
 
 /** Those who use the space. */
 export interface SpaceUsers {
-  readonly values: { sizeBytes(): number; readonly unwrittenBytes: number };
+  readonly values: { sizeBytes(): number; readonly appendedBytes: number; readonly unwrittenBytes: number };
   readonly writer: { readonly unwrittenBytes: number };
   readonly shedding: Pick<LogShedding, 'wantsSnapshot' | 'fitInto'>;
 }
@@ -45,7 +45,9 @@ export interface SpaceUsers {
 export class MemberSpace implements DiskSpace {
   readonly data: Volume;
   readonly log: Volume;
-  shortage: Fields | undefined;
+  #shortage: Fields | undefined;
+  /** Whether the free space was measured in the call that is still running. */
+  #isMeasured = false;
   readonly #volumes: readonly Volume[];
   readonly #options: MemberSpaceOptions;
   #users: SpaceUsers | undefined;
@@ -60,7 +62,7 @@ export class MemberSpace implements DiskSpace {
   /** What was admitted since `#forgottenMs`, and what the log has written since the last measurement. */
   #admittedBytes = 0;
   #writtenBytes = 0;
-  #valuesBytes = 0;
+  #appendedBytes = 0;
   /** Only a repair adds to it, and that starts the member again. */
   #setAsideBytes = 0;
 
@@ -68,7 +70,7 @@ export class MemberSpace implements DiskSpace {
   constructor(options: MemberSpaceOptions) {
     const { dataDir, walDir } = options;
     this.#options = options;
-    const shared = { ...options, refused: () => this.#judge() };
+    const shared = { ...options, refused: () => this.#update() };
     const dataBytes = () => this.#users?.values.sizeBytes() ?? 0;
     this.data = new Volume({
       ...shared,
@@ -101,6 +103,12 @@ export class MemberSpace implements DiskSpace {
     this.#users = undefined;
   }
 
+  /** A shortage raises an alarm, so it is confirmed first: an operator may have made room since the last measurement. */
+  get shortage(): Fields | undefined {
+    if (this.#shortage !== undefined && !this.#isMeasured) this.#measure(0);
+    return this.#shortage;
+  }
+
   get isWaiting(): boolean {
     return this.data.isWaiting || this.log.isWaiting;
   }
@@ -117,7 +125,7 @@ export class MemberSpace implements DiskSpace {
     if (!this.#fits(bytes)) {
       // Room may have been made a moment ago.
       this.#measure(bytes);
-      if (this.shortage !== undefined) return false;
+      if (this.#shortage !== undefined) return false;
     }
     this.#promisedBytes += bytes;
     this.#admittedBytes += bytes;
@@ -150,13 +158,13 @@ export class MemberSpace implements DiskSpace {
       if (this.#setAsideBytes > 0 && this.data.availableBytes < roomyBytes)
         this.#setAsideBytes = setAsideBytesIn(this.data.path);
     }
-    let isBusy = this.shortage !== undefined;
+    let isBusy = this.#shortage !== undefined;
     for (const volume of this.#volumes) {
       const isRoomy = volume.availableBytes >= roomyBytes;
       if (isRoomy && nowMs - this.#startedMs < graceMs) continue;
       if (volume.refill(isRoomy ? mebibyte : reserveBytesMin)) isBusy = true;
     }
-    this.#judge();
+    this.#update();
     this.#timer = setTimeout(this.#tick, isBusy ? busyTickMs : calmTickMs).unref();
   };
 
@@ -165,24 +173,28 @@ export class MemberSpace implements DiskSpace {
       volume.measure();
       volume.recover();
     }
-    const valuesBytes = this.#users?.values.sizeBytes() ?? 0;
-    this.#promisedBytes = Math.max(0, this.#promisedBytes - Math.max(0, valuesBytes - this.#valuesBytes));
-    this.#valuesBytes = valuesBytes;
+    const appendedBytes = this.#users?.values.appendedBytes ?? this.#appendedBytes;
+    this.#promisedBytes = Math.max(0, this.#promisedBytes - (appendedBytes - this.#appendedBytes));
+    this.#appendedBytes = appendedBytes;
     this.#writtenBytes = 0;
-    this.#judge(wantedBytes);
+    this.#update(wantedBytes);
+    this.#isMeasured = true;
     // The log may be in the middle of a write.
-    queueMicrotask(this.#shed);
+    queueMicrotask(this.#afterMeasuring);
   }
 
-  readonly #shed = () => this.#users?.shedding.fitInto(this.log.headroomBytes);
+  readonly #afterMeasuring = () => {
+    this.#isMeasured = false;
+    this.#users?.shedding.fitInto(this.log.headroomBytes);
+  };
 
-  #judge(wantedBytes = 0): void {
+  #update(wantedBytes = 0): void {
     const { counters } = this.#options;
     const fullest = this.log.headroomBytes < this.data.headroomBytes ? this.log : this.data;
     // A follower admits nothing, and learns of requests when they reach its log.
     const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#promisedBytes);
     this.#headroomBytes = fullest.headroomBytes - 2 * logged - (this.#users?.values.unwrittenBytes ?? 0);
-    this.shortage = this.#fits(wantedBytes) ? undefined : shortageOf(fullest);
+    this.#shortage = this.#fits(wantedBytes) ? undefined : shortageOf(fullest);
     const isKnown = Number.isFinite(fullest.sizeBytes);
     counters.volumeBytes = isKnown ? fullest.sizeBytes : 0;
     counters.availableBytes = isKnown ? fullest.availableBytes : 0;
@@ -197,3 +209,14 @@ const shortageOf = ({ path, availableBytes, reservedBytes, lacksInodes }: Volume
   'reserved-bytes': reservedBytes,
   ...(lacksInodes && { 'out-of-inodes': true }),
 });
+
+/** The blocks of the files that a repair has set aside. Segments of the log are sparse. 0 if they cannot be read. */
+function setAsideBytesIn(memberFolder: string): number {
+  const folder = asideFolderIn(memberFolder);
+  try {
+    const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+    return names.reduce((bytes, name) => bytes + 512 * statSync(join(folder, name)).blocks, 0);
+  } catch {
+    return 0;
+  }
+}

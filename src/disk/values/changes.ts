@@ -22,6 +22,7 @@ export interface ValueFileMark {
 interface Change {
   readonly fromBlock: number;
   readonly dropped: number[];
+  droppedBytes: number;
 }
 
 export class Changes {
@@ -44,13 +45,16 @@ export class Changes {
   }
 
   drop(valueFile: ValueFile, row: number, bytes: number): void {
-    if (valueFile.markDropped(row, bytes)) this.#of(valueFile).dropped.push(row);
+    if (!valueFile.markDropped(row, bytes)) return;
+    const change = this.#of(valueFile);
+    change.dropped.push(row);
+    change.droppedBytes += bytes;
   }
 
   #of(valueFile: ValueFile): Change {
     let change = this.#byValueFile.get(valueFile);
     if (change === undefined) {
-      change = { fromBlock: valueFile.index.count, dropped: [] };
+      change = { fromBlock: valueFile.index.count, dropped: [], droppedBytes: 0 };
       this.#byValueFile.set(valueFile, change);
     }
     return change;
@@ -87,6 +91,11 @@ export class Changes {
   /** Dropped rows of the file that belong to no commit yet. */
   droppedIn(valueFile: ValueFile): readonly number[] {
     return this.#byValueFile.get(valueFile)?.dropped ?? [];
+  }
+
+  /** The size of a copy of the file. Rows whose drop is not committed yet are copied too. */
+  liveBytesOf(valueFile: ValueFile): number {
+    return valueFile.length - valueFile.droppedBytes + (this.#byValueFile.get(valueFile)?.droppedBytes ?? 0);
   }
 
   /** Called when another file has replaced this one. */

@@ -29,6 +29,7 @@ export interface RunRules {
   /** Whether to copy files with only a few dropped rows, too. */
   readonly eager: boolean;
   takes(valueFile: ValueFile): boolean;
+  liveBytesOf(valueFile: ValueFile): number;
 }
 
 /**
@@ -39,7 +40,7 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
   let run: ValueFile[] = [];
   let liveBytes = 0;
   for (const valueFile of valueFiles) {
-    const live = valueFile.length - valueFile.droppedBytes;
+    const live = rules.liveBytesOf(valueFile);
     const isSparse = live < rules.fileBytes / 2 || (rules.eager && valueFile.droppedRows > 0);
     if (!isSparse || !rules.takes(valueFile) || liveBytes + live > rules.fileBytes) {
       if (isWorthwhile(run, rules)) return run;
@@ -53,9 +54,9 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
   return isWorthwhile(run, rules) ? run : [];
 }
 
-function isWorthwhile(run: readonly ValueFile[], { eager }: RunRules): boolean {
+function isWorthwhile(run: readonly ValueFile[], { eager, liveBytesOf }: RunRules): boolean {
   if (run.length > 1) return true;
-  return run.some(({ droppedBytes, length, droppedRows }) => (eager ? droppedRows > 0 : droppedBytes > length / 2));
+  return run.some((file) => (eager ? file.droppedRows > 0 : liveBytesOf(file) < file.length / 2));
 }
 
 /** `checkRoom` is called after each megabyte, and throws to end the copy. */

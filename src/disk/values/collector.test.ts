@@ -59,3 +59,13 @@ test('a collection that nobody has asked for is reported once, and tried again l
   await rest();
   equal(world.failures.length, 2);
 });
+
+test('rows whose drop is not committed yet start no copy, because it would contain them', async (t) => {
+  const { store, world } = await sparseStore(t, 0);
+  const earlier = committed(store);
+  for (let main = 1; main <= 79; main++) store.drop(main, 0, false);
+  await earlier.then(() => nextTurn());
+  deepEqual(world.failures, []);
+  await committed(store).then(() => nextTurn());
+  match(world.failures.join(), /needs 20\d kB/);
+});

@@ -141,6 +141,7 @@ export class Collector {
       fileBytes,
       eager,
       takes: (valueFile) => isCommitted(valueFile) && (!eager || valueFile.number < this.#askedUntil),
+      liveBytesOf: (valueFile) => changes.liveBytesOf(valueFile),
     });
     if (run.length === 0) return this.finish();
     try {
@@ -152,7 +153,7 @@ export class Collector {
 
   #start(run: readonly ValueFile[]): void {
     const { folder, valueFiles, changes, copied, room } = this.#parts;
-    const liveBytes = Math.round(run.reduce((bytes, { length, droppedBytes }) => bytes + length - droppedBytes, 0));
+    const liveBytes = Math.round(run.reduce((bytes, valueFile) => bytes + changes.liveBytesOf(valueFile), 0));
     const reserve = room === undefined ? Math.min(liveBytes, reserveBytes) : 0;
     this.#checkRoom(liveBytes + reserve);
     const sources = run.map((valueFile) => ({

@@ -76,6 +76,8 @@ export function committed(values: ValueStore): Promise<void> {
 
 export class StoredValues implements ValueStore {
   readonly space: DiskSpace | undefined;
+  /** The size of all blocks that were finished since the start. Unlike `sizeBytes`, it never falls. */
+  appendedBytes = 0;
   readonly #room: Room | undefined;
   readonly #folder: string;
   readonly #onFatal: (error: unknown) => void;
@@ -349,6 +351,7 @@ export class StoredValues implements ValueStore {
     const writer = this.#writer;
     if (writer.isEmpty) return;
     const { valueFiles, changes } = this.#content;
+    this.appendedBytes += writer.end - writer.start;
     changes.addBlock(valueFiles.last, writer);
     if (valueFiles.last.length >= this.#fileBytes) valueFiles.beginIfPossible();
   }

@@ -1,10 +1,12 @@
 // Proves: a running member repairs a damaged catalog and missing folders in the same process. Where it cannot, or lacks
 // the disk space, it says so and names the way out. Needs Linux with namespaces.
-import { doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { closeSync, cpSync, fstatSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, cpSync, fstatSync, openSync, readFileSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Random } from '../../dist/base/random.js';
+import { pageHeaderBytes, readMeta, readTree } from '../../dist/wire/lmdb/format.js';
 import { startCluster } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
 import { run } from '../harness/processes.js';
@@ -15,10 +17,26 @@ import { waitFor } from '../harness/wait.js';
 
 const repairsOf = ({ process }) => process.stderr.split('"repaired this member"').length - 1;
 
+const catalogOf = (dataDir) => join(dataDir, 'member', 'snap', 'values', 'book.lmdb');
+
 /** Overwrites the head of every page. */
 function damageCatalog(dataDir) {
-  const file = openSync(join(dataDir, 'member', 'snap', 'values', 'book.lmdb'), 'r+');
+  const file = openSync(catalogOf(dataDir), 'r+');
   for (let at = 0; at < fstatSync(file).size; at += 4096) writeSync(file, Buffer.alloc(64, 0xa5), 0, 64, at);
+  closeSync(file);
+}
+
+/** Overwrites all but the header of one page that every commit changes. LMDB would follow its offsets. */
+function damagePage(dataDir, name, random) {
+  const bytes = readFileSync(catalogOf(dataDir));
+  const metaAt = (offset) => readMeta(bytes.subarray(offset + pageHeaderBytes));
+  const { pageBytes } = metaAt(0);
+  const [meta] = [metaAt(0), metaAt(pageBytes)].sort((a, b) => Number(b.txid - a.txid));
+  const treeAt = () => bytes.indexOf(`${name}\0`, meta.main.root * pageBytes) + name.length + 1;
+  const page = name === 'meta' ? Number(meta.txid % 2n) : (meta[name] ?? readTree(bytes, treeAt())).root;
+  const file = openSync(catalogOf(dataDir), 'r+');
+  const wrong = random.bytes(pageBytes - pageHeaderBytes);
+  writeSync(file, wrong, 0, wrong.length, page * pageBytes + pageHeaderBytes);
   closeSync(file);
 }
 
@@ -82,6 +100,52 @@ test('a running member repairs its catalog and its missing folders in the same p
   victim.flags = ['--auto-repair=false'];
   equal(await cluster.start(victim).process.exited, 1);
   match(victim.process.tail, /book\.lmdb.*start without --auto-repair=false/);
+});
+
+test('a damaged page of the catalog is repaired in the same process, or after a crash, and nothing is lost', async (t) => {
+  const cluster = await startCluster(t, { flags: ['--snapshot-count=5', '--scrub-interval=0'] });
+  const leader = await cluster.leader();
+  const victim = cluster.members.find((member) => member !== leader);
+  const etcd = leader.connect();
+  const random = new Random(1);
+  const keys = [];
+  const write = async () => {
+    const key = `key/${String(keys.length).padStart(5, '0')}`;
+    await etcd.put(key, key, { ttl: 3600 });
+    keys.push(key);
+  };
+  for (const crashes of [false, true]) {
+    for (const page of ['meta', 'main', 'free', 'records', 'segments']) {
+      await write();
+      await victim.connect().get('none');
+      // No commit is running afterwards, so the page stays in use.
+      await victim.connect().maintenance.defragment();
+      if (crashes) victim.pause();
+      damagePage(victim.dataDir, page, random);
+      if (crashes) {
+        await victim.stop('SIGKILL');
+        await write();
+        cluster.start(victim);
+      }
+      await waitFor(`the repair of the page ${page}`, async () => {
+        ok(victim.process.isRunning, victim.process.tail);
+        await write();
+        return repairsOf(victim) > 0;
+      });
+      match(victim.process.stderr, /"repairing this member".*book\.lmdb/);
+      await victim.ready();
+      const own = victim.connect();
+      const { pairs } = await own.list({ prefix: 'key/' });
+      deepEqual(
+        pairs.map((pair) => pair.text()),
+        keys,
+      );
+      deepEqual(new Set(await own.leases.list()), new Set(await etcd.leases.list()));
+      // A process that has repaired itself several times waits before the next repair.
+      await victim.stop();
+      await cluster.start(victim).ready();
+    }
+  }
 });
 
 test('a lone member names its damage and --despite-damage, and does not blame the disk', async (t) => {

@@ -8,6 +8,7 @@
  * Each transaction writes the seal. It shows an entry that is missing, or that comes from another transaction.
  * Format 1 has neither kind, and format 2 has no seal.
  */
+import type { Bytes } from '../../base/bytes.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 
@@ -25,14 +26,38 @@ export function addSum(name: Buffer, value: Buffer): number {
   return sum;
 }
 
-export const storedSumOf = (stored: Buffer): number => stored.readUInt32LE(stored.length - sumBytes);
+export const storedSumOf = (stored: Uint8Array): number => uint32At(stored, stored.length - sumBytes);
 
 /** Returns the value without its checksum. Throws if it is damaged. `path` is that of the catalog. */
 export function checkedValue(path: string, name: Buffer, stored: Buffer): Buffer {
   const end = stored.length - sumBytes;
   if (end >= 0 && stored.readUInt32LE(end) === sumOf(name, stored, end)) return stored.subarray(0, end);
-  throw new DamagedFile(path, `the entry ${kindOf(name)} of the catalog is damaged`);
+  throw damagedEntry(path, name);
 }
+
+/** Like `checkedValue`, for a name that is followed by its value, as in a page. */
+export function checkEntry(path: string, bytes: Bytes, entry: Record<'start' | 'keyEnd' | 'end', number>): void {
+  const { start, keyEnd, end } = entry;
+  const at = end - sumBytes;
+  if (at >= keyEnd && checksum(bytes, start, at, 0) === uint32At(bytes, at)) return;
+  const name = bytes.subarray(start, keyEnd);
+  if (end > keyEnd || !summedKey.equals(name)) throw damagedEntry(path, bufferOf(name));
+}
+
+/** For a value that has been checked. */
+export const withoutSum = (stored: Bytes): Buffer =>
+  Buffer.from(stored.buffer, stored.byteOffset, stored.length - sumBytes);
+
+export const bufferOf = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+
+function uint32At(bytes: Uint8Array, at: number): number {
+  let value = 0;
+  for (let i = 3; i >= 0; i--) value = value * 256 + (bytes[at + i] as number);
+  return value;
+}
+
+const damagedEntry = (path: string, name: Buffer): DamagedFile =>
+  new DamagedFile(path, `the entry ${kindOf(name)} of the catalog is damaged`);
 
 /** The readable beginning of a name. */
 export const kindOf = (name: Buffer): string => /^\w*/.exec(name.toString('latin1'))?.[0] ?? '';

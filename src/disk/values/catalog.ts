@@ -11,20 +11,22 @@
  * committed are served from memory.
  *
  * LMDB may end the process if its file is damaged, so a file from an earlier run must pass `checkCatalog` first.
+ * After that, all reads go through `CatalogReader`.
  *
  * Rule: a transaction does all its reads before LMDB gets its first write. So damage that a read finds leaves no part of
  * a transaction behind, and the catalog can still be closed.
  */
 import { type Database, open, type RootDatabase } from 'lmdb';
-import { type Bytes, equalBytes, plainBytes } from '../../base/bytes.js';
+import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { Slab } from '../../base/slab.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
 import { makePrivate } from '../platform.js';
 import type { Room } from '../space/room.js';
 import { eachRow, readStoredFile, type StoredFile } from './catalog-entries.js';
 import { sealCatalog } from './catalog-migration.js';
-import { type CatalogPages, CatalogRoom, type Writes } from './catalog-room.js';
-import { addSum, checkedValue, type Seal, sealKey, storedSumOf, sumBytes, withRoom } from './catalog-sums.js';
+import { CatalogFile, CatalogReader, type TreeName } from './catalog-reader.js';
+import { CatalogRoom, type Writes } from './catalog-room.js';
+import { addSum, bufferOf, type Seal, sealKey, storedSumOf, sumBytes, withoutSum, withRoom } from './catalog-sums.js';
 import type { ValueFileMark } from './changes.js';
 import { type NamedRecord, nameOf, readRecord, recordBytes, storedKey } from './named-record.js';
 import { inOrder, RecordsView, visitRecords } from './records-view.js';
@@ -33,13 +35,11 @@ import type { ValueFile } from './value-file.js';
 export { catalogIn } from './catalog-entries.js';
 
 export const blocksPerChunk = 256;
-/** The pages at the start of every LMDB file. */
-const metaPages = 2;
 
 export type SealedRecords = ReadonlyMap<string, NamedRecord>;
 
 /** Without a value, the entry is removed. */
-type Change = readonly [tree: Database<Buffer, Buffer>, name: Buffer, value: Buffer | undefined];
+type Change = readonly [tree: TreeName, name: Buffer, value: Buffer | undefined];
 
 export class Catalog {
   /** LMDB has failed to write or sync a transaction. It does not close after that. */
@@ -47,9 +47,8 @@ export class Catalog {
   /** What the next `sync` writes. */
   readonly #changes: Change[] = [];
   readonly #root: RootDatabase<Buffer, Buffer>;
-  readonly #records: Database<Buffer, Buffer>;
-  readonly #valueFiles: Database<Buffer, Buffer>;
-  readonly #path: string;
+  readonly #trees: Readonly<Record<TreeName, Database<Buffer, Buffer>>>;
+  readonly #file: CatalogFile;
   readonly #seal: Seal;
   /** The checksums of the entries that the open transaction has written, which reads do not see yet. */
   readonly #writtenSums = new Map<string, number | undefined>();
@@ -57,8 +56,9 @@ export class Catalog {
   #open = new Map<string, NamedRecord>();
   #lastWritten: Promise<boolean> | undefined;
   readonly #sealed: SealedRecords[] = [];
-  /** As of the last sync. Kept here because every put checks the quota. */
-  #pages: CatalogPages;
+  /** As of the last sync. */
+  #reader: CatalogReader;
+  #isSyncing = false;
   readonly #room: CatalogRoom | undefined;
 
   constructor(path: string, room?: Room) {
@@ -67,11 +67,20 @@ export class Catalog {
     this.#root = open<Buffer, Buffer>({ path, noSubdir: true, maxDbs: 2, ...encoding });
     // LMDB lets everybody read its file, and the records include the hashes of passwords.
     makePrivate(path);
-    this.#records = this.#root.openDB('records', encoding);
-    this.#valueFiles = this.#root.openDB('segments', encoding);
-    this.#path = path;
-    this.#seal = sealCatalog(path, this.#records, this.#valueFiles);
-    this.#pages = this.#measure();
+    this.#trees = {
+      records: this.#root.openDB('records', encoding),
+      segments: this.#root.openDB('segments', encoding),
+    };
+    let file: CatalogFile | undefined;
+    try {
+      this.#seal = sealCatalog(path, this.#trees.records, this.#trees.segments);
+      this.#file = file = new CatalogFile(path);
+      this.#reader = new CatalogReader(file);
+    } catch (cause) {
+      file?.close();
+      void this.#root.close();
+      throw cause;
+    }
   }
 
   /**
@@ -79,36 +88,26 @@ export class Catalog {
    * shrinks the file, so a few kilobytes occupy many pages. It reuses free pages before the file grows.
    */
   get sizeBytes(): number {
-    return this.#pages.usedBytes;
-  }
-
-  #measure(): CatalogPages {
-    const records = this.#records.getStats() as Stats;
-    const valueFiles = this.#valueFiles.getStats() as Stats;
-    const trees = [records, valueFiles, valueFiles.root, valueFiles.free];
-    const { pageSize: pageBytes, lastPageNumber } = valueFiles;
-    const used = trees.reduce((pages, tree) => pages + pagesOf(tree), metaPages);
-    return { pageBytes, usedBytes: used * pageBytes, endBytes: (lastPageNumber + 1) * pageBytes };
+    return this.#reader.pages.usedBytes;
   }
 
   /** Gets the disk space for a transaction, before its first write. Waits if there is none. */
   async makeRoom(writes: Writes): Promise<void> {
-    await this.#room?.provide(writes, this.#pages);
+    await this.#room?.provide(writes, this.#reader.pages);
   }
 
   /** Like `makeRoom`, for a transaction that can be left undone. Throws if there is no space. */
   makeRoomNow(writes: Writes): void {
-    this.#room?.provideNow(writes, this.#pages);
+    this.#room?.provideNow(writes, this.#reader.pages);
   }
 
   get(bucket: string, key: Bytes): Bytes | undefined {
     const name = nameOf(bucket, key);
     const inMemory = this.#open.get(name) ?? this.#sealed.findLast((records) => records.has(name))?.get(name);
     if (inMemory !== undefined) return inMemory.value;
-    const storedName = storedKey(bucket, key);
-    const stored = this.#records.getBinary(storedName);
+    const stored = this.#reader.get('records', storedKey(bucket, key));
     if (stored === undefined) return undefined;
-    const record = readRecord(bucket, checkedValue(this.#path, storedName, stored));
+    const record = readRecord(bucket, withoutSum(stored));
     return equalBytes(record.key, key) ? record.value : undefined;
   }
 
@@ -122,12 +121,13 @@ export class Catalog {
    */
   scan(bucket: string, from: Bytes, visit: RecordVisitor): void {
     const changed = inOrder(this.#unwritten(), bucket, from);
-    visitRecords({ database: this.#records, path: this.#path }, changed, { bucket, from }, visit);
+    visitRecords(this.#reader, changed, { bucket, from }, visit);
   }
 
   /** All records as they are now. LMDB keeps the pages of this moment until the view is closed. */
   view(): RecordsView {
-    return new RecordsView({ database: this.#records, path: this.#path }, this.#unwritten());
+    if (!this.#isSyncing) this.#reader.checkHead();
+    return new RecordsView(this.#reader, this.#root.useReadTransaction(), this.#unwritten());
   }
 
   /** Records that are not in the database yet. */
@@ -152,14 +152,15 @@ export class Catalog {
   writeRecords(records: SealedRecords): void {
     const slab = new Slab();
     for (const [id, { bucket, key, value }] of records) {
-      this.#write(this.#records, storedKey(bucket, key), value && recordBytes(key, value, slab), id);
+      this.#write('records', storedKey(bucket, key), value && recordBytes(key, value, slab), id);
     }
   }
 
   /** `value` ends with room for its checksum. Without one, the entry is removed. `id` tells entries of both trees apart. */
-  #write(tree: Database<Buffer, Buffer>, name: Buffer, value: Buffer | undefined, id = name.toString('hex')): void {
+  #write(tree: TreeName, name: Buffer, value: Buffer | undefined, id = name.toString('hex')): void {
     const written = this.#writtenSums;
-    const before = written.has(id) ? written.get(id) : committedSumOf(tree, name);
+    const stored = this.#reader.getForWrite(tree, name, value === undefined);
+    const before = written.has(id) ? written.get(id) : stored && storedSumOf(stored);
     if (before !== undefined) this.#seal.remove(before);
     const sum = value && addSum(name, value);
     if (sum !== undefined) this.#seal.add(sum);
@@ -180,64 +181,69 @@ export class Catalog {
     value.writeDoubleLE(droppedBytes, 8);
     value.writeUInt32LE(rows, 16);
     value.writeUInt32LE(dropLists, 20);
-    this.#write(this.#valueFiles, fileKey('S', number), value);
+    this.#write('segments', fileKey('S', number), value);
   }
 
   /** Writes the index of blocks [from, to), in whole chunks. */
   #writeIndex({ number, index }: ValueFile, from: number, to: number): void {
     for (let chunk = Math.floor(from / blocksPerChunk); chunk * blocksPerChunk < to; chunk++) {
       const packed = index.pack(chunk * blocksPerChunk, Math.min(to, (chunk + 1) * blocksPerChunk));
-      this.#write(this.#valueFiles, fileKey('I', number, chunk), withRoom(packed));
+      this.#write('segments', fileKey('I', number, chunk), withRoom(packed));
     }
   }
 
   #writeDropped(number: number, sequence: number, rows: Uint32Array): void {
-    this.#write(this.#valueFiles, fileKey('D', number, sequence), withRoom(new Uint8Array(rows.buffer)));
+    this.#write('segments', fileKey('D', number, sequence), withRoom(new Uint8Array(rows.buffer)));
   }
 
   removeValueFile({ number, index, dropLists }: ValueFile): void {
-    this.#write(this.#valueFiles, fileKey('S', number), undefined);
+    this.#write('segments', fileKey('S', number), undefined);
     for (let chunk = 0; chunk * blocksPerChunk < index.count; chunk++)
-      this.#write(this.#valueFiles, fileKey('I', number, chunk), undefined);
+      this.#write('segments', fileKey('I', number, chunk), undefined);
     for (let sequence = 0; sequence < dropLists; sequence++)
-      this.#write(this.#valueFiles, fileKey('D', number, sequence), undefined);
+      this.#write('segments', fileKey('D', number, sequence), undefined);
   }
 
   valueFiles(): StoredFile[] {
     const found: StoredFile[] = [];
-    for (const { key, value } of this.#valueFiles.getRange({ start: Buffer.from('S'), end: Buffer.from('T') }))
-      found.push(readStoredFile(key, checkedValue(this.#path, key, value)));
+    this.#reader.scan('segments', Buffer.from('S'), Buffer.from('T'), (key, value) => {
+      found.push(readStoredFile(bufferOf(key), withoutSum(value)));
+    });
     return found;
   }
 
-  readIndex(valueFile: ValueFile): void {
-    const start = fileKey('I', valueFile.number, 0);
-    const end = fileKey('I', valueFile.number, 0xffff_ffff);
-    for (const { key, value } of this.#valueFiles.getRange({ start, end }))
-      valueFile.index.unpack(plainBytes(checkedValue(this.#path, key, value)));
+  readIndex({ number, index }: ValueFile): void {
+    this.#eachPart('I', number, (chunk) => index.unpack(new Uint8Array(chunk)));
   }
 
   eachDropped(number: number, visit: (row: number) => void): void {
-    const start = fileKey('D', number, 0);
-    const end = fileKey('D', number, 0xffff_ffff);
-    for (const { key, value } of this.#valueFiles.getRange({ start, end }))
-      eachRow(checkedValue(this.#path, key, value), visit);
+    this.#eachPart('D', number, (list) => eachRow(list, visit));
+  }
+
+  #eachPart(kind: 'I' | 'D', number: number, visit: (part: Buffer) => void): void {
+    this.#reader.scan('segments', fileKey(kind, number, 0), fileKey(kind, number, 0xffff_ffff), (_, value) => {
+      visit(withoutSum(value));
+    });
   }
 
   /** Resolves when everything written since the last call is on the disk. Nothing may be written until then. */
   async sync(): Promise<void> {
+    this.#reader.getForWrite('segments', sealKey, false);
+    this.#reader.checkForWrite();
+    this.#isSyncing = true;
     try {
       // LMDB puts all writes of one turn into one transaction.
       for (const [tree, name, value] of this.#changes.splice(0))
-        this.#ignoreFailure(value === undefined ? tree.remove(name) : tree.put(name, value));
-      await this.#valueFiles.put(sealKey, this.#seal.encode());
+        this.#ignoreFailure(value === undefined ? this.#trees[tree].remove(name) : this.#trees[tree].put(name, value));
+      await this.#trees.segments.put(sealKey, this.#seal.encode());
       await this.#root.flushed;
     } catch (error) {
       this.hasFailed = true;
       throw await causeOf(error);
     }
+    this.#isSyncing = false;
     this.#writtenSums.clear();
-    this.#pages = this.#measure();
+    this.#reader = new CatalogReader(this.#file);
   }
 
   /** `sync` reports a failure for all writes of its turn, so their own rejections can be ignored. */
@@ -248,34 +254,9 @@ export class Catalog {
   }
 
   async close(): Promise<void> {
+    this.#file.close();
     await this.#root.close();
   }
-}
-
-function committedSumOf(tree: Database<Buffer, Buffer>, name: Buffer): number | undefined {
-  const stored = tree.getBinaryFast(name);
-  return stored && storedSumOf(stored);
-}
-
-/** LMDB's page counts of one tree. */
-interface Tree {
-  readonly treeBranchPageCount: number;
-  readonly treeLeafPageCount: number;
-  readonly overflowPages: number;
-}
-
-/** LMDB's statistics of one tree, and of the two trees that every file has. */
-interface Stats extends Tree {
-  readonly pageSize: number;
-  readonly lastPageNumber: number;
-  /** The tree of names. */
-  readonly root: Tree;
-  /** The tree of free pages. */
-  readonly free: Tree;
-}
-
-function pagesOf({ treeBranchPageCount, treeLeafPageCount, overflowPages }: Tree): number {
-  return treeBranchPageCount + treeLeafPageCount + overflowPages;
 }
 
 /** LMDB reports the cause only in a promise attached to the error. */

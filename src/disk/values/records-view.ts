@@ -2,17 +2,12 @@
  * The records of a bucket in key order. Merges those in the database with changes that are not in it yet. There may be
  * millions of records, so they are merged on the fly and not collected.
  */
-import type { Database, Transaction } from 'lmdb';
+import type { Transaction } from 'lmdb';
 import { type Bytes, compareBytes } from '../../base/bytes.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
-import { checkedValue } from './catalog-sums.js';
+import type { CatalogReader } from './catalog-reader.js';
+import { withoutSum } from './catalog-sums.js';
 import { type NamedRecord, nameOf, readRecord, storedKey } from './named-record.js';
-
-/** The tree of records, and the file that it is in. */
-export interface RecordTree {
-  readonly database: Database<Buffer, Buffer>;
-  readonly path: string;
-}
 
 /** Records of one bucket that are not in the database yet. */
 interface Changed {
@@ -24,8 +19,6 @@ interface Changed {
 interface Place {
   readonly bucket: string;
   readonly from: Bytes;
-  /** The transaction to read in. Without one, the current state is read. */
-  readonly transaction?: Transaction;
 }
 
 export function inOrder(names: ReadonlyMap<string, NamedRecord>, bucket: string, from: Bytes): Changed {
@@ -36,38 +29,42 @@ export function inOrder(names: ReadonlyMap<string, NamedRecord>, bucket: string,
 }
 
 export function visitRecords(
-  { database, path }: RecordTree,
+  reader: CatalogReader,
   { inOrder: changed, names }: Changed,
-  { bucket, from, transaction }: Place,
+  { bucket, from }: Place,
   visit: RecordVisitor,
 ): void {
   let at = 0;
-  const range = { start: storedKey(bucket, from), end: Buffer.from(`${bucket}\x01`) };
-  for (const entry of database.getRange(transaction === undefined ? range : { ...range, transaction })) {
-    const { key, value } = readRecord(bucket, checkedValue(path, entry.key, entry.value));
+  let isEnded = false;
+  const goesOn = (key: Bytes, value: Bytes | undefined) => {
+    isEnded = value !== undefined && visit(key, value) === false;
+    return !isEnded;
+  };
+  reader.scan('records', storedKey(bucket, from), Buffer.from(`${bucket}\x01`), (_, stored) => {
+    const { key, value } = readRecord(bucket, withoutSum(stored));
     for (let next = changed[at]; next !== undefined && compareBytes(next.key, key) <= 0; next = changed[++at])
-      if (next.value !== undefined && visit(next.key, next.value) === false) return;
-    if (value === undefined || (names.size > 0 && names.has(nameOf(bucket, key)))) continue;
-    if (visit(key, value) === false) return;
-  }
-  for (const { key, value } of changed.slice(at)) if (value !== undefined && visit(key, value) === false) return;
+      if (!goesOn(next.key, next.value)) return false;
+    return (names.size > 0 && names.has(nameOf(bucket, key))) || goesOn(key, value);
+  });
+  if (isEnded) return;
+  for (const { key, value } of changed.slice(at)) if (!goesOn(key, value)) return;
 }
 
-/** The records of one moment: those of a read transaction, overlaid with those that were not committed at that time. */
+/** The records of one moment: those of a commit, overlaid with those that were not committed at that time. */
 export class RecordsView {
-  readonly #tree: RecordTree;
+  readonly #reader: CatalogReader;
   readonly #transaction: Transaction;
   readonly #changed: ReadonlyMap<string, NamedRecord>;
 
-  constructor(tree: RecordTree, changed: ReadonlyMap<string, NamedRecord>) {
-    this.#tree = tree;
-    this.#transaction = tree.database.useReadTransaction();
+  /** The read transaction keeps LMDB from reusing the pages of `reader`. */
+  constructor(reader: CatalogReader, transaction: Transaction, changed: ReadonlyMap<string, NamedRecord>) {
+    this.#reader = reader;
+    this.#transaction = transaction;
     this.#changed = new Map(changed);
   }
 
   scan(bucket: string, from: Bytes, visit: RecordVisitor): void {
-    const place = { bucket, from, transaction: this.#transaction };
-    visitRecords(this.#tree, inOrder(this.#changed, bucket, from), place, visit);
+    visitRecords(this.#reader, inOrder(this.#changed, bucket, from), { bucket, from }, visit);
   }
 
   close(): void {

@@ -13,7 +13,7 @@ import { DatabaseFile } from '../database-file.js';
 import { bootId } from '../platform.js';
 import { BlockIndex } from './block-index.js';
 import { catalogIn, eachRow, readStoredFile, type StoredFile } from './catalog-entries.js';
-import { checkedValue, kindOf, Seal, sealKey, storedSumOf, summedKey } from './catalog-sums.js';
+import { bufferOf, checkedValue, kindOf, Seal, sealKey, storedSumOf, summedKey } from './catalog-sums.js';
 import { readRecord, storedKey } from './named-record.js';
 import { valueFileName } from './value-file.js';
 
@@ -159,8 +159,6 @@ export class StoppedCatalog {
     return files;
   }
 }
-
-const bufferOf = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** The number by which LMDB recognizes a restart of the system: the beginning of the boot's id. 0 if there is none. */
 function currentBoot(): bigint {

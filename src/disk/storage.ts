@@ -11,7 +11,7 @@ import type { ValueStore } from '../mvcc/value-store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import type { DamageHandler } from './faults.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
-import type { LogHold } from './space/log-shedding.js';
+import type { LogHold } from './space/log-trimmer.js';
 
 export interface Identity {
   readonly memberId: MemberId;

@@ -10,10 +10,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../member/source.js';
 import type { UploadParts } from './parts.js';
-import { compareIds, type Rival, Rivals } from './rivals.js';
+import { compareIds, type Rival, Rivals } from './peer-uploaders.js';
 import { Status } from './status.js';
 import { type Broken, beginChain, type Continuation, findChain, linkChains, type NoChain } from './takeover.js';
-import { BrokenChain, Tenure, Upkeep } from './upkeep.js';
+import { BrokenChain, Tenure, Upkeep } from './chain-maintenance.js';
 
 /** The longest pause after failures, in polls. */
 const backoffMax = 4;

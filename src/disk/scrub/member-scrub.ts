@@ -2,7 +2,7 @@
 import type { DiskCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import { renameNow } from '../platform.js';
-import type { LogShedding } from '../space/log-shedding.js';
+import type { LogShedding } from '../space/log-trimmer.js';
 import type { StoredValues } from '../values/stored-values.js';
 import { catalogCheck } from './catalog-check.js';
 import type { FileCheck } from './file-check.js';

@@ -8,7 +8,7 @@ import type { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import type { Fields, Logger } from '../../base/logger.js';
 import { asideFolderIn } from '../../member/repair/replacement.js';
-import type { LogShedding } from './log-shedding.js';
+import type { LogShedding } from './log-trimmer.js';
 import { mebibyte, reserveBytesMin, Volume, type VolumeOptions } from './volume.js';
 
 /** The reserve in a `--wal-dir`. A Go etcd ignores names with this end. */

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
-import { LogShedding, type SegmentedLog } from './log-shedding.js';
+import { LogShedding, type SegmentedLog } from './log-trimmer.js';
 
 const megabytes = (count: number) => count << 20;
 

@@ -14,7 +14,7 @@ import { fingerprintOf } from './fingerprint.js';
 import { openRepository } from './repository.js';
 import { withRestored } from './restore/replay.js';
 import { choosePoint } from './restore/restore-point.js';
-import type { Verdict, VerifyRequest } from './upload/verification.js';
+import type { VerifyRequest, VerifyResult } from './upload/verification.js';
 
 const checkEveryMs = 50;
 
@@ -23,13 +23,13 @@ process.on('SIGUSR1', () => {});
 process.on('disconnect', () => process.exit(1));
 process.once('message', async (request: VerifyRequest) => {
   yieldToMember();
-  const verdict = await verify(request).catch(
-    (cause: unknown): Verdict => ({ kind: cause instanceof Damage ? 'damaged' : 'failed', why: faultText(cause) }),
+  const result = await verify(request).catch(
+    (cause: unknown): VerifyResult => ({ kind: cause instanceof Damage ? 'damaged' : 'failed', why: faultText(cause) }),
   );
-  process.send?.(verdict, () => process.exit(0));
+  process.send?.(result, () => process.exit(0));
 });
 
-async function verify(request: VerifyRequest): Promise<Verdict> {
+async function verify(request: VerifyRequest): Promise<VerifyResult> {
   const { access, chain, index, scratch } = request;
   const repository = openRepository(access);
   const point = choosePoint([await readChainEnd(repository, chain)], { target: { kind: 'index', index } });

@@ -5,7 +5,7 @@ import type { Bytes } from '../base/bytes.js';
 import { faultText } from '../base/fault.js';
 import { DamagedFile } from './damage.js';
 import { codeOf } from './platform.js';
-import type { CatalogVerdict } from './scrub/catalog-check.js';
+import type { CatalogCheckResult } from './scrub/catalog-check.js';
 import { DirectReader } from './scrub/direct-reader.js';
 import { damageCodes } from './scrub/file-check.js';
 import { StoppedCatalog } from './values/stopped-catalog.js';
@@ -37,11 +37,11 @@ class LiveFile {
   close(): void {}
 }
 
-function verdictOn(path: string): CatalogVerdict {
+function checkFile(path: string): CatalogCheckResult {
   let file: LiveFile | undefined;
   try {
     file = new LiveFile(path);
-    new StoppedCatalog(path, file).prove(() => {});
+    new StoppedCatalog(path, file).verify(() => {});
     return { readBytes: file.readBytes, fault: undefined };
   } catch (cause) {
     if (cause instanceof Error && 'syscall' in cause && !damageCodes.includes(codeOf(cause))) throw cause;
@@ -49,4 +49,4 @@ function verdictOn(path: string): CatalogVerdict {
   }
 }
 
-parentPort?.postMessage(verdictOn(String(workerData)));
+parentPort?.postMessage(checkFile(String(workerData)));

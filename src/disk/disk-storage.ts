@@ -29,7 +29,7 @@ import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { leaveEtcd, originalOf } from './offline/conversion.js';
-import type { V2Wishes } from './offline/go-state.js';
+import type { V2Options } from './offline/go-state.js';
 import { ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
 import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
@@ -45,7 +45,7 @@ import { checkCatalog } from './values/stopped-catalog.js';
 import { committed, type StoredValues } from './values/stored-values.js';
 import { logExists } from './wal.js';
 
-export interface DiskStorageOptions extends V2Wishes {
+export interface DiskStorageOptions extends V2Options {
   readonly dir: string;
   /** Empty: inside the data directory. */
   readonly walDir: string;
@@ -120,7 +120,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
         path: originalOf(dir),
       });
     await defragmentAtStart({ values: store, path, log }, options.defragThresholdMegabytes ?? 0);
-    space.start({ values: store, writer: memberLog.writer, shedding: memberLog.shedding });
+    space.start({ values: store, writer: memberLog.writer, trimmer: memberLog.trimmer });
     return new DiskStorage(options, {
       snapFolder: folders.snap,
       logFolder: directory,
@@ -253,7 +253,7 @@ class DiskStorage implements Storage {
   }
 
   holdLog(hold: LogHold): void {
-    this.#parts.memberLog.shedding.hold = hold;
+    this.#parts.memberLog.trimmer.hold = hold;
   }
 
   onDamage(handler: DamageHandler): void {
@@ -263,8 +263,8 @@ class DiskStorage implements Storage {
   scrub(settings: ScrubSettings): void {
     const { memberLog, values, snapFolder, logFolder } = this.#parts;
     const folders = { valuesFolder: values.path, snapFolder, logFolder };
-    const { writer, shedding } = memberLog;
-    this.#scrub = memberScrub({ ...this.#options, ...folders, values: this.values, writer, shedding }, settings);
+    const { writer, trimmer } = memberLog;
+    this.#scrub = memberScrub({ ...this.#options, ...folders, values: this.values, writer, trimmer }, settings);
     this.#scrub.start();
   }
 

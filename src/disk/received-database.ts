@@ -90,7 +90,7 @@ export class ReceivedDatabase implements DatabaseIntake {
       await syncFile(this.#file.fd);
       this.#counters.snapDbFsyncSeconds.observe((performance.now() - syncedMs) / 1000);
       await this.#close();
-      await judge(this.#unfinished, this.#index);
+      await checkDatabase(this.#unfinished, this.#index);
       await rename(this.#unfinished, this.#path);
       await syncFolder(this.#directory);
       this.#counters.snapDbSaveSeconds.observe((performance.now() - this.#beganMs) / 1000);
@@ -131,13 +131,13 @@ export class ReceivedDatabase implements DatabaseIntake {
 }
 
 /** Reads the whole database and throws if it cannot be imported. */
-async function judge(path: string, index: number): Promise<void> {
+async function checkDatabase(path: string, index: number): Promise<void> {
   const source = new DatabaseFile(path);
   try {
-    const verdict = new DatabaseChecker(index);
-    const reading = new DatabaseImport(new BoltFile(source), verdict);
-    while (!reading.step(sliceBytes) && verdict.fault === undefined) await nextTurn();
-    if (verdict.fault !== undefined) throw new Error(verdict.fault);
+    const checker = new DatabaseChecker(index);
+    const reading = new DatabaseImport(new BoltFile(source), checker);
+    while (!reading.step(sliceBytes) && checker.fault === undefined) await nextTurn();
+    if (checker.fault !== undefined) throw new Error(checker.fault);
   } finally {
     source.close();
   }

@@ -163,7 +163,7 @@ const receiving = 'this member is receiving a snapshot from the leader';
 const beingRepaired = 'this member is being repaired';
 
 /** Members without backups answer with an empty object, and those of etcd with 404. */
-function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStatus | undefined {
+export function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStatus | undefined {
   if (answer?.status !== 200) return undefined;
   try {
     const { isWorking, chain, savedIndex, savedMs, verifiedMs, suspectIndex } = JSON.parse(text(answer.body));

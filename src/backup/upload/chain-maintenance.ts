@@ -36,16 +36,16 @@ export class BrokenChain extends BackupError implements Broken {
 }
 
 /** The state of the work on one chain, from a takeover until this member stands down. */
-export class Tenure {
+export class UploadSession {
   readonly writer: ChangeWriter;
   /** Without one, the changes cannot be restored. */
   hasSnapshot: boolean;
-  /** Why the work must end, if the upkeep has found a reason. */
+  /** Why the work must end, if the maintenance has found a reason. */
   failure: unknown;
   isOver = false;
   /** After an outage, all members take over at once. Only the one that stays should take a snapshot. */
   isSettled = false;
-  nextUpkeepMs = 0;
+  nextMaintenanceMs = 0;
 
   constructor({ writer, chain }: Continuation) {
     this.writer = writer;
@@ -53,12 +53,12 @@ export class Tenure {
   }
 
   settle(): void {
-    if (!this.isSettled) this.nextUpkeepMs = 0;
+    if (!this.isSettled) this.nextMaintenanceMs = 0;
     this.isSettled = true;
   }
 }
 
-export class Upkeep {
+export class ChainMaintenance {
   isTakingSnapshot = false;
   readonly #parts: UploadParts;
   readonly #status: Status;
@@ -79,12 +79,13 @@ export class Upkeep {
   }
 
   /** Begins a round if one is due. */
-  poll(tenure: Tenure): void {
-    if (this.#running !== undefined || performance.now() < tenure.nextUpkeepMs || this.#stopping.signal.aborted) return;
-    tenure.nextUpkeepMs = performance.now() + this.#everyMs;
-    this.#running = this.#round(tenure)
+  poll(session: UploadSession): void {
+    if (this.#running !== undefined || performance.now() < session.nextMaintenanceMs || this.#stopping.signal.aborted)
+      return;
+    session.nextMaintenanceMs = performance.now() + this.#everyMs;
+    this.#running = this.#round(session)
       .catch((cause: unknown) => {
-        tenure.failure = cause;
+        session.failure = cause;
       })
       .finally(() => {
         this.#running = undefined;
@@ -96,24 +97,24 @@ export class Upkeep {
     await this.#running;
   }
 
-  async #round(tenure: Tenure): Promise<void> {
+  async #round(session: UploadSession): Promise<void> {
     const { member, repository, settings } = this.#parts;
-    const { chain: name, head } = tenure.writer;
+    const { chain: name, head } = session.writer;
     const chain = await readChainEnd(repository, name);
-    const fault = faultIn(chain, head.index, tenure.hasSnapshot);
+    const fault = faultIn(chain, head.index, session.hasSnapshot);
     if (fault !== undefined) throw new BrokenChain(name, fault);
-    tenure.hasSnapshot = chain.snapshots.length > 0;
+    session.hasSnapshot = chain.snapshots.length > 0;
     const verifiedMs = await repository.verifiedMs(name);
     if (verifiedMs > this.#status.now.verifiedMs) this.#status.update({ verifiedMs });
     // This comes first, because it may make room in a store that is full.
     await this.#attempt('retention', () => this.#prune(name));
-    if (!tenure.isSettled) return;
+    if (!session.isSettled) return;
     const suspectIndex = await member.suspectIndex();
-    if (!tenure.isOver && this.#isSnapshotDue(chain, head.index, suspectIndex))
-      await this.#attempt('snapshot', () => this.#takeSnapshot(tenure));
+    if (!session.isOver && this.#isSnapshotDue(chain, head.index, suspectIndex))
+      await this.#attempt('snapshot', () => this.#takeSnapshot(session));
     const { verifyIntervalMs } = settings.schedule;
-    if (!tenure.isOver && tenure.hasSnapshot && verifyIntervalMs > 0 && isOlder(verifiedMs, verifyIntervalMs))
-      await this.#attempt('verification', () => this.#verify(tenure));
+    if (!session.isOver && session.hasSnapshot && verifyIntervalMs > 0 && isOlder(verifiedMs, verifyIntervalMs))
+      await this.#attempt('verification', () => this.#verify(session));
   }
 
   /** After a failure, the pause doubles, because each attempt may move the whole database. */
@@ -156,9 +157,9 @@ export class Upkeep {
     return isOlder(newest.timeMs, this.#parts.settings.schedule.snapshotIntervalMs);
   }
 
-  async #takeSnapshot(tenure: Tenure): Promise<void> {
+  async #takeSnapshot(session: UploadSession): Promise<void> {
     const { member, repository, reporter } = this.#parts;
-    const { chain } = tenure.writer;
+    const { chain } = session.writer;
     const beganMs = performance.now();
     async function* pieces() {
       for (let piece = await member.readSnapshot(); piece !== undefined; piece = await member.readSnapshot())
@@ -169,7 +170,7 @@ export class Upkeep {
       await removeUnfinished(repository, chain, Date.now()).catch(() => {});
       const { sizeBytes, ...mark } = await member.openSnapshot();
       const file = await repository.putSnapshot(chain, mark, pieces(), sizeBytes);
-      tenure.hasSnapshot = true;
+      session.hasSnapshot = true;
       const fields = { file, revision: mark.revision, size: printBytes(sizeBytes), took: tookSince(beganMs) };
       reporter.log('info', 'saved a full snapshot', fields);
     } finally {
@@ -178,28 +179,28 @@ export class Upkeep {
     }
   }
 
-  async #verify(tenure: Tenure): Promise<void> {
+  async #verify(session: UploadSession): Promise<void> {
     const { member, repository, reporter, settings, verify } = this.#parts;
     const { signal } = this.#stopping;
-    const { chain } = tenure.writer;
+    const { chain } = session.writer;
     const live = await member.fingerprint();
-    while (tenure.writer.head.index < live.index) {
-      if (tenure.isOver) return;
+    while (session.writer.head.index < live.index) {
+      if (session.isOver) return;
       await sleep(50, undefined, { signal });
     }
     const beganMs = performance.now();
     const { access, scratch, memoryLimitBytes } = settings;
     const memoryBytesMax = memoryLimitBytes - process.memoryUsage.rss() - spareBytes;
-    const verdict = await verify({ access, scratch, chain, index: live.index, memoryBytesMax }, signal);
-    if (verdict.kind !== 'restored')
-      throw verdict.kind === 'damaged' ? new BrokenChain(chain, verdict.why) : new BackupError(verdict.why);
-    const difference = differenceOf(live.fingerprint, verdict.fingerprint);
+    const result = await verify({ access, scratch, chain, index: live.index, memoryBytesMax }, signal);
+    if (result.kind !== 'restored')
+      throw result.kind === 'damaged' ? new BrokenChain(chain, result.why) : new BackupError(result.why);
+    const difference = differenceOf(live.fingerprint, result.fingerprint);
     if (difference !== undefined)
       throw new BrokenChain(chain, `restored to revision ${live.revision}, it differs from this member: ${difference}`);
     await repository.putVerified(chain, live);
     this.#status.update({ verifiedMs: live.timeMs });
     const { revision, hash } = live.fingerprint;
-    const cost = { took: tookSince(beganMs), memory: printBytes(verdict.peakBytes) };
+    const cost = { took: tookSince(beganMs), memory: printBytes(result.peakBytes) };
     reporter.log('info', 'verified the backup by restoring it', { chain, revision, hash, ...cost });
   }
 }

@@ -9,11 +9,11 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { PeerStatus } from '../member/source.js';
+import { BrokenChain, ChainMaintenance, UploadSession } from './chain-maintenance.js';
 import type { UploadParts } from './parts.js';
-import { compareIds, type Rival, Rivals } from './peer-uploaders.js';
+import { compareIds, type PeerUploader, PeerUploaders } from './peer-uploaders.js';
 import { Status } from './status.js';
 import { type Broken, beginChain, type Continuation, findChain, linkChains, type NoChain } from './takeover.js';
-import { BrokenChain, Tenure, Upkeep } from './chain-maintenance.js';
 
 /** The longest pause after failures, in polls. */
 const backoffMax = 4;
@@ -25,13 +25,13 @@ const beginningMs = 30_000;
 export class Coordinator {
   readonly #parts: UploadParts;
   readonly #status: Status;
-  readonly #rivals: Rivals;
-  readonly #upkeep: Upkeep;
+  readonly #peerUploaders: PeerUploaders;
+  readonly #maintenance: ChainMaintenance;
   readonly #pollMs: number;
   #isFinishing = false;
   /** Ends the pause after the current step. */
   #waking = new AbortController();
-  #tenure: Tenure | undefined;
+  #session: UploadSession | undefined;
   #broken: Broken | undefined;
   /** Polls since another member was last seen working. */
   #vacantPolls = 0;
@@ -42,8 +42,8 @@ export class Coordinator {
   constructor(parts: UploadParts) {
     this.#parts = parts;
     this.#status = new Status(parts.reporter, parts.repository.store.name, parts.settings.chain);
-    this.#rivals = new Rivals(parts);
-    this.#upkeep = new Upkeep(parts, this.#status);
+    this.#peerUploaders = new PeerUploaders(parts);
+    this.#maintenance = new ChainMaintenance(parts, this.#status);
     this.#pollMs = Math.min(parts.settings.schedule.intervalMs, 1000);
   }
 
@@ -56,7 +56,7 @@ export class Coordinator {
       await this.step();
       await sleep(Math.max(0, beganMs + this.#pauseMs - performance.now()), undefined, { signal }).catch(() => {});
     }
-    await Promise.all([this.step(), this.#upkeep.stop()]);
+    await Promise.all([this.step(), this.#maintenance.stop()]);
   }
 
   finish(): void {
@@ -72,8 +72,8 @@ export class Coordinator {
   /** One poll of a standby, or one round of saving. */
   async step(): Promise<void> {
     try {
-      if (this.#tenure === undefined) await this.#standBy();
-      if (this.#tenure !== undefined) await this.#work(this.#tenure);
+      if (this.#session === undefined) await this.#standBy();
+      if (this.#session !== undefined) await this.#work(this.#session);
     } catch (cause) {
       if (cause instanceof BrokenChain) this.#broken = cause;
       this.#failures++;
@@ -83,7 +83,7 @@ export class Coordinator {
   }
 
   get #pauseMs(): number {
-    if (this.#tenure?.hasSnapshot === true && this.#status.now.savedMs > 0)
+    if (this.#session?.hasSnapshot === true && this.#status.now.savedMs > 0)
       return this.#parts.settings.schedule.intervalMs;
     return this.#pollMs * Math.max(1, Math.min(this.#failures, backoffMax));
   }
@@ -95,8 +95,8 @@ export class Coordinator {
       this.#isPrepared = true;
       repository.store.prepare(peers.some(({ chain }) => chain !== ''));
     }
-    const rival = await this.#rivals.among(peers, this.#status.now.chain);
-    if (rival !== undefined) return this.#follow(rival);
+    const uploader = await this.#peerUploaders.among(peers, this.#status.now.chain);
+    if (uploader !== undefined) return this.#follow(uploader);
     const rank = peers.filter(({ id }) => compareIds(id, settings.memberId) < 0).length;
     if (this.#vacantPolls++ < rank && !this.#isFinishing) return;
     this.#status.update({ workedMs: Date.now() });
@@ -104,7 +104,7 @@ export class Coordinator {
     const found = await findChain(this.#parts, known, this.#broken);
     const taken = 'writer' in found ? found : await this.#begin(found, peers);
     if (taken === undefined) return this.#standDown();
-    this.#tenure = new Tenure(taken);
+    this.#session = new UploadSession(taken);
     this.#status.update({ chain: taken.chain.name });
   }
 
@@ -119,7 +119,7 @@ export class Coordinator {
     }
     // Each member claims the work before it asks. So of two that get here together, at least one sees the other.
     this.#status.update({ workedMs: Date.now() + beginningMs });
-    if ((await this.#rivals.among(await member.peers(), this.#status.now.chain)) !== undefined) {
+    if ((await this.#peerUploaders.among(await member.peers(), this.#status.now.chain)) !== undefined) {
       this.#vacantPolls = 0;
       return undefined;
     }
@@ -133,33 +133,33 @@ export class Coordinator {
     return begun;
   }
 
-  async #work(tenure: Tenure): Promise<void> {
+  async #work(session: UploadSession): Promise<void> {
     const { member, reporter, repository, settings } = this.#parts;
-    const { writer } = tenure;
+    const { writer } = session;
     const status = this.#status;
-    if (tenure.failure !== undefined) throw tenure.failure;
-    this.#upkeep.poll(tenure);
+    if (session.failure !== undefined) throw session.failure;
+    this.#maintenance.poll(session);
     const progress = () => status.update({ savedIndex: writer.head.index, workedMs: Date.now() });
     const savedMs = await writer.save(progress);
     if (!status.now.isActive)
       reporter.log('info', 'this member makes the backup', { place: repository.store.name, chain: writer.chain });
     status.succeeded('changes');
-    status.update({ isActive: true, ...(tenure.hasSnapshot && savedMs > 0 && { savedMs }) });
+    status.update({ isActive: true, ...(session.hasSnapshot && savedMs > 0 && { savedMs }) });
     progress();
     this.#failures = 0;
     this.#hasDeferred = false;
-    if (this.#isFinishing || this.#upkeep.isTakingSnapshot) return;
-    const rival = await this.#rivals.among(await member.peers(), writer.chain);
-    if (rival?.isShared !== true || compareIds(rival.peer.id, settings.memberId) > 0) {
-      tenure.settle();
-      return this.#upkeep.poll(tenure);
+    if (this.#isFinishing || this.#maintenance.isTakingSnapshot) return;
+    const uploader = await this.#peerUploaders.among(await member.peers(), writer.chain);
+    if (uploader?.isShared !== true || compareIds(uploader.peer.id, settings.memberId) > 0) {
+      session.settle();
+      return this.#maintenance.poll(session);
     }
-    reporter.log('info', 'left the backup to another member', { 'remote-member-id': rival.peer.id });
+    reporter.log('info', 'left the backup to another member', { 'remote-member-id': uploader.peer.id });
     this.#standDown();
-    await this.#follow(rival);
+    await this.#follow(uploader);
   }
 
-  async #follow({ peer, isShared }: Rival): Promise<void> {
+  async #follow({ peer, isShared }: PeerUploader): Promise<void> {
     this.#vacantPolls = 0;
     if (!isShared) return;
     const { chain, savedIndex, savedMs, verifiedMs } = peer;
@@ -175,8 +175,8 @@ export class Coordinator {
   }
 
   #standDown(): void {
-    if (this.#tenure !== undefined) this.#tenure.isOver = true;
-    this.#tenure = undefined;
+    if (this.#session !== undefined) this.#session.isOver = true;
+    this.#session = undefined;
     this.#status.update({ isActive: false, workedMs: 0 });
   }
 }

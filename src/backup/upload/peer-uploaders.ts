@@ -5,13 +5,13 @@ import type { UploadParts } from './parts.js';
 /** On NFS, a folder that another machine has created may be invisible for a minute. */
 const invisiblePollsMax = 60;
 
-export interface Rival {
+export interface PeerUploader {
   readonly peer: PeerStatus;
   /** False while it is not certain that its chain is in this member's place. */
   readonly isShared: boolean;
 }
 
-export class Rivals {
+export class PeerUploaders {
   readonly #parts: UploadParts;
   /** For the chain of each peer: how often it was looked for in vain, or 0 once it was found. */
   readonly #looked = new Map<string, { readonly chain: string; readonly misses: number }>();
@@ -21,7 +21,7 @@ export class Rivals {
   }
 
   /** The working member with the lowest id, unless it is known to use another place. */
-  async among(peers: readonly PeerStatus[], ownChain: string): Promise<Rival | undefined> {
+  async among(peers: readonly PeerStatus[], ownChain: string): Promise<PeerUploader | undefined> {
     for (const peer of peers.filter(({ isWorking }) => isWorking).sort((a, b) => compareIds(a.id, b.id))) {
       if (peer.chain === '') return { peer, isShared: false };
       const misses = peer.chain === ownChain ? 0 : await this.#look(peer);

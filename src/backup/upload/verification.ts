@@ -16,18 +16,18 @@ export interface VerifyRequest {
   readonly memoryBytesMax: number;
 }
 
-export type Verdict =
+export type VerifyResult =
   | { readonly kind: 'restored'; readonly fingerprint: Fingerprint; readonly peakBytes: number }
   /** `failed` says nothing about the backup. */
   | { readonly kind: 'damaged' | 'failed'; readonly why: string };
 
-export type Verify = (request: VerifyRequest, signal: AbortSignal) => Promise<Verdict>;
+export type Verify = (request: VerifyRequest, signal: AbortSignal) => Promise<VerifyResult>;
 
 const timeoutMs = 6 * 3_600_000;
 const heapFlags = '--max-old-space-size=1024 --max-semi-space-size=8';
 
 export const verifyInChild: Verify = (request, signal) =>
-  new Promise<Verdict>((resolve) => {
+  new Promise<VerifyResult>((resolve) => {
     const child = fork(fileURLToPath(verifierUrl()), {
       // The executable of a release takes no flags of Node.
       execArgv: [],
@@ -37,20 +37,20 @@ export const verifyInChild: Verify = (request, signal) =>
       timeout: timeoutMs,
       signal,
     });
-    let verdict: Verdict | undefined;
+    let result: VerifyResult | undefined;
     let output = '';
     child.stderr?.on('data', (chunk) => {
       output = `${output}${chunk}`.slice(-2000);
     });
-    child.on('message', (message: Verdict) => {
-      verdict = message;
+    child.on('message', (message: VerifyResult) => {
+      result = message;
     });
     child.on('error', (cause) => {
-      verdict ??= { kind: 'failed', why: faultText(cause) };
+      result ??= { kind: 'failed', why: faultText(cause) };
     });
     child.on('close', (code, ended) => {
       const error = /^.*error.*$/im.exec(output)?.[0] ?? '';
-      resolve(verdict ?? { kind: 'failed', why: `the process that verifies has ended with ${ended ?? code} ${error}` });
+      resolve(result ?? { kind: 'failed', why: `the process that verifies has ended with ${ended ?? code} ${error}` });
     });
     // The request has the key, so it must not be an argument.
     child.send(request);

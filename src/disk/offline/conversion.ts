@@ -39,12 +39,12 @@ import { folderInUse, settleReplacement } from '../values/replacement.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { logExists } from '../wal.js';
-import { checkV2Data, importGoState, importV2Data, type V2Wishes } from './go-state.js';
+import { checkV2Data, importGoState, importV2Data, type V2Options } from './go-state.js';
 import { metaRecord } from './rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
 import { onFatal, untilFailure, writeFailure } from './tool-failure.js';
 
-interface Conversion extends V2Wishes {
+interface Conversion extends V2Options {
   readonly dataDir: string;
   /** The folder of the log. */
   readonly walDir: string;

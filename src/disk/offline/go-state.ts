@@ -21,14 +21,14 @@ function historyOf(dataDir: string, { snapshot, entries }: RecoveredLog): Histor
   return { image: snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data, entries };
 }
 
-export interface V2Wishes {
+export interface V2Options {
   /** `--enable-v2`. */
   readonly servesV2?: boolean | undefined;
   readonly forceNewCluster?: boolean | undefined;
 }
 
 /** Returns whether there are v2 keys or users to carry over. Throws if they are not wanted, rather than drop them. */
-export function checkV2Data(dataDir: string, log: RecoveredLog, { servesV2 }: V2Wishes): boolean {
+export function checkV2Data(dataDir: string, log: RecoveredLog, { servesV2 }: V2Options): boolean {
   if (!hasOldClientData(historyOf(dataDir, log))) return false;
   if (servesV2 === true) return true;
   throw new Unservable(
@@ -41,7 +41,7 @@ export function checkV2Data(dataDir: string, log: RecoveredLog, { servesV2 }: V2
 export async function importV2Data(
   { dataDir, log, self }: { readonly dataDir: string; readonly log: RecoveredLog; readonly self: MemberId },
   values: ValueStore,
-  { forceNewCluster }: V2Wishes,
+  { forceNewCluster }: V2Options,
 ): Promise<void> {
   const index = readRecordedNumber(values, appliedKey);
   const members = new MembershipStore(Number.POSITIVE_INFINITY);

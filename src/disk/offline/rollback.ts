@@ -12,7 +12,7 @@ import { hasGoDatabase } from '../go-data-dir.js';
 import { valuesFolderOf } from '../member-folders.js';
 import { syncFolderNow } from '../platform.js';
 import { catalogIn } from '../values/catalog.js';
-import { unsealCatalog } from '../values/catalog-migration.js';
+import { removeSummary } from '../values/catalog-migration.js';
 import { settleReplacement } from '../values/replacement.js';
 import { type VerifyOptions, verify } from './verify/verify.js';
 
@@ -36,7 +36,7 @@ export async function rollBack(options: VerifyOptions): Promise<boolean> {
   if (obstacle !== undefined) throw new Error(`${obstacle}; nothing was changed`);
   const values = valuesFolderOf(dataDir);
   settleReplacement(values);
-  if (existsSync(catalogIn(values))) await unsealCatalog(catalogIn(values));
+  if (existsSync(catalogIn(values))) await removeSummary(catalogIn(values));
   const member = join(dataDir, 'member');
   for (const name of removedNames) rmSync(join(member, name), { recursive: true, force: true });
   syncFolderNow(member);

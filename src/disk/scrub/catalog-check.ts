@@ -11,7 +11,7 @@ import type { StoredValues } from '../values/stored-values.js';
 import { catalogWorkerUrl } from '../worker-urls.js';
 import type { FileCheck } from './file-check.js';
 
-export interface CatalogVerdict {
+export interface CatalogCheckResult {
   readonly readBytes: number;
   readonly fault: string | undefined;
 }
@@ -43,16 +43,16 @@ export function catalogCheck({ values, folder, signal, counted }: CatalogCheckPa
   };
 }
 
-function inThread(path: string, signal: AbortSignal): Promise<CatalogVerdict> {
+function inThread(path: string, signal: AbortSignal): Promise<CatalogCheckResult> {
   const worker = new Worker(catalogWorkerUrl(), { execArgv: [], workerData: path });
   const stop = () => void worker.terminate();
   signal.addEventListener('abort', stop);
-  return new Promise<CatalogVerdict>((resolve, reject) => {
-    let verdict: CatalogVerdict | undefined;
-    worker.on('message', (message: CatalogVerdict) => {
-      verdict = message;
+  return new Promise<CatalogCheckResult>((resolve, reject) => {
+    let result: CatalogCheckResult | undefined;
+    worker.on('message', (message: CatalogCheckResult) => {
+      result = message;
     });
     worker.on('error', (cause) => reject(new Error(`its thread failed: ${String(cause)}`)));
-    worker.on('exit', () => (verdict === undefined ? reject(new Error('its thread has ended')) : resolve(verdict)));
+    worker.on('exit', () => (result === undefined ? reject(new Error('its thread has ended')) : resolve(result)));
   }).finally(() => signal.removeEventListener('abort', stop));
 }

@@ -2,7 +2,7 @@
 import type { DiskCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import { renameNow } from '../platform.js';
-import type { LogShedding } from '../space/log-trimmer.js';
+import type { LogTrimmer } from '../space/log-trimmer.js';
 import type { StoredValues } from '../values/stored-values.js';
 import { catalogCheck } from './catalog-check.js';
 import type { FileCheck } from './file-check.js';
@@ -23,7 +23,7 @@ export interface ScrubbedFiles {
   readonly snapFolder: string;
   readonly logFolder: string;
   readonly writer: WrittenLog;
-  readonly shedding: Pick<LogShedding, 'begin'>;
+  readonly trimmer: Pick<LogTrimmer, 'begin'>;
   readonly log: Logger;
   readonly counters: DiskCounters;
 }
@@ -53,9 +53,9 @@ function* checksOf(files: ScrubbedFiles, settings: ScrubSettings, signal: AbortS
 }
 
 /** A running member has in memory whatever its values lack, so it can do without its old log, even if it is alone. */
-function dropFromLog({ shedding, log }: ScrubbedFiles, path: string): true {
+function dropFromLog({ trimmer, log }: ScrubbedFiles, path: string): true {
   log.warn('replacing the damaged log by a snapshot', { path });
   if (path.endsWith('.snap')) renameNow(path, `${path}.broken`);
-  shedding.begin();
+  trimmer.begin();
   return true;
 }

@@ -43,8 +43,8 @@ function filesOf(t: TestContext) {
     await Promise.all([persisted, committed(values)]);
     return index;
   };
-  const { writer, shedding } = memberLog;
-  return { values, valuesFolder, snapFolder: dir, logFolder, writer, shedding, log, counters, memberLog, write };
+  const { writer, trimmer } = memberLog;
+  return { values, valuesFolder, snapFolder: dir, logFolder, writer, trimmer, log, counters, memberLog, write };
 }
 
 const runOn = (check: FileCheck, bytes: Uint8Array) => check.run(async (at, length) => bytes.subarray(at, at + length));
@@ -52,7 +52,7 @@ const runOn = (check: FileCheck, bytes: Uint8Array) => check.run(async (at, leng
 test('each changed byte, and each shortened file, is found', async (t) => {
   const files = filesOf(t);
   for (const bytes of [10, 33, 100]) await files.write(bytes);
-  files.shedding.begin();
+  files.trimmer.begin();
   for (const bytes of [50, 7]) await files.write(bytes);
   const checks = [...valueChecks(files.values), ...segmentChecks(files.logFolder, files.writer)];
   equal(checks.length, 3);
@@ -85,7 +85,7 @@ test('files that change during a pass are not reported', async (t) => {
       const index = await files.write(random.oneIn(20) ? 300_000 : 5000);
       if (index > 30) files.values.drop(index - 30, 0, false);
       if (index % 20 !== 0) continue;
-      files.shedding.begin();
+      files.trimmer.begin();
       files.memberLog.release(index - 25);
       await new Promise((resolve) => files.values.defragment(resolve));
     }

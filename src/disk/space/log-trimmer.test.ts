@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
-import { LogShedding, type SegmentedLog } from './log-trimmer.js';
+import { LogTrimmer, type SegmentedLog } from './log-trimmer.js';
 
 const megabytes = (count: number) => count << 20;
 
@@ -19,13 +19,13 @@ function heldLog(headroomBytes: number) {
   };
   const state = { nowMs: 0, savedIndex: 9 };
   const options = { directory: 'wal', keepsAll: false, log: silentLogger, nowMs: () => state.nowMs };
-  const shedding = new LogShedding(writer, options);
-  shedding.hold = (index) => state.savedIndex < index;
-  shedding.fitInto(headroomBytes);
-  shedding.begin();
-  shedding.released();
+  const trimmer = new LogTrimmer(writer, options);
+  trimmer.hold = (index) => state.savedIndex < index;
+  trimmer.fitInto(headroomBytes);
+  trimmer.begin();
+  trimmer.released();
   const segmentsAt = (bytes: number) => {
-    shedding.fitInto(bytes);
+    trimmer.fitInto(bytes);
     return segments.length;
   };
   return { state, segmentsAt };

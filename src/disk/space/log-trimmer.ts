@@ -11,7 +11,7 @@ import { segmentBytes } from '../../wire/wal/format.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
 
 /** A shorter log is not worth the snapshots. */
-const shedBytesMin = 256 << 10;
+const trimBytesMin = 256 << 10;
 /** After a segment could not be removed, lack of space starts no other attempt for this long. */
 const pauseMs = 30_000;
 const holdMsMax = 3000;
@@ -21,7 +21,7 @@ export type LogHold = (index: number) => boolean;
 
 export type SegmentedLog = Pick<WalWriter, 'segments' | 'neededSequence' | 'writtenTo' | 'startSegment' | 'purge'>;
 
-export interface LogSheddingOptions {
+export interface LogTrimmerOptions {
   readonly directory: string;
   /** `--max-wals=0`: no segment is ever removed. */
   readonly keepsAll: boolean;
@@ -30,10 +30,10 @@ export interface LogSheddingOptions {
   readonly nowMs?: () => number;
 }
 
-export class LogShedding {
+export class LogTrimmer {
   hold: LogHold = () => false;
   readonly #writer: SegmentedLog;
-  readonly #options: LogSheddingOptions;
+  readonly #options: LogTrimmerOptions;
   readonly #nowMs: () => number;
   /** The segments before the one with this sequence number have to go. */
   #until = 0;
@@ -42,7 +42,7 @@ export class LogShedding {
   /** Set while released segments wait for a backup: the time and the headroom at which they stop waiting. */
   #held: { readonly untilMs: number; readonly headroomBytesMin: number } | undefined;
 
-  constructor(writer: SegmentedLog, options: LogSheddingOptions) {
+  constructor(writer: SegmentedLog, options: LogTrimmerOptions) {
     this.#writer = writer;
     this.#options = options;
     this.#nowMs = options.nowMs ?? (() => performance.now());
@@ -65,7 +65,7 @@ export class LogShedding {
     if (!isShort) return;
     const { segments, writtenTo } = this.#writer;
     if ((segments[0]?.sequence ?? 0) < this.#until) return;
-    if (segments.length > 1 || writtenTo > Math.max(shedBytesMin, headroomBytes / 2)) this.begin();
+    if (segments.length > 1 || writtenTo > Math.max(trimBytesMin, headroomBytes / 2)) this.begin();
   }
 
   /** Called when the member has released a part of the log. */

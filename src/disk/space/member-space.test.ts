@@ -17,7 +17,7 @@ function spaceOf(t: TestContext, freeMebibytes: number) {
   const options = { dataDir, walDir: '', reserveBytes: -1, log: silentLogger, counters: new DiskCounters() };
   const space = new MemberSpace({ ...options, statfs: () => stats });
   const values = { sizeBytes: () => 0, appendedBytes: 0, unwrittenBytes: 0 };
-  space.start({ values, writer: { unwrittenBytes: 0 }, shedding: { wantsSnapshot: false, fitInto() {} } });
+  space.start({ values, writer: { unwrittenBytes: 0 }, trimmer: { wantsSnapshot: false, fitInto() {} } });
   t.after(() => {
     space.close();
     rmSync(dataDir, { recursive: true });

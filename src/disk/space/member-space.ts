@@ -8,7 +8,7 @@ import type { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import type { Fields, Logger } from '../../base/logger.js';
 import { asideFolderIn } from '../../member/repair/replacement.js';
-import type { LogShedding } from './log-trimmer.js';
+import type { LogTrimmer } from './log-trimmer.js';
 import { mebibyte, reserveBytesMin, Volume, type VolumeOptions } from './volume.js';
 
 /** The reserve in a `--wal-dir`. A Go etcd ignores names with this end. */
@@ -23,7 +23,7 @@ const graceMs = 5000;
 /** The free space is measured again after this much was written to the log. */
 const measureBytes = mebibyte;
 /** A request that was admitted this long ago has been applied, or has failed. */
-const promiseMs = 1000;
+const inFlightMsMax = 1000;
 const inspectMs = 30_000;
 const valueFileBytesMax = 64 * mebibyte;
 
@@ -39,7 +39,7 @@ export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' |
 export interface SpaceUsers {
   readonly values: { sizeBytes(): number; readonly appendedBytes: number; readonly unwrittenBytes: number };
   readonly writer: { readonly unwrittenBytes: number };
-  readonly shedding: Pick<LogShedding, 'wantsSnapshot' | 'fitInto'>;
+  readonly trimmer: Pick<LogTrimmer, 'wantsSnapshot' | 'fitInto'>;
 }
 
 export class MemberSpace implements DiskSpace {
@@ -54,12 +54,12 @@ export class MemberSpace implements DiskSpace {
   #timer: NodeJS.Timeout | undefined;
   #startedMs = 0;
   #inspectedMs = 0;
-  #forgottenMs = 0;
+  #windowStartMs = 0;
   /** The headroom at the last measurement, less what the log and the values still had to write. */
   #headroomBytes = Number.POSITIVE_INFINITY;
   /** Of admitted requests: what has not reached the values yet. It takes its size in the log and in the values. */
-  #promisedBytes = 0;
-  /** What was admitted since `#forgottenMs`, and what the log has written since the last measurement. */
+  #inFlightBytes = 0;
+  /** What was admitted since `#windowStartMs`, and what the log has written since the last measurement. */
   #admittedBytes = 0;
   #writtenBytes = 0;
   #appendedBytes = 0;
@@ -114,7 +114,7 @@ export class MemberSpace implements DiskSpace {
   }
 
   get wantsSnapshot(): boolean {
-    return this.#users?.shedding.wantsSnapshot === true;
+    return this.#users?.trimmer.wantsSnapshot === true;
   }
 
   stopWaiting(): void {
@@ -127,13 +127,13 @@ export class MemberSpace implements DiskSpace {
       this.#measure(bytes);
       if (this.#shortage !== undefined) return false;
     }
-    this.#promisedBytes += bytes;
+    this.#inFlightBytes += bytes;
     this.#admittedBytes += bytes;
     return true;
   }
 
   #fits(bytes: number): boolean {
-    return 2 * (this.#promisedBytes + bytes) < this.#headroomBytes;
+    return 2 * (this.#inFlightBytes + bytes) < this.#headroomBytes;
   }
 
   /** Called for each write of the log. */
@@ -150,9 +150,9 @@ export class MemberSpace implements DiskSpace {
       if (this.#setAsideBytes > 0) this.#setAsideBytes = setAsideBytesIn(this.data.path);
     }
     this.#measure(0);
-    if (nowMs - this.#forgottenMs >= promiseMs) {
-      this.#forgottenMs = nowMs;
-      this.#promisedBytes = Math.min(this.#promisedBytes, this.#admittedBytes);
+    if (nowMs - this.#windowStartMs >= inFlightMsMax) {
+      this.#windowStartMs = nowMs;
+      this.#inFlightBytes = Math.min(this.#inFlightBytes, this.#admittedBytes);
       this.#admittedBytes = 0;
       // An operator who makes room wants to see the effect.
       if (this.#setAsideBytes > 0 && this.data.availableBytes < roomyBytes)
@@ -174,7 +174,7 @@ export class MemberSpace implements DiskSpace {
       volume.recover();
     }
     const appendedBytes = this.#users?.values.appendedBytes ?? this.#appendedBytes;
-    this.#promisedBytes = Math.max(0, this.#promisedBytes - (appendedBytes - this.#appendedBytes));
+    this.#inFlightBytes = Math.max(0, this.#inFlightBytes - (appendedBytes - this.#appendedBytes));
     this.#appendedBytes = appendedBytes;
     this.#writtenBytes = 0;
     this.#update(wantedBytes);
@@ -185,14 +185,14 @@ export class MemberSpace implements DiskSpace {
 
   readonly #afterMeasuring = () => {
     this.#isMeasured = false;
-    this.#users?.shedding.fitInto(this.log.headroomBytes);
+    this.#users?.trimmer.fitInto(this.log.headroomBytes);
   };
 
   #update(wantedBytes = 0): void {
     const { counters } = this.#options;
     const fullest = this.log.headroomBytes < this.data.headroomBytes ? this.log : this.data;
     // A follower admits nothing, and learns of requests when they reach its log.
-    const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#promisedBytes);
+    const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#inFlightBytes);
     this.#headroomBytes = fullest.headroomBytes - 2 * logged - (this.#users?.values.unwrittenBytes ?? 0);
     this.#shortage = this.#fits(wantedBytes) ? undefined : shortageOf(fullest);
     const isKnown = Number.isFinite(fullest.sizeBytes);

@@ -58,7 +58,7 @@ export class Volume implements Room {
    * After a refused write, the size that the reserve had. The volume is low until it has it again, whatever the file
    * system reports, because it does not report the quota of a user.
    */
-  #owedBytes: number | undefined;
+  #reserveAtRefusal: number | undefined;
   #waiting = 0;
   #mayWait = true;
   #hasWarned = false;
@@ -99,7 +99,7 @@ export class Volume implements Room {
 
   /** What may still be written before the volume is low. */
   get headroomBytes(): number {
-    return this.#owedBytes === undefined ? this.#reportedHeadroom : 0;
+    return this.#reserveAtRefusal === undefined ? this.#reportedHeadroom : 0;
   }
 
   get #reportedHeadroom(): number {
@@ -144,7 +144,7 @@ export class Volume implements Room {
   }
 
   #notReserved(cause: unknown): void {
-    if (isDiskFull(cause)) this.#owedBytes ??= this.#reserve.bytes;
+    if (isDiskFull(cause)) this.#reserveAtRefusal ??= this.#reserve.bytes;
     else if (!this.#hasWarned) {
       this.#hasWarned = true;
       this.#options.log.warn('failed to reserve disk space', { path: this.path, error: faultText(cause) });
@@ -153,16 +153,16 @@ export class Volume implements Room {
 
   /** Finds out whether the system accepts writes again, if it has refused one. */
   recover(): void {
-    if (this.#owedBytes === undefined || this.#reportedHeadroom === 0 || this.isWaiting) return;
-    const owed = Math.min(this.#owedBytes, this.targetBytes);
-    if (this.#reserve.bytes < owed) this.refill(Math.min(owed - this.#reserve.bytes, 4 * reserveBytesMin));
-    if (this.#reserve.bytes < owed) return;
+    if (this.#reserveAtRefusal === undefined || this.#reportedHeadroom === 0 || this.isWaiting) return;
+    const wanted = Math.min(this.#reserveAtRefusal, this.targetBytes);
+    if (this.#reserve.bytes < wanted) this.refill(Math.min(wanted - this.#reserve.bytes, 4 * reserveBytesMin));
+    if (this.#reserve.bytes < wanted) return;
     try {
       this.#reserve.probe(probeBytes);
     } catch (cause) {
       if (isDiskFull(cause)) return;
     }
-    this.#owedBytes = undefined;
+    this.#reserveAtRefusal = undefined;
   }
 
   creating<T>(create: () => T): T {
@@ -233,7 +233,7 @@ export class Volume implements Room {
   repeatOptional(first: unknown, bytes: number, write: () => void): void {
     for (let cause = first; ; ) {
       this.#noteRefusal(cause);
-      const released = Math.min(bytes + overheadBytes, this.#lentBytes);
+      const released = Math.min(bytes + overheadBytes, this.#optionalBytes);
       if (released === 0) throw cause;
       this.#reserve.release(released);
       try {
@@ -246,13 +246,13 @@ export class Volume implements Room {
   }
 
   /** The part of the reserve that optional work may use. */
-  get #lentBytes(): number {
+  get #optionalBytes(): number {
     return Math.max(0, this.#reserve.bytes - Math.floor(Math.min(this.targetBytes, reserveBytesMin) / 4));
   }
 
   spareBytes(): number {
     this.measure();
-    return this.availableBytes + this.#lentBytes;
+    return this.availableBytes + this.#optionalBytes;
   }
 
   demand(bytes: number): void {
@@ -263,7 +263,7 @@ export class Volume implements Room {
   /** Throws `cause` unless it says that the disk is full. */
   #noteRefusal(cause: unknown): void {
     if (!isDiskFull(cause)) throw cause;
-    this.#owedBytes ??= this.#reserve.bytes;
+    this.#reserveAtRefusal ??= this.#reserve.bytes;
     this.measure();
     this.#options.refused();
   }

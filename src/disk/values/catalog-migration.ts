@@ -1,41 +1,41 @@
 /**
- * Gives a catalog of format 1 or 2, or a new one, its checksums and its seal, and takes the seal away for a rollback. See
+ * Gives a catalog of format 1 or 2, or a new one, its checksums and its summary, and takes the summary away for a rollback. See
  * `catalog-sums.ts`.
  */
 import { type Database, open } from 'lmdb';
-import { addSum, Seal, sealKey, storedSumOf, summedKey, withRoom } from './catalog-sums.js';
+import { addSum, CatalogSummary, storedSumOf, summaryKey, summedKey, withRoom } from './catalog-sums.js';
 
 type Tree = Database<Buffer, Buffer>;
 
 /** Entries that are read before they are written again. */
 const batchEntries = 10_000;
 
-/** Returns the seal. A migration is one transaction, so a crash leaves the old catalog or the new one. */
-export function sealCatalog(path: string, records: Tree, valueFiles: Tree): Seal {
-  const stored = valueFiles.getBinary(sealKey);
-  if (stored !== undefined && stored.length > 0) return Seal.decode(path, stored);
+/** Returns the summary. A migration is one transaction, so a crash leaves the old catalog or the new one. */
+export function ensureSummary(path: string, records: Tree, valueFiles: Tree): CatalogSummary {
+  const stored = valueFiles.getBinary(summaryKey);
+  if (stored !== undefined && stored.length > 0) return CatalogSummary.decode(path, stored);
   const hasSums = valueFiles.doesExist(summedKey);
-  const seal = new Seal();
+  const summary = new CatalogSummary();
   valueFiles.transactionSync(() => {
     for (const tree of [records, valueFiles]) {
       for (const { key, value } of entriesOf(tree)) {
-        if (tree === valueFiles && (key.equals(sealKey) || key.equals(summedKey))) continue;
-        seal.add(hasSums ? storedSumOf(value) : rewrite(tree, key, value));
+        if (tree === valueFiles && (key.equals(summaryKey) || key.equals(summedKey))) continue;
+        summary.add(hasSums ? storedSumOf(value) : rewrite(tree, key, value));
       }
     }
     valueFiles.putSync(summedKey, Buffer.alloc(0));
-    valueFiles.putSync(sealKey, seal.encode());
+    valueFiles.putSync(summaryKey, summary.encode());
   });
-  return seal;
+  return summary;
 }
 
-/** Leaves a catalog of format 2, whose releases would not keep a seal current. It must have passed `checkCatalog`. */
-export async function unsealCatalog(path: string): Promise<void> {
+/** Leaves a catalog of format 2, whose releases would not keep a summary current. It must have passed `checkCatalog`. */
+export async function removeSummary(path: string): Promise<void> {
   const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
   const root = open<Buffer, Buffer>({ path, noSubdir: true, maxDbs: 2, ...encoding });
   try {
     const valueFiles = root.openDB<Buffer, Buffer>('segments', encoding);
-    if (valueFiles.doesExist(sealKey)) await valueFiles.put(sealKey, Buffer.alloc(0));
+    if (valueFiles.doesExist(summaryKey)) await valueFiles.put(summaryKey, Buffer.alloc(0));
     await root.flushed;
   } finally {
     await root.close();

@@ -22,7 +22,7 @@ export interface CatalogPages {
 }
 
 const stepBytes = 64 << 10;
-/** For the roots, the seal and the list of free pages. */
+/** For the roots, the summary and the list of free pages. */
 const fixedPages = 16;
 /** The name and the header of an entry. */
 const entryBytes = 64;

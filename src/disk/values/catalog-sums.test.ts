@@ -1,5 +1,5 @@
 // Proves: a catalog with a changed, missing or outdated entry is refused before LMDB opens it, and no catalog that a
-// store has written is. One of format 1 or 2 gets its checksums and its seal.
+// store has written is. One of format 1 or 2 gets its checksums and its summary.
 import { equal, ok, throws } from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { type Database, open } from 'lmdb';
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { catalogIn } from './catalog.js';
-import { sealKey, sumBytes, summedKey } from './catalog-sums.js';
+import { sumBytes, summaryKey, summedKey } from './catalog-sums.js';
 import { checkCatalog } from './stopped-catalog.js';
 import { committed, openStoredValues } from './stored-values.js';
 
@@ -46,7 +46,7 @@ async function edit<T>(folder: string, change: (records: Tree, valueFiles: Tree)
 
 function lowerFormat(folder: string, format: number): Promise<void> {
   return edit(folder, (records, valueFiles) => {
-    valueFiles.putSync(sealKey, Buffer.alloc(0));
+    valueFiles.putSync(summaryKey, Buffer.alloc(0));
     if (format === 2) return;
     valueFiles.removeSync(summedKey);
     for (const tree of [records, valueFiles]) {

@@ -3,10 +3,10 @@
  * in its name would hide it.
  *
  *     entry    value | checksum 4                   CRC-32C of the entry's name and its value
- *     seal     entries 8 | total 4 | checksum 4     how many entries there are, and the sum of their checksums
+ *     summary  entries 8 | total 4 | checksum 4     how many entries there are, and the sum of their checksums
  *
- * Each transaction writes the seal. It shows an entry that is missing, or that comes from another transaction.
- * Format 1 has neither kind, and format 2 has no seal.
+ * Each transaction writes the summary. It shows an entry that is missing, or that comes from another transaction.
+ * Format 1 has neither kind, and format 2 has no summary.
  */
 import type { Bytes } from '../../base/bytes.js';
 import { checksum } from '../checksum.js';
@@ -15,8 +15,8 @@ import { DamagedFile } from '../damage.js';
 export const sumBytes = 4;
 /** This entry of the tree of value files says that all entries have checksums. */
 export const summedKey = Buffer.from('checksums');
-/** This entry of the same tree holds the seal. Before format 3, it is empty. */
-export const sealKey = Buffer.from('committed');
+/** This entry of the same tree holds the summary. Before format 3, it is empty. */
+export const summaryKey = Buffer.from('committed');
 
 /** `value` ends with `sumBytes` of room for the checksum. Returns the checksum. */
 export function addSum(name: Buffer, value: Buffer): number {
@@ -65,7 +65,7 @@ export const kindOf = (name: Buffer): string => /^\w*/.exec(name.toString('latin
 const sumOf = (name: Buffer, value: Buffer, end: number): number =>
   checksum(value, 0, end, checksum(name, 0, name.length, 0));
 
-export class Seal {
+export class CatalogSummary {
   entries = 0;
   #total = 0;
 
@@ -83,16 +83,16 @@ export class Seal {
     const value = Buffer.alloc(12 + sumBytes);
     value.writeDoubleLE(this.entries, 0);
     value.writeUInt32LE(this.#total, 8);
-    addSum(sealKey, value);
+    addSum(summaryKey, value);
     return value;
   }
 
-  static decode(path: string, stored: Buffer): Seal {
-    const value = checkedValue(path, sealKey, stored);
-    const seal = new Seal();
-    seal.entries = value.readDoubleLE(0);
-    seal.#total = value.readUInt32LE(8);
-    return seal;
+  static decode(path: string, stored: Buffer): CatalogSummary {
+    const value = checkedValue(path, summaryKey, stored);
+    const summary = new CatalogSummary();
+    summary.entries = value.readDoubleLE(0);
+    summary.#total = value.readUInt32LE(8);
+    return summary;
   }
 }
 

@@ -7,7 +7,7 @@
  *                'I' number 8, chunk 4      -> packed index of 256 blocks
  *                'D' number 8, sequence 4   -> dropped rows, 4 each
  *
- * All values also end with a checksum, and a seal covers them all: see `catalog-sums.ts`. Records that are set but not yet
+ * All values also end with a checksum, and a summary covers them all: see `catalog-sums.ts`. Records that are set but not yet
  * committed are served from memory.
  *
  * LMDB may end the process if its file is damaged, so a file from an earlier run must pass `checkCatalog` first.
@@ -23,10 +23,19 @@ import type { RecordVisitor } from '../../mvcc/value-store.js';
 import { makePrivate } from '../platform.js';
 import type { Room } from '../space/room.js';
 import { eachRow, readStoredFile, type StoredFile } from './catalog-entries.js';
-import { sealCatalog } from './catalog-migration.js';
+import { ensureSummary } from './catalog-migration.js';
 import { CatalogFile, CatalogReader, type TreeName } from './catalog-reader.js';
 import { CatalogRoom, type Writes } from './catalog-room.js';
-import { addSum, bufferOf, type Seal, sealKey, storedSumOf, sumBytes, withoutSum, withRoom } from './catalog-sums.js';
+import {
+  addSum,
+  bufferOf,
+  type CatalogSummary,
+  storedSumOf,
+  sumBytes,
+  summaryKey,
+  withoutSum,
+  withRoom,
+} from './catalog-sums.js';
 import type { ValueFileMark } from './changes.js';
 import { type NamedRecord, nameOf, readRecord, recordBytes, storedKey } from './named-record.js';
 import { inOrder, RecordsView, visitRecords } from './records-view.js';
@@ -49,7 +58,7 @@ export class Catalog {
   readonly #root: RootDatabase<Buffer, Buffer>;
   readonly #trees: Readonly<Record<TreeName, Database<Buffer, Buffer>>>;
   readonly #file: CatalogFile;
-  readonly #seal: Seal;
+  readonly #summary: CatalogSummary;
   /** The checksums of the entries that the open transaction has written, which reads do not see yet. */
   readonly #writtenSums = new Map<string, number | undefined>();
   /** Records set since the last `seal`, followed by those of unfinished commits, oldest first. */
@@ -73,7 +82,7 @@ export class Catalog {
     };
     let file: CatalogFile | undefined;
     try {
-      this.#seal = sealCatalog(path, this.#trees.records, this.#trees.segments);
+      this.#summary = ensureSummary(path, this.#trees.records, this.#trees.segments);
       this.#file = file = new CatalogFile(path);
       this.#reader = new CatalogReader(file);
     } catch (cause) {
@@ -161,9 +170,9 @@ export class Catalog {
     const written = this.#writtenSums;
     const stored = this.#reader.getForWrite(tree, name, value === undefined);
     const before = written.has(id) ? written.get(id) : stored && storedSumOf(stored);
-    if (before !== undefined) this.#seal.remove(before);
+    if (before !== undefined) this.#summary.remove(before);
     const sum = value && addSum(name, value);
-    if (sum !== undefined) this.#seal.add(sum);
+    if (sum !== undefined) this.#summary.add(sum);
     written.set(id, sum);
     this.#changes.push([tree, name, value]);
   }
@@ -228,14 +237,14 @@ export class Catalog {
 
   /** Resolves when everything written since the last call is on the disk. Nothing may be written until then. */
   async sync(): Promise<void> {
-    this.#reader.getForWrite('segments', sealKey, false);
+    this.#reader.getForWrite('segments', summaryKey, false);
     this.#reader.checkForWrite();
     this.#isSyncing = true;
     try {
       // LMDB puts all writes of one turn into one transaction.
       for (const [tree, name, value] of this.#changes.splice(0))
         this.#ignoreFailure(value === undefined ? this.#trees[tree].remove(name) : this.#trees[tree].put(name, value));
-      await this.#trees.segments.put(sealKey, this.#seal.encode());
+      await this.#trees.segments.put(summaryKey, this.#summary.encode());
       await this.#root.flushed;
     } catch (error) {
       this.hasFailed = true;

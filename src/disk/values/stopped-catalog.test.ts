@@ -44,7 +44,7 @@ test('records, whatever was written before', async (t) => {
       found.push(...(bucket === 'lease' ? [`${hex(key)} ${hex(value)}`] : [])),
     );
     ok(catalog.valueFiles().length > 0);
-    catalog.prove(() => {});
+    catalog.verify(() => {});
     catalog.close();
     deepEqual(found.sort(), expected.sort());
   }

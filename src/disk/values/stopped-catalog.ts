@@ -13,7 +13,7 @@ import { DatabaseFile } from '../database-file.js';
 import { bootId } from '../platform.js';
 import { BlockIndex } from './block-index.js';
 import { catalogIn, eachRow, readStoredFile, type StoredFile } from './catalog-entries.js';
-import { bufferOf, checkedValue, kindOf, Seal, sealKey, storedSumOf, summedKey } from './catalog-sums.js';
+import { bufferOf, CatalogSummary, checkedValue, kindOf, storedSumOf, summaryKey, summedKey } from './catalog-sums.js';
 import { readRecord, storedKey } from './named-record.js';
 import { valueFileName } from './value-file.js';
 
@@ -36,7 +36,7 @@ export function checkCatalog(folder: string): number {
   let applied = 0;
   try {
     catalog = new StoppedCatalog(path);
-    const files = catalog.prove((bucket, key, value) => {
+    const files = catalog.verify((bucket, key, value) => {
       if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
     });
     for (const { number, length } of files) {
@@ -63,9 +63,9 @@ export class StoppedCatalog {
   readonly #file: LmdbFile;
   #hasSums = false;
   /** Undefined before the first commit, and empty before format 3. */
-  #storedSeal: Buffer | undefined;
+  #storedSummary: Buffer | undefined;
   /** Covers the entries that were read. */
-  #seen = new Seal();
+  #seen = new CatalogSummary();
 
   constructor(path: string, source: CatalogSource = new DatabaseFile(path)) {
     this.#path = path;
@@ -74,7 +74,7 @@ export class StoppedCatalog {
       this.#file = new LmdbFile(this.#source, currentBoot());
       this.#file.scan('segments', (name, stored) => {
         if (summedKey.equals(name)) this.#hasSums = true;
-        if (sealKey.equals(name)) this.#storedSeal = bufferOf(stored);
+        if (summaryKey.equals(name)) this.#storedSummary = bufferOf(stored);
       });
     } catch (cause) {
       this.#source.close();
@@ -91,24 +91,24 @@ export class StoppedCatalog {
   }
 
   /** Reads everything, and throws unless it is exactly what the last commit has left. */
-  prove(visit: RecordVisitor): ListedFile[] {
-    this.#seen = new Seal();
+  verify(visit: RecordVisitor): ListedFile[] {
+    this.#seen = new CatalogSummary();
     this.eachRecord(visit);
     const files = this.valueFiles();
     const trees = this.#file.treeNames().join();
     // A crash during the first start may leave a catalog that lacks a tree.
-    const allowed = this.#storedSeal === undefined ? ['', 'records', 'records,segments'] : ['records,segments'];
+    const allowed = this.#storedSummary === undefined ? ['', 'records', 'records,segments'] : ['records,segments'];
     if (!allowed.includes(trees)) this.#damaged('the catalog does not have its two trees');
-    this.#checkSeal();
+    this.#checkSummary();
     this.#file.checkFreePages();
     return files;
   }
 
-  #checkSeal(): void {
-    const [stored, seen] = [this.#storedSeal, this.#seen];
+  #checkSummary(): void {
+    const [stored, seen] = [this.#storedSummary, this.#seen];
     if (stored === undefined && seen.entries > 0) this.#damaged('the catalog has entries, but no commit');
     if (stored === undefined || stored.length === 0) return;
-    const { entries } = Seal.decode(this.#path, stored);
+    const { entries } = CatalogSummary.decode(this.#path, stored);
     if (entries !== seen.entries) this.#damaged(`the catalog has ${seen.entries} of ${entries} entries`);
     if (!this.#hasSums || !stored.equals(seen.encode()))
       this.#damaged('the entries of the catalog are not those of its last commit');
@@ -141,7 +141,7 @@ export class StoppedCatalog {
     const parts = new Map<number, { index: BlockIndex; dropped: number[]; dropListsFound: number }>();
     this.#file.scan('segments', (name, stored) => {
       const key = bufferOf(name);
-      if (key.equals(summedKey) || key.equals(sealKey)) return;
+      if (key.equals(summedKey) || key.equals(summaryKey)) return;
       const kind = key.toString('latin1', 0, 1);
       if (!['S', 'I', 'D'].includes(kind)) this.#damaged(`the catalog has an unknown entry ${kindOf(key)}`);
       const value = this.#valueOf(key, bufferOf(stored));

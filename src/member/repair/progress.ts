@@ -3,10 +3,10 @@ import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { type Damage, noSpaceFailure, type RepairCause, type RepairPhase, type RepairStatus } from './status.js';
 
-/** A repair counts as a relapse if the member has served for less than this since the last one. */
-const relapseMs = 60_000;
-/** After this many relapses in a row, each repair waits twice as long as the one before. */
-const promptRelapses = 3;
+/** A repair counts as repeated if the member has served for less than this since the last one. */
+const repeatWindowMs = 60_000;
+/** After this many repeats in a row, each repair waits twice as long as the one before. */
+const undelayedRepeats = 3;
 const delayMsMax = 600_000;
 const spaceAdvice =
   'make room on the disk, or delete keys and compact through the other members; the repair then goes on; see docs/how-to/repair.md';
@@ -24,7 +24,7 @@ export class RepairProgress {
   notBeforeMs = 0;
   readonly #log: Logger;
   readonly #clocks: Clocks;
-  #relapses = 0;
+  #repeats = 0;
   #endedMs = Number.NEGATIVE_INFINITY;
 
   constructor(log: Logger, clocks: Clocks) {
@@ -38,16 +38,16 @@ export class RepairProgress {
 
   begin({ cause, path, error }: Damage, beganAtMs: number, votes: boolean): void {
     const nowMs = this.#clocks.nowMs();
-    this.#relapses = this.isActive || nowMs - this.#endedMs < relapseMs ? this.#relapses + 1 : 0;
+    this.#repeats = this.isActive || nowMs - this.#endedMs < repeatWindowMs ? this.#repeats + 1 : 0;
     this.counts[cause]++;
     const rest = { detail: '', failure: '', freeBytes: 0, receivedBytes: 0, endedAtMs: 0, setAside: '' };
     this.status = { cause, path, error, phase: 'waiting', votes, beganAtMs, ...rest };
     this.#log.warn('repairing this member', { cause, path, error });
-    if (this.#relapses < promptRelapses) return;
-    const delayMs = Math.min(1000 * 2 ** (this.#relapses - promptRelapses), delayMsMax);
+    if (this.#repeats < undelayedRepeats) return;
+    const delayMs = Math.min(1000 * 2 ** (this.#repeats - undelayedRepeats), delayMsMax);
     this.notBeforeMs = nowMs + delayMs;
     this.#log.warn('this member is damaged again and again; delaying its repair', {
-      'repairs-in-a-row': this.#relapses + 1,
+      'repairs-in-a-row': this.#repeats + 1,
       delay: printDuration(delayMs),
       'what-to-do': 'check the disk and the memory of this machine, and replace the member',
     });

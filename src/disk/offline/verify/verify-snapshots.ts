@@ -60,10 +60,10 @@ export function verifyDatabase(path: string, index: number, part: Part, findings
   if (!existsSync(path)) return findings.damage(part, path, 'the file is missing');
   const source = new DatabaseFile(path);
   try {
-    const judge = new DatabaseChecker(index);
-    const reading = new DatabaseImport(new BoltFile(source), judge);
-    while (!reading.step(sliceBytes) && judge.fault === undefined) findings.read(0);
-    if (judge.fault !== undefined) findings.damage(part, path, judge.fault);
+    const checker = new DatabaseChecker(index);
+    const reading = new DatabaseImport(new BoltFile(source), checker);
+    while (!reading.step(sliceBytes) && checker.fault === undefined) findings.read(0);
+    if (checker.fault !== undefined) findings.damage(part, path, checker.fault);
   } catch (cause) {
     findings.damage(part, path, faultText(cause));
   } finally {

@@ -47,16 +47,16 @@ export function verifyValues(folder: string, findings: Findings): ValuesFacts | 
 
 function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings): ValuesFacts {
   const path = catalogIn(folder);
-  const judge = new DatabaseChecker(anyIndex);
+  const checker = new DatabaseChecker(anyIndex);
   let applied = 0;
   let savedSum: Bytes | undefined;
-  const files = catalog.prove((bucket, key, value) => {
+  const files = catalog.verify((bucket, key, value) => {
     if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
-    if (bucket !== buckets.local) judge.setRecord(bucket, key, value);
+    if (bucket !== buckets.local) checker.setRecord(bucket, key, value);
     else if (equalBytes(key, savedIndexKey)) savedSum = value;
   });
-  if (judge.fault !== undefined) findings.damage('values', path, judge.fault);
-  const stale = judge.membershipFault;
+  if (checker.fault !== undefined) findings.damage('values', path, checker.fault);
+  const stale = checker.membershipFault;
   if (stale !== undefined) findings.harmless('values', path, `${stale}; the next start repairs that`);
   let revisions = 0;
   let revision = 1;
@@ -74,7 +74,7 @@ class ValueFileCheck {
   readonly #file: ListedFile;
   readonly #path: string;
   readonly #findings: Findings;
-  readonly #judge = new DatabaseChecker(anyIndex);
+  readonly #checker = new DatabaseChecker(anyIndex);
   rows = 0;
   lastMain = 0;
   #lastSub = -1;
@@ -110,12 +110,12 @@ class ValueFileCheck {
       const { main, sub } = block;
       if (main < this.lastMain || (main === this.lastMain && sub <= this.#lastSub))
         fault ??= `revision ${main} follows revision ${this.lastMain}`;
-      this.#judge.append(main, sub, block.isTombstone, block.value());
+      this.#checker.append(main, sub, block.isTombstone, block.value());
       this.lastMain = main;
       this.#lastSub = sub;
     }
-    fault ??= this.#judge.fault;
-    this.#judge.fault = undefined;
+    fault ??= this.#checker.fault;
+    this.#checker.fault = undefined;
     if (fault !== undefined) this.#fault(`at byte ${offset}: ${fault}`);
     this.rows = rowsBefore + block.position;
   }

@@ -21,7 +21,7 @@ export interface VerifyOptions {
   readonly segmentBytes?: number;
 }
 
-export interface Verdict {
+export interface VerifyReport {
   readonly findings: readonly Finding[];
   /** The member that the files belong to, unless the log cannot be read. */
   readonly owner: string | undefined;
@@ -32,7 +32,7 @@ export interface Verdict {
   readonly isGo: boolean;
 }
 
-export function verify(options: VerifyOptions): Verdict {
+export function verify(options: VerifyOptions): VerifyReport {
   const { dataDir, progress, segmentBytes } = options;
   const findings = new Findings(progress);
   const snap = snapFolderOf(dataDir);

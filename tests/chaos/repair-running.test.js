@@ -111,7 +111,7 @@ test('a damaged page of the catalog is repaired in the same process, or after a 
   const keys = [];
   const write = async () => {
     const key = `key/${String(keys.length).padStart(5, '0')}`;
-    await etcd.put(key, key, { ttl: 3600 });
+    await etcd.put(key, key, { ttlSeconds: 3600 });
     keys.push(key);
   };
   for (const crashes of [false, true]) {

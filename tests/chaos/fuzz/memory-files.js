@@ -2,7 +2,7 @@
 /** Serves an input as a file to parsers that read their files themselves. Writing a million real ones would be slow. */
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { basename, dirname } from 'node:path';
+import { join } from 'node:path';
 
 const folder = 'fuzz-input';
 const descriptor = -7;
@@ -18,13 +18,13 @@ let content = Buffer.alloc(0);
  */
 export function asFile(fileName, bytes) {
   [name, content] = [fileName, Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)];
-  return `${folder}/${name}`;
+  return join(folder, name);
 }
 
 const isOurs = (/** @type {unknown} */ file) =>
   file === descriptor ||
   file === folder ||
-  (typeof file === 'string' && dirname(file) === folder && basename(file) === name);
+  (typeof file === 'string' && file.startsWith(folder) && join(file) === join(folder, name));
 
 /** @type {Record<string, (...args: any[]) => unknown>} */
 const standIns = {

@@ -1,7 +1,7 @@
 // @ts-check
 /** What several fuzz targets need to make inputs and to judge results. */
 import { deepEqual } from 'node:assert/strict';
-import { concatBytes } from '../../../dist/base/bytes.js';
+import { concatBytes, text } from '../../../dist/base/bytes.js';
 import { Random } from '../../../dist/base/random.js';
 import { Writer } from '../../../dist/wire/proto/writer.js';
 
@@ -91,6 +91,16 @@ export function anyOf(targets) {
   };
 }
 
+/**
+ * A target for a text, of which `examples` are valid.
+ *
+ * @type {(examples: string[], parse: (content: string) => boolean) => import('./engine.js').Target}
+ */
+export const texts = (examples, parse) => ({
+  valid: (random) => random.pick(examples),
+  parse: (input) => parse(text(input)),
+});
+
 /** One character for each byte. */
 export const latin1 = (/** @type {Uint8Array} */ bytes, start = 0, end = bytes.length) =>
   Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString('latin1');
@@ -98,11 +108,11 @@ export const latin1 = (/** @type {Uint8Array} */ bytes, start = 0, end = bytes.l
 /**
  * Returns `undefined` if the text is not JSON.
  *
- * @param {string} text
+ * @param {string} json
  */
-export function plainJson(text) {
+export function plainJson(json) {
   try {
-    return JSON.parse(text);
+    return JSON.parse(json);
   } catch {
     return undefined;
   }

@@ -1,13 +1,18 @@
 // @ts-check
 /** The small files of a repair, and what members tell each other about it. */
 import { equal, ok } from 'node:assert/strict';
+import { statusIn } from '../../../../dist/backup/member/live-source.js';
 import { concatBytes, text, utf8 } from '../../../../dist/base/bytes.js';
 import { crc32c } from '../../../../dist/base/crc32c.js';
 import { jsonText, parseJson } from '../../../../dist/base/json.js';
+import { repairIn } from '../../../../dist/diagnosis/repair.js';
+import { repairPeerRoute } from '../../../../dist/http/repair.js';
+import { askLearnerIndex } from '../../../../dist/member/background/learner-progress.js';
 import { encodeLine } from '../../../../dist/member/repair/checked-line.js';
 import { decodeIdentity, encodeIdentity } from '../../../../dist/member/repair/identity-file.js';
 import { readMarker } from '../../../../dist/member/repair/marker.js';
 import { repairOf } from '../../../../dist/member/repair/status.js';
+import { askPeer, reportJson } from '../../../../dist/member/repair/survey.js';
 import { sectorBytes } from '../../../../dist/wire/wal/format.js';
 import { jsonTokens } from '../mutate.js';
 import { anyOf, plainJson, same } from '../oracles.js';
@@ -83,7 +88,83 @@ const status = {
   },
 };
 
+/** @type {any} */
+const report = { memberId: id, clusterId: id, enabled: true, applied: 7, hasLeader: true, isLeader: false, members };
+
+/** @type {Target} An input is the method, the cluster id and the body. Only the right ones send the database. */
+const route = {
+  valid: (random) => random.pick(['POST a1 b2', 'POST a1 ffffffffffffffff', 'GET  ']),
+  parse(input) {
+    const [method, cluster, ...rest] = text(input).split(' ');
+    const body = rest.join(' ');
+    /** @type {bigint[]} */
+    const sent = [];
+    const [, handler] = repairPeerRoute({ describe: () => report, sendDatabase: (to) => sent.push(to) > 0 });
+    /** @type {number[]} */
+    const statuses = [];
+    const request = /** @type {any} */ ({ method, headers: { 'x-etcd-cluster-id': cluster }, body: utf8(body) });
+    handler(request, ({ status }) => void statuses.push(status));
+    equal(statuses.length, 1, 'a request has one response');
+    equal(sent.length, Number(statuses[0] === 202));
+    for (const to of sent) {
+      same([method, cluster, to], ['POST', 'a1', BigInt(`0x${body}`)]);
+      ok(to < 2n ** 64n, 'an id has 64 bits');
+    }
+    return statuses[0] === 200 || statuses[0] === 202;
+  },
+};
+
+/** @type {(body: Bytes) => any} Peers that give every request this answer. */
+const answering = (body) => ({
+  ask: (/** @type {any[]} */ ...[, , done]) => done({ status: 200, body }),
+  activeSinceMs: () => 0,
+});
+
+const phases = ['waiting', 'receiving', 'catching-up', 'done'];
+
+/** @type {Target} An answer of the route, as a damaged peer and as `doctor` read it. */
+const routeAnswer = {
+  valid: (random) =>
+    jsonText(
+      reportJson({ ...report, repair: { ...damage, phase: random.pick(phases), votes: true, receivedBytes: 9 } }),
+    ),
+  parse(input) {
+    const progress = repairIn(parseJson(text(input)));
+    ok(progress === undefined || progress.receivedBytes >= 0, 'a size is not negative');
+    let kind = '';
+    askPeer({ peers: answering(input), own: report, timeoutMs: 1 }, id, ({ state }) => {
+      kind = state.kind;
+      if (state.kind === 'intact') ok(Number.isSafeInteger(state.applied) && state.applied >= 0);
+    });
+    ok(kind === 'silent' || plainJson(text(input)).clusterId === 'a1', 'a member of another cluster does not count');
+    return kind !== 'silent';
+  },
+};
+
+const peerAnswers = anyOf([
+  {
+    valid: () => jsonText({ isWorking: true, chain: '', savedIndex: 9, savedMs: 1, verifiedMs: 0, suspectIndex: 0 }),
+    parse(body) {
+      const status = statusIn(id, { status: 200, body });
+      ok(status === undefined || (Number.isSafeInteger(status.savedIndex) && !status.chain.includes('/')));
+      return status !== undefined;
+    },
+  },
+  {
+    valid: (random) => random.pick(['{"followers":[{"id":"a1","match":7}]}', '{"committed":7}']),
+    parse(body) {
+      /** @type {unknown[]} */
+      const found = [];
+      askLearnerIndex(answering(body), { leader: id, learner: id }, (index) => found.push(index));
+      ok(found.length === 1 && (found[0] === undefined || typeof found[0] === 'number'), 'there is one answer');
+      return found[0] !== undefined;
+    },
+  },
+]);
+
 /** @type {Record<string, Target>} */
 export const targets = {
   'repair-files': { words: jsonTokens, ...anyOf([marker, identityHead, identityMembers, status]) },
+  'repair-route': { words: [...jsonTokens, '0x', 'ff'], ...anyOf([route, routeAnswer]) },
+  'peer-status': { words: jsonTokens, ...peerAnswers },
 };

@@ -25,12 +25,9 @@ import { patternOf } from '../../../../dist/http/ui-api/pattern/pattern.js';
 import { Hosts, namesToTry, parseNsswitch, parseResolvConf } from '../../../../dist/net/dns/config.js';
 import { proxyFor } from '../../../../dist/net/proxy-rules.js';
 import { jsonTokens } from '../mutate.js';
-import { anyOf, chunksOf, same, some } from '../oracles.js';
+import { anyOf, chunksOf, same, some, texts } from '../oracles.js';
 
 /** @import { Target } from '../engine.js' */
-
-/** @type {(examples: string[], parse: (content: string) => boolean) => Target} */
-const texts = (examples, parse) => ({ valid: (random) => random.pick(examples), parse: (input) => parse(text(input)) });
 
 const addresses = anyOf([
   texts(['10.0.0.1', '::ffff:1.2.3.4', 'fe80::1:0:0:2%eth0', '1:2:3:4:5:6:7:8'], (content) => {

@@ -39,8 +39,10 @@ import { readRows, rowBytesMax, writeRow } from '../../../../dist/v2/page-rows.j
 import { BoltFile } from '../../../../dist/wire/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../../../dist/wire/bolt/bolt-writer.js';
 import { BoltFault } from '../../../../dist/wire/bolt/format.js';
-import { LmdbFault } from '../../../../dist/wire/lmdb/format.js';
+import { LmdbFault, readTree, treeBytes } from '../../../../dist/wire/lmdb/format.js';
 import { LmdbFile } from '../../../../dist/wire/lmdb/lmdb-file.js';
+import { LmdbPage } from '../../../../dist/wire/lmdb/page.js';
+import { checkNewestFreePages, TreeReader } from '../../../../dist/wire/lmdb/tree-reader.js';
 import { WalEncoder } from '../../../../dist/wire/wal/encoder.js';
 import { frameBeginsIn } from '../../../../dist/wire/wal/frame-search.js';
 import { decodeMetadata, metadataBytes } from '../../../../dist/wire/wal/records.js';
@@ -269,6 +271,29 @@ const lmdb = {
   },
 };
 
+const afterAllKeys = new Uint8Array(600).fill(0xff);
+
+/** @type {Target} The reader of a running member. A lookup finds every entry that a scan has found. */
+const lmdbLookups = {
+  ...lmdb,
+  parse(input) {
+    const source = sourceOf(input);
+    const file = { source, meta: new LmdbFile(source, 0n).meta };
+    const main = new LmdbPage(file, file.meta.main.root ?? 0, true);
+    if (main.flags(0) !== 2 || main.valueBytes(0) !== treeBytes) return false;
+    const reader = new TreeReader(file, readTree(main.bytes, main.keyEnd(0)), () => {});
+    /** @type {Bytes | undefined} */
+    let last;
+    reader.scan(new Uint8Array(0), afterAllKeys, (key, value) => {
+      ok(last === undefined || compareBytes(last, key) < 0, 'keys ascend');
+      last = key;
+      equal(reader.get(key, true)?.length, value.length);
+    });
+    checkNewestFreePages(file, 4096);
+    return true;
+  },
+};
+
 const entryName = Buffer.from('name');
 const bufferOf = (/** @type {Bytes} */ bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 const summed = (/** @type {Buffer} */ value) => {
@@ -394,6 +419,7 @@ export const targets = {
   'snap-old-store': oldStore,
   bolt,
   lmdb,
+  'lmdb-lookups': lmdbLookups,
   'catalog-entries': catalogEntries,
   'value-blocks': valueBlocks,
   'saved-index': savedIndex,

@@ -60,6 +60,10 @@ export function parseJson(text: string): unknown {
   }
 }
 
+/** The text of a parsed value, or `fallback` if it is missing, a list or an object. `String` may throw for those. */
+export const scalarText = (value: unknown, fallback = ''): string =>
+  value === undefined || typeof value === 'object' ? fallback : String(value);
+
 /** Strings are skipped by a loop, because a regular expression runs out of stack on long ones. */
 function withQuotedIntegers(text: string): string {
   let quoted = '';

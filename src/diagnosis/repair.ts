@@ -28,10 +28,12 @@ export function repairIn(answer: unknown): RepairProgress | undefined {
   return {
     phase,
     detail: typeof detail === 'string' ? detail : '',
-    receivedBytes: Number(received) || 0,
-    ...(failure === 'no space left on device' && { shortage: { freeBytes: Number(free) || 0 } }),
+    receivedBytes: sizeOf(received),
+    ...(failure === 'no space left on device' && { shortage: { freeBytes: sizeOf(free) } }),
   };
 }
+
+const sizeOf = (bytes: unknown): number => (typeof bytes === 'number' && bytes > 0 ? bytes : 0);
 
 const isPhase = (phase: unknown): phase is RepairProgress['phase'] =>
   typeof phase === 'string' && Object.hasOwn(repairAdvice, phase);

@@ -11,7 +11,7 @@ import { damageAdvice, type OpenWal, type WalRefusal } from '../wire/wal/open.js
 import { decodeMetadata, type WalMetadata } from '../wire/wal/records.js';
 import type { WalWriter } from '../wire/wal/writer.js';
 import { DamagedFile } from './damage.js';
-import { LogShedding } from './space/log-shedding.js';
+import { LogTrimmer } from './space/log-trimmer.js';
 import type { MemberSpace } from './space/member-space.js';
 import { startWal, type WalOptions } from './wal.js';
 
@@ -46,7 +46,7 @@ export class MemberLog {
   readonly append: (batch: WalBatch) => void;
   readonly release: (index: number) => void;
   readonly writer: WalWriter;
-  readonly shedding: LogShedding;
+  readonly trimmer: LogTrimmer;
   readonly #stop: (stopped: () => void) => void;
   #persisted: (batches: number) => void = () => {};
   #recovered: RecoveredLog;
@@ -79,10 +79,10 @@ export class MemberLog {
       writer.append(batch);
     };
     this.writer = writer;
-    this.shedding = new LogShedding(writer, { ...options, keepsAll: options.walsMax === 0 });
+    this.trimmer = new LogTrimmer(writer, { ...options, keepsAll: options.walsMax === 0 });
     this.release = (index) => {
       writer.release(index);
-      this.shedding.released();
+      this.trimmer.released();
     };
     this.#stop = stop;
     this.#recovered = recoveredOf(wal);

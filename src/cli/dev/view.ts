@@ -5,7 +5,7 @@
  *     m2 │ 15:23:31.497 info  raft: 5e7f became leader at term 2  term=2
  */
 
-import { parseJson } from '../../base/json.js';
+import { parseJson, scalarText } from '../../base/json.js';
 import { visibleText } from '../../base/visible-text.js';
 
 export interface ViewOptions {
@@ -49,7 +49,7 @@ export function ownLine(text: string, options: ViewOptions): string {
 /** Returns the message of a member's log line as `Log` writes it, or undefined for any other output. */
 export function messageOf(line: string): string | undefined {
   const fields = fieldsOf(line);
-  return fields === undefined ? undefined : String(fields.msg);
+  return fields === undefined ? undefined : scalarText(fields.msg);
 }
 
 const moves =
@@ -80,21 +80,21 @@ export function withNames(line: string, names: ReadonlyMap<string, string>): str
 export function isNotable(line: string): boolean {
   const fields = fieldsOf(line);
   if (fields === undefined) return true;
-  const message = String(fields.msg);
+  const message = scalarText(fields.msg);
   return fields.level === 'info' ? moves.test(message) : !knownWarnings.test(message);
 }
 
 function piecesOf(line: string): readonly Piece[] {
   const fields = fieldsOf(line);
   if (fields === undefined) return [{ text: line, color: '' }];
-  const level = String(fields.level);
-  const time = String(fields.ts).slice(11, 23);
-  const logger = fields.logger === undefined ? '' : `${fields.logger}: `;
+  const level = scalarText(fields.level);
+  const time = scalarText(fields.ts).slice(11, 23);
+  const logger = fields.logger === undefined ? '' : `${scalarText(fields.logger)}: `;
   const color = levelColors[level] ?? '';
   const rest = Object.entries(fields).filter(([name]) => !leftOut.has(name));
   return [
     { text: `${time} `, color: dim },
-    { text: `${level.padEnd(levelWidth)} ${logger}${fields.msg}`, color },
+    { text: `${level.padEnd(levelWidth)} ${logger}${scalarText(fields.msg)}`, color },
     { text: rest.map(([name, value]) => `  ${name}=${shown(value)}`).join(''), color: dim },
   ];
 }

@@ -1,4 +1,4 @@
-// Proves: a rollback removes the marks and the seal of format 3, and the next start brings them back. It refuses a running
+// Proves: a rollback removes the marks and the summary of format 3, and the next start brings them back. It refuses a running
 // member, damage and unknown files without a change. The suite `upgrade` runs the older release on the result.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import {
@@ -18,7 +18,7 @@ import { open } from 'lmdb';
 import { formatFileOf, oldLockOf } from '../../disk/data-format.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { catalogIn } from '../../disk/values/catalog.js';
-import { sealKey } from '../../disk/values/catalog-sums.js';
+import { summaryKey } from '../../disk/values/catalog-sums.js';
 import { valueFileName } from '../../disk/values/value-file.js';
 import { startMember } from '../../host/embed.js';
 import { base64, call, putKeys } from '../fixtures/filled-directory.js';
@@ -26,8 +26,8 @@ import { runUtility } from '../fixtures/run-utility.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-rollback-'));
 const original = join(home, 'original');
-const format3 = { format: true, lock: true, seal: true };
-const format2 = { format: false, lock: false, seal: false };
+const format3 = { format: true, lock: true, summary: true };
+const format2 = { format: false, lock: false, summary: false };
 
 before(async () => {
   await using member = await startMember({ dir: original });
@@ -44,9 +44,9 @@ function copy(): string {
 async function marksOf(dir: string) {
   const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
   const root = open({ path: catalogIn(valuesFolderOf(dir)), noSubdir: true, maxDbs: 2, ...encoding });
-  const seal = root.openDB('segments', encoding).getBinary(sealKey)?.length !== 0;
+  const summary = root.openDB('segments', encoding).getBinary(summaryKey)?.length !== 0;
   await root.close();
-  return { format: existsSync(formatFileOf(dir)), lock: existsSync(oldLockOf(dir)), seal };
+  return { format: existsSync(formatFileOf(dir)), lock: existsSync(oldLockOf(dir)), summary };
 }
 
 const rollBack = (dir: string, ...flags: string[]) => runUtility('rollback', '--data-dir', dir, ...flags);

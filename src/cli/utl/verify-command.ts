@@ -1,7 +1,7 @@
 /** `quorateutl verify`: checks all files of a stopped member, and says what can be done about damage. */
 import { visibleJson, visibleText } from '../../base/visible-text.js';
 import type { Finding } from '../../disk/offline/verify/findings.js';
-import { type Verdict, verify } from '../../disk/offline/verify/verify.js';
+import { type VerifyReport, verify } from '../../disk/offline/verify/verify.js';
 import type { Command } from '../command-tree.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
@@ -30,7 +30,7 @@ export const verifyCommand: Command = {
 
 const isDamage = ({ severity }: Finding): boolean => severity === 'damage';
 
-function verdictText(verdict: Verdict, dataDir: string): string {
+function verdictText(verdict: VerifyReport, dataDir: string): string {
   const { findings, owner, firstEntry, lastEntry, values } = verdict;
   const lines: string[] = [];
   if (owner !== undefined) lines.push(`member ${owner}`);

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 
 /** A byte order mark and the final line end are not part of it. Throws if the file cannot be read or is empty. */
 export function readPassword(path: string): string {
-  const password = readFileSync(path, 'utf8').replace(/^\ufeff|[\r\n]+$/g, '');
+  const password = readFileSync(path, 'utf8').replace(/^\ufeff|(?<![\r\n])[\r\n]+$/g, '');
   if (password === '') throw new Error(`${path} holds no password`);
   return password;
 }

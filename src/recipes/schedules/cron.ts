@@ -56,9 +56,9 @@ export class Cron {
 
   /** Throws if the expression or the time zone is invalid, or the expression names a day that never comes. */
   constructor(expression: string, timeZone = 'UTC') {
-    this.#clock = new LocalClock(timeZone);
     const parts = partsOf(expression);
     const [minutes, hours, days, months, weekdays] = fields.map((field, i) => valuesOf(field, parts[i] ?? ''));
+    this.#clock = new LocalClock(timeZone);
     const none = new Set<number>();
     this.#minutes = minutes ?? none;
     this.#hours = hours ?? none;

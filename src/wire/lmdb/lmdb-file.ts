@@ -15,29 +15,20 @@ import {
   metaBytes,
   metaFault,
   nodeFlag,
-  nodeHeaderBytes,
-  pageFlag,
   pageHeaderBytes,
   readMeta,
   readTree,
   type Tree,
   treeBytes,
 } from './format.js';
+import { eachFreeRun, LmdbPage } from './page.js';
 
 /** The bytes belong to the caller. */
 export type EntryVisitor = (key: Bytes, value: Bytes) => void;
 
-interface Node {
-  readonly key: Bytes;
-  readonly flags: number;
-  /** The size of the value in a leaf, the id of the child in a branch. */
-  readonly number: number;
-  readonly valueAt: number;
-}
-
 /** What a walk has met, to be compared with the head of its tree. */
 interface Walk {
-  readonly visit: (node: Node, page: Bytes, id: number) => void;
+  readonly visit: (page: LmdbPage, i: number) => void;
   branchPages: number;
   leafPages: number;
   entries: number;
@@ -66,7 +57,7 @@ export class LmdbFile {
   scan(name: string, visit: EntryVisitor): void {
     const found = this.#trees().get(`${name}\0`);
     if (found === undefined) return;
-    this.#walk(found, (node, page, id) => visit(node.key, this.#value(node, page, id)));
+    this.#walk(found, (page, i) => visit(page.key(i), this.#value(page, i)));
   }
 
   treeNames(): string[] {
@@ -75,44 +66,34 @@ export class LmdbFile {
 
   #trees(): ReadonlyMap<string, Tree> {
     const trees = new Map<string, Tree>();
-    this.#walk(this.meta.main, (node, page, id) => {
-      if (node.flags !== nodeFlag.tree || node.number !== treeBytes)
-        throw new LmdbFault(id, 'no tree where one belongs');
-      const tree = readTree(page, node.valueAt);
+    this.#walk(this.meta.main, (page, i) => {
+      if (page.flags(i) !== nodeFlag.tree || page.valueBytes(i) !== treeBytes)
+        throw new LmdbFault(page.id, 'no tree where one belongs');
+      const tree = readTree(page.bytes, page.keyEnd(i));
       // LMDB would search it in another order, and miss entries.
-      if (tree.flags !== 0) throw new LmdbFault(id, `a tree of unknown kind ${tree.flags}`);
-      trees.set(text(node.key), tree);
+      if (tree.flags !== 0) throw new LmdbFault(page.id, `a tree of unknown kind ${tree.flags}`);
+      trees.set(text(page.key(i)), tree);
     });
     return trees;
   }
 
   /**
    * Checks the free pages, which a reader does not need but a writer overwrites: none of them may be in a tree that was
-   * scanned. An entry holds `count | id...`. A negative number is the length of the run that begins at the next id.
+   * scanned.
    */
   checkFreePages(): void {
     const free: number[] = [];
     const { lastPage } = this.meta;
-    const take = (list: Bytes, id: number) => {
-      if (list.length % 8 !== 0) throw new LmdbFault(id, 'a list of free pages of the wrong length');
-      const ids = new BigInt64Array(list.slice().buffer);
-      const count = Number(ids[0] ?? -1n);
-      // There may be room for more.
-      if (count < 0 || count >= ids.length) throw new LmdbFault(id, 'a list of free pages of the wrong length');
-      for (let at = 1; at <= count; at++) {
-        const run = Number(ids[at]) < 0 ? -Number(ids[at++]) : 1;
-        const first = Number(ids[at] ?? 0n);
-        if (first < 0 || first + run - 1 > lastPage || run > lastPage)
-          throw new LmdbFault(id, `lists the free page ${first}, which does not exist`);
-        for (let page = first; page > 0 && page < first + run; page++) free.push(page);
-      }
+    const take = (first: number, pages: number) => {
+      for (let page = first; page < first + pages; page++) free.push(page);
     };
     let freedBy = -1n;
-    const visit: Walk['visit'] = (node, page, id) => {
-      const txid = node.key.length === 8 ? new BigUint64Array(node.key.slice().buffer)[0] : undefined;
+    const visit: Walk['visit'] = (page, i) => {
+      const [{ id }, key] = [page, page.key(i)];
+      const txid = key.length === 8 ? new BigUint64Array(key.slice().buffer)[0] : undefined;
       if (txid === undefined || txid <= freedBy) throw new LmdbFault(id, 'its keys do not rise');
       freedBy = txid;
-      take(this.#value(node, page, id), id);
+      eachFreeRun(this.#value(page, i), { id, lastPage }, take);
     };
     this.#walk(this.meta.free, visit, false);
     const used = free.find((page) => this.#used.has(page));
@@ -141,85 +122,32 @@ export class LmdbFile {
 
   #descend(id: number, levels: number, walk: Walk): void {
     const isLeaf = levels <= 1;
-    const page = this.#page(id, isLeaf ? pageFlag.leaf : pageFlag.branch);
-    const nodes = nodesOf(page, id, isLeaf);
+    const page = new LmdbPage({ source: this.#source, meta: this.meta }, id, isLeaf);
+    this.#used.add(id);
     if (isLeaf) walk.leafPages++;
     else walk.branchPages++;
     // A damaged tree could otherwise lead in circles.
     if (walk.leafPages + walk.branchPages > this.meta.lastPage) throw new LmdbFault(id, 'is part of a loop');
-    for (const [i, node] of nodes.entries()) {
+    for (let i = 0; i < page.count; i++) {
       if (!isLeaf) {
         // The first key of a branch is not used.
-        if (i > 0) rise(walk, node.key, id);
-        this.#descend(node.number, levels - 1, walk);
+        if (i > 0) rise(walk, page.key(i), id);
+        this.#descend(page.child(i), levels - 1, walk);
         continue;
       }
-      rise(walk, node.key, id, i === 0);
+      rise(walk, page.key(i), id, i === 0);
       walk.entries++;
-      walk.visit(node, page, id);
+      walk.visit(page, i);
     }
   }
 
-  #value({ flags, number, valueAt }: Node, page: Bytes, id: number): Bytes {
-    if (flags === 0) return page.slice(valueAt, valueAt + number);
-    if (flags !== nodeFlag.overflow) throw new LmdbFault(id, `an entry of unknown kind ${flags}`);
-    const view = new DataView(page.buffer, page.byteOffset, page.length);
-    const first = Number(view.getBigUint64(valueAt, true));
-    const { pageBytes, lastPage } = this.meta;
-    const pages = Math.ceil((pageHeaderBytes + number) / pageBytes);
-    if (first + pages - 1 > lastPage) throw new LmdbFault(id, `a value on the missing page ${first}`);
-    const head = this.#page(first, pageFlag.overflow);
-    const found = new DataView(head.buffer, head.byteOffset, pageHeaderBytes).getUint32(20, true);
-    // A value that is written twice in a transaction keeps its pages, even if it has become shorter.
-    if (found < pages || first + found - 1 > lastPage) throw new LmdbFault(first, `spans ${found} pages, not ${pages}`);
-    const start = first * pageBytes + pageHeaderBytes;
-    if (start + number > this.#source.sizeBytes)
-      throw new LmdbFault(first, 'its value ends beyond the end of the file');
-    this.#overflowPages += found;
-    for (let page = first; page < first + found; page++) this.#used.add(page);
-    return this.#source.read(start, number).slice();
+  #value(page: LmdbPage, i: number): Bytes {
+    const value = page.value(i, (first, pages) => {
+      this.#overflowPages += pages;
+      for (let id = first; id < first + pages; id++) this.#used.add(id);
+    });
+    return page.flags(i) === 0 ? value.slice() : value;
   }
-
-  /** Returns a copy, because the walk returns to it. */
-  #page(id: number, kind: number): Bytes {
-    const { pageBytes, lastPage, txid } = this.meta;
-    if (id < 2 || id > lastPage) throw new LmdbFault(id, `does not exist: the last page is ${lastPage}`);
-    if ((id + 1) * pageBytes > this.#source.sizeBytes) throw new LmdbFault(id, 'is beyond the end of the file');
-    const page = this.#source.read(id * pageBytes, pageBytes).slice();
-    const view = new DataView(page.buffer, page.byteOffset, pageHeaderBytes);
-    if (view.getBigUint64(0, true) !== BigInt(id))
-      throw new LmdbFault(id, `says that it is page ${view.getBigUint64(0, true)}`);
-    const flags = view.getUint16(18, true);
-    if (flags !== kind) throw new LmdbFault(id, `is of kind ${flags}, not ${kind}`);
-    if (view.getBigUint64(8, true) > txid) throw new LmdbFault(id, 'is newer than the file');
-    this.#used.add(id);
-    return page;
-  }
-}
-
-function nodesOf(page: Bytes, id: number, isLeaf: boolean): Node[] {
-  const view = new DataView(page.buffer, page.byteOffset, page.length);
-  const lower = view.getUint16(20, true);
-  const upper = view.getUint16(22, true);
-  if (lower % 2 !== 0 || lower > upper || pageHeaderBytes + upper > page.length) {
-    throw new LmdbFault(id, 'its free space has no valid bounds');
-  }
-  if (lower === 0) throw new LmdbFault(id, 'is empty');
-  const nodes: Node[] = [];
-  for (let at = 0; at < lower; at += 2) {
-    const start = pageHeaderBytes + view.getUint16(pageHeaderBytes + at, true);
-    if (start < pageHeaderBytes + upper || start + nodeHeaderBytes > page.length)
-      throw new LmdbFault(id, 'an entry outside of it');
-    const low = view.getUint16(start, true) + view.getUint16(start + 2, true) * 0x1_0000;
-    const flags = view.getUint16(start + 4, true);
-    const valueAt = start + nodeHeaderBytes + view.getUint16(start + 6, true);
-    const inPage = !isLeaf ? 0 : (flags & nodeFlag.overflow) !== 0 ? 8 : low;
-    if (valueAt + inPage > page.length) throw new LmdbFault(id, 'an entry that does not fit');
-    // In a branch, the flags are the high bits of the child's id.
-    const number = isLeaf ? low : low + flags * 0x1_0000_0000;
-    nodes.push({ key: page.subarray(start + nodeHeaderBytes, valueAt), flags, number, valueAt });
-  }
-  return nodes;
 }
 
 /** The first key of a leaf may equal the one that its parent has for it. */

@@ -1,5 +1,5 @@
 /** Reads the JSON of responses. */
-import { parseJson } from '../../../base/json.js';
+import { parseJson, scalarText } from '../../../base/json.js';
 import { refused } from '../failure.js';
 import { KeyError } from './errors.js';
 import type { Reply } from './exchange.js';
@@ -7,20 +7,15 @@ import type { Reply } from './exchange.js';
 const notJson = 'client: response is invalid json. The endpoint is probably not valid etcd cluster endpoint';
 const notServed = 'the server does not serve the v2 API: it needs the flag --enable-v2';
 
-interface WireError {
-  readonly errorCode?: number;
-  readonly message?: string;
-  readonly cause?: string;
-  readonly index?: number | string;
-}
+const fieldIn = (error: unknown, name: string, fallback = '') => scalarText(Object(error)[name], fallback);
 
 /** Throws a `KeyError` for what is no success. */
 export function keyAnswer({ status, body }: Reply): unknown {
   const answer = parseJson(body);
   if (answer === undefined) throw new KeyError(status === 404 ? notServed : notJson);
   if (status === 200 || status === 201) return answer;
-  const { errorCode = 0, message = '', cause = '', index = 0 } = answer as WireError;
-  throw new KeyError(`${errorCode}: ${message} (${cause}) [${index}]`);
+  const [errorCode, index] = ['errorCode', 'index'].map((name) => fieldIn(answer, name, '0'));
+  throw new KeyError(`${errorCode}: ${fieldIn(answer, 'message')} (${fieldIn(answer, 'cause')}) [${index}]`);
 }
 
 /**
@@ -33,5 +28,5 @@ export function adminAnswer({ status, body }: Reply, explained?: readonly number
   if (answer === undefined && status === 404) throw refused(notServed);
   if (explained?.includes(status) === false) throw refused(`unexpected status code ${status}`);
   if (answer === undefined) throw refused(notJson);
-  throw refused((answer as WireError).message ?? '');
+  throw refused(fieldIn(answer, 'message'));
 }

@@ -73,8 +73,8 @@ async function isHealthy(session: Session, { id, clientURLs }: Member, access: A
 async function healthAt(url: string, access: Access, signal: AbortSignal): Promise<boolean | string> {
   try {
     const { body } = await exchange(url, { method: 'GET', path: '/health' }, access, { signal, headMs: 0 });
-    const { health } = JSON.parse(body) as { readonly health?: unknown };
-    return String(health) === 'true';
+    const { health } = Object(JSON.parse(body)) as { readonly health?: unknown };
+    return health === true || health === 'true';
   } catch (cause) {
     if (cause instanceof SyntaxError) return cause.message;
     if (!(cause instanceof ClientError)) throw cause;

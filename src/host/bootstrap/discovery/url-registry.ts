@@ -5,7 +5,7 @@
  *     TOKEN/ID              one of them: name=url,name=url
  */
 import { quote } from '../../../base/go-text.js';
-import { parseJson } from '../../../base/json.js';
+import { parseJson, scalarText } from '../../../base/json.js';
 import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/redact.js';
 import type { Registrant } from '../../../cluster/discovery.js';
@@ -118,21 +118,24 @@ function webUrl(text: string, what: string): URL {
 const tableOf = (value: unknown): Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null ? { ...value } : {};
 
-function nodeOf(value: unknown): Node {
+/** Only a directory and its children are read. */
+export function nodeOf(value: unknown, isChild = false): Node {
   const { key, value: text, createdIndex, nodes } = tableOf(value);
   return {
-    key: String(key ?? ''),
-    value: String(text ?? ''),
-    createdIndex: Number(createdIndex ?? 0),
-    nodes: Array.isArray(nodes) ? nodes.map(nodeOf) : [],
+    key: scalarText(key),
+    value: scalarText(text),
+    createdIndex: Number(scalarText(createdIndex)),
+    nodes: Array.isArray(nodes) && !isChild ? nodes.map((node) => nodeOf(node, true)) : [],
   };
 }
 
 const codeOf = ({ body }: HttpReply): unknown => tableOf(parseJson(body)).errorCode;
 
 /** Formats an error of the v2 API as Go's client does. */
-function refuse({ status, body }: HttpReply): never {
+export function refuse({ status, body }: HttpReply): never {
   const { errorCode, message, cause, index } = tableOf(parseJson(body));
   if (errorCode === undefined) throw new RegistryRefusal(`discovery: bad discovery endpoint (status ${status})`);
-  throw new RegistryRefusal(`${errorCode}: ${message} (${cause}) [${index}]`);
+  throw new RegistryRefusal(
+    `${scalarText(errorCode)}: ${scalarText(message)} (${scalarText(cause)}) [${scalarText(index)}]`,
+  );
 }

@@ -1,0 +1,69 @@
+// Proves: the commands of the tour, in English and in Chinese, print what the page shows, and those of the tutorial on TLS
+// and users set up a cluster that enforces its permissions. Only the ports are changed.
+import { equal, match, ok } from 'node:assert/strict';
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import { shellWord } from '../../../dist/base/shell-word.js';
+import { blocksOf, sessionOf } from '../../../tools/docs/code-blocks.js';
+import { freePort, startMember } from '../../harness/member.js';
+import { run, startProcess } from '../../harness/processes.js';
+import { commandOf, root } from '../../harness/programs.js';
+import { tempDir } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
+
+/** A busy machine may need longer than the default for a command. */
+const commandTimeout = { ETCDCTL_COMMAND_TIMEOUT: '1m' };
+const leaseIn = (text) => /^lease (\w+) granted/.exec(text)?.[1];
+
+/** Masks what differs between runs: IDs, ports and durations. */
+const masked = (text) => text.trimEnd().replace(/[0-9a-f]{13,}|(localhost|127\.0\.0\.1):\d+|[\d.]+m?s$/gm, 'ANY');
+
+/** Runs a command that the reader ends with Ctrl-C, until it has printed `lines` lines. */
+async function interrupted(t, command, env, lines) {
+  const child = startProcess(t, command, { env, group: true });
+  await waitFor('the output', () => child.stdout.split('\n').length > lines);
+  await child.stop();
+  return child;
+}
+
+describe('the tour', { concurrency: true }, () => {
+  for (const page of ['docs/tutorials/tour.md', 'README.zh-CN.md']) {
+    test(page, async (t) => {
+      const { endpoint } = await startMember(t);
+      const env = { ...commandTimeout, ETCDCTL_ENDPOINTS: endpoint };
+      const setup = `exec 2>&1; quoratectl() { ${commandOf('quoratectl').map(shellWord).join(' ')} "$@"; }`;
+      const steps = blocksOf(page).flatMap(({ code }) => sessionOf(code));
+      ok(steps.length > 10);
+      let lease;
+      for (const { command, output } of steps) {
+        const typed = command.replace('localhost:2379', endpoint).replace(/(?<=--lease=)\w+/, lease);
+        const shell = ['bash', '-c', `${setup}; ${typed}`];
+        const shown = output.filter((line) => line !== '^C' && line !== '...');
+        const { stdout } = output.includes('^C')
+          ? await interrupted(t, shell, env, shown.length)
+          : await run(shell, { env });
+        lease = leaseIn(stdout) ?? lease;
+        const printed = output[0] === '...' ? stdout.trimEnd().split('\n').slice(-shown.length).join('\n') : stdout;
+        equal(masked(printed), masked(shown.join('\n')), command);
+      }
+    });
+  }
+});
+
+test('a cluster with TLS and users', async (t) => {
+  const ports = new Map();
+  for (let port = 2379; port <= 2384; port++) ports.set(String(port), await freePort());
+  // In one pass, because a free port may contain the digits of another one of these.
+  const commands = blocksOf('docs/tutorials/secure-cluster.md')
+    .map(({ code }) => code.replace(/\b23\d\d\b/g, (port) => ports.get(port) ?? port))
+    .join('');
+  const cwd = tempDir(t);
+  symlinkSync(join(root, 'bin'), join(cwd, 'bin'));
+  const script = `set -e\ntrap 'kill $(jobs -p); wait' EXIT\n${commands}\nif as shop get other; then exit 3; fi`;
+  const env = { ...commandTimeout, ETCD_ELECTION_TIMEOUT: '10000' };
+  const { code, stdout, stderr } = await run(['bash', '-c', script], { cwd, env });
+  equal(code, 0, `${stdout}${stderr}`);
+  match(stdout, /OK\nshop\/apples\n12\n/);
+  match(stderr, /permission denied/);
+});

@@ -565,9 +565,9 @@ export const suites = [
   },
   {
     name: 'documents',
-    args: ['tests/e2e/documents/run.js'],
-    needs: ['openssl'],
-    proves: 'the commands that set up a secured cluster work as they are printed',
+    args: nodeTest('tests/e2e/documents/tutorials.test.js'),
+    needs: ['openssl', 'curl'],
+    proves: 'the tour, and the tutorial on TLS and users, work as they are printed',
   },
   {
     name: 'logs',

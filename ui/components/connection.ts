@@ -2,7 +2,7 @@
 import { shellWord } from '../../src/base/shell-word';
 import type { Access } from '../../src/http/ui-api/views';
 
-/** The flags that name the member and the user, by name. Files have the names of `docs/how-to/operations.md`. */
+/** The flags that name the member and the user, by name. Files have the names of `docs/tutorials/secure-cluster.md`. */
 export type Connection = Readonly<Record<string, string>>;
 
 export function connectionOf(

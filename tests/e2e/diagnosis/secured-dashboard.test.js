@@ -1,4 +1,4 @@
-// Proves: on the secured cluster of docs/how-to/operations.md, a browser's certificate logs its user in, with that user's rights,
+// Proves: on the secured cluster of docs/tutorials/secure-cluster.md, a browser's certificate logs its user in, with that user's rights,
 // also without a quorum. The commands that the page shows run as they are. Other pages cannot use the certificate.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

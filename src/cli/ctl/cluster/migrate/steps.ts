@@ -51,7 +51,7 @@ function throughOneMember({ members, stopped }: Cluster): Step[] {
     [`Stop the clients, and then etcd on all members. No member may have a higher raft index than ${first}.`],
     [`On ${first}: start quorate with the same flags, and with --enable-v2 and, this once, --force-new-cluster.`],
     [
-      `Add ${others.join(', ')} again, one by one, with empty data directories and --enable-v2: see docs/how-to/operations.md`,
+      `Add ${others.join(', ')} again, one by one, with empty data directories and --enable-v2: see docs/how-to/members.md`,
     ],
   ];
 }

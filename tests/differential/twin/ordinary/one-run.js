@@ -1,7 +1,7 @@
 /** The run of one seed: its actions in order, interrupted by what operators and accidents do to servers. */
-import { Random } from '../../../dist/base/random.js';
-import { KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
-import { ordinaryUse } from '../../../dist/server/fixtures/ordinary-use.js';
+import { Random } from '../../../../dist/base/random.js';
+import { KV, Maintenance } from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { ordinaryUse } from '../../../../dist/server/fixtures/ordinary-use.js';
 import { check } from './check.js';
 import { Difference, Pair } from './pair.js';
 import { callOf } from './requests.js';

@@ -2,7 +2,7 @@
  * Turns an action of ordinary use into a call. Optional settings, such as returning the previous key-value, are drawn
  * at random.
  */
-import { KV, Lease } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { KV, Lease } from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 
 const targets = { key: 0, version: 1, create: 2, mod: 3, value: 4 };
 const ascending = 1;

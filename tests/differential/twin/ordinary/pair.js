@@ -7,9 +7,9 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { freePort, startServer } from '../../../bench/servers.js';
-import { grpcCode } from '../../../dist/wire/grpc/service.js';
-import { Client } from '../../harness/client.js';
+import { freePort, startServer } from '../../../../bench/servers.js';
+import { grpcCode } from '../../../../dist/wire/grpc/service.js';
+import { Client } from '../../../harness/client.js';
 import { difference, shown } from './answers.js';
 import { History } from './history.js';
 

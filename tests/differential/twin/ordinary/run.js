@@ -1,5 +1,5 @@
 /**
- * `node tests/differential/ordinary/run.js [--seed 221] [--seeds 4] [--actions 3000]`
+ * `node tests/differential/twin/ordinary/run.js [--seed 221] [--seeds 4] [--actions 3000]`
  *
  * A Go etcd and a Quorate member get the same requests from the first put on, like those of ordinary clients, and must
  * respond alike:
@@ -42,7 +42,7 @@ for (let seed = first; seed < first + Number(options.seeds); seed++) {
   failed++;
   console.log(`  ${problem.replaceAll('\n', '\n  ')}`);
   console.log(`  data and logs kept in ${dir}`);
-  console.log(`  to reproduce: node tests/differential/ordinary/run.js --seed ${seed} --seeds 1 --actions ${actions}`);
+  console.log(`  to reproduce: node tests/differential/twin/ordinary/run.js --seed ${seed} --seeds 1 --actions ${actions}`);
 }
 console.log(`ordinary: ${passed} passed, ${failed} failed`);
 process.exit(failed === 0 ? 0 : 1);

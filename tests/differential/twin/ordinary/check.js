@@ -2,8 +2,8 @@
  * Compares everything that the two servers hold: hashes, current and earlier key-values, leases with their keys, and
  * the events that watchers receive.
  */
-import { utf8 } from '../../../dist/base/bytes.js';
-import { KV, Lease, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { utf8 } from '../../../../dist/base/bytes.js';
+import { KV, Lease, Maintenance } from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 
 const zero = Uint8Array.of(0);
 const pageKeys = 1000;

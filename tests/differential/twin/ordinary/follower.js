@@ -1,6 +1,6 @@
 /** Watches all keys on one server and reports each event separately, however the server groups them. */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { Watch, WatchRequestSchema, WatchResponseSchema } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { Watch, WatchRequestSchema, WatchResponseSchema } from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 
 const zero = Uint8Array.of(0);
 

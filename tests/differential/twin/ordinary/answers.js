@@ -5,9 +5,9 @@
  * time of a lease; and the order of items where etcd does not guarantee one.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { compareBytes } from '../../../dist/base/bytes.js';
-import { KV, Lease } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
-import { KeyValueSchema } from '../../../dist/gen/mvccpb/kv_pb.js';
+import { compareBytes } from '../../../../dist/base/bytes.js';
+import { KV, Lease } from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { KeyValueSchema } from '../../../../dist/gen/mvccpb/kv_pb.js';
 
 const equalBytes = (a, b) => Buffer.compare(a, b) === 0;
 

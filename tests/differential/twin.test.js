@@ -1,34 +1,33 @@
 // Proves: the same seeded requests get the same responses and watch events from Go etcd and from Quorate, including
-// codes and texts. TWIN_SEED is the seed of the first sequence of requests, and TWIN_SEQUENCES their number.
-import { equal, match } from 'node:assert/strict';
-import { test } from 'node:test';
-import { startMember } from '../harness/member.js';
-import { pageOf } from '../harness/page.js';
-import { run } from '../harness/processes.js';
-import { commandOf } from '../harness/programs.js';
-import { waitFor } from '../harness/wait.js';
+// codes and texts. Without variables, this runs the gate's share: 40 sequences of `requests`.
+//
+//   TWIN_GENERATORS  `all`, or names from `twin/generators.js` separated by commas
+//   TWIN_SEED        the seed of the first sequence
+//   TWIN_SEQUENCES   the number of sequences
+//   TWIN_ACTIONS     the length of a sequence of `ordinary`
+//   TWIN_FLAGS       further flags for `tests/go/twin`, such as `-verbose -keep-going`
+import { ok } from 'node:assert/strict';
+import { testScenarios } from '../harness/scenarios.js';
+import { generators } from './twin/generators.js';
 
-const { TWIN_SEED: seed = '1', TWIN_SEQUENCES: sequences = '40' } = process.env;
+const gateSequences = 40;
 
-async function start(t, program) {
-  // The ids are derived from the peer URL. With the same URL, whole responses can be compared. Nothing dials it.
-  const member = await startMember(t, {
-    program,
-    advertisedPeerPort: 2380,
-    flags: ['--quota-backend-bytes=8589934592'],
-  });
-  await waitFor(`${program} to settle its storage version`, async () => {
-    const page = await pageOf(member.port, '/version', 10_000);
-    return page !== undefined && JSON.parse(page).etcdcluster === JSON.parse(page).storage;
-  });
-  return member.endpoint;
+function numberIn(variable) {
+  const text = process.env[variable];
+  if (!text) return undefined;
+  ok(/^[1-9]\d*$/.test(text), `${variable} must be a positive integer, not "${text}"`);
+  return Number(text);
 }
 
-test('every response equals that of Go etcd', async (t) => {
-  const twin = commandOf('twin', `-seed=${seed}`, `-sequences=${sequences}`);
-  const servers = [`-etcd=${await start(t, 'etcd')}`, `-quorate=${await start(t, 'quorate')}`];
-  const { code, stdout, stderr } = await run([...twin, ...servers], { timeoutMs: 600_000 + 5000 * Number(sequences) });
-  equal(code, 0, stdout + stderr);
-  match(stdout, new RegExp(`^${sequences} sequences, [1-9]\\d* requests, [1-9]\\d* watch events`, 'm'));
-  t.diagnostic(stdout.split('\n')[0]);
-});
+const chosen = process.env.TWIN_GENERATORS;
+const options = {
+  seed: numberIn('TWIN_SEED'),
+  sequences: numberIn('TWIN_SEQUENCES') ?? (chosen ? undefined : gateSequences),
+  actions: numberIn('TWIN_ACTIONS'),
+  flags: process.env.TWIN_FLAGS?.match(/\S+/g) ?? [],
+};
+
+testScenarios(
+  Object.fromEntries(Object.entries(generators).map(([name, generate]) => [name, (t) => generate(t, options)])),
+  chosen === 'all' ? [] : (chosen || 'requests').split(','),
+);

@@ -22,7 +22,6 @@ export class Run {
   /** The state of the run, on which the requests depend. */
   #place;
   #random;
-  #dir;
   #use;
   #actionsMax;
   #pair;
@@ -30,9 +29,8 @@ export class Run {
   #operations = 0;
   #restarts = 0;
 
-  constructor(seed, actions, dir) {
+  constructor(seed, actions) {
     this.#random = new Random(seed);
-    this.#dir = dir;
     this.#place = { random: this.#random.fork(), revision: 1, compacted: 0 };
     const keysMax = this.#random.pick([500, 5000, 50_000]);
     this.#use = ordinaryUse(this.#random.fork(), { actions, keysMax, valueBytesMax });
@@ -40,9 +38,9 @@ export class Run {
   }
 
   /** Resolves to a description of the problem, or to undefined. */
-  async play() {
+  async play(scope) {
     const snapshots = `--snapshot-count=${this.#random.pick([100, 1000, 10_000])}`;
-    this.#pair = await Pair.start(this.#dir, [snapshots, '--unsafe-no-fsync']);
+    this.#pair = await Pair.start(scope, [snapshots, '--unsafe-no-fsync', '--log-level=error']);
     const watchdog = new AbortController();
     let problem;
     try {

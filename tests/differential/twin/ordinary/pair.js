@@ -5,11 +5,10 @@
  * time.
  */
 import { appendFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { freePort, startServer } from '../../../../bench/servers.js';
 import { grpcCode } from '../../../../dist/wire/grpc/service.js';
 import { Client } from '../../../harness/client.js';
+import { startTwin } from '../members.js';
 import { difference, shown } from './answers.js';
 import { History } from './history.js';
 
@@ -26,9 +25,9 @@ export class Pair {
   #sides;
   #live;
 
-  static async start(dir, flags) {
+  static async start(scope, flags) {
     const pair = new Pair();
-    pair.#sides = await Promise.all(kinds.map((kind) => Side.start(kind, dir, flags)));
+    pair.#sides = await Promise.all(kinds.map((kind) => Side.start(kind, scope, flags)));
     pair.#live = new History(pair.#clients, 2);
     return pair;
   }
@@ -77,7 +76,7 @@ export class Pair {
   /** The last lines of both servers' logs. */
   lastWords() {
     return this.#sides
-      .map(({ kind, server }) => `last lines of ${kind}'s log: ${server.output.slice(-1500)}`)
+      .map(({ kind, server }) => `last lines of ${kind}'s log: ${server.process.tail.slice(-1500)}`)
       .join('\n');
   }
 
@@ -88,27 +87,18 @@ export class Pair {
 }
 
 class Side {
-  static async start(kind, dir, flags) {
+  static async start(kind, scope, flags) {
     const side = new Side();
     side.kind = kind;
-    side.server = await startServer(kind, {
-      dir: join(dir, kind),
-      logFile: join(dir, `${kind}.log`),
-      port: await freePort(),
-      peerPort: await freePort(),
-      // The ids are derived from this URL, so it must be the same for both servers. Only then can whole responses be
-      // compared.
-      advertisedPeer: 'http://127.0.0.1:2380',
-      flags,
-    });
+    side.server = await startTwin(scope, kind, { flags });
     side.client = await Client.connect(side.server.port);
     return side;
   }
 
   async restart(signal) {
     await this.stop(signal);
-    appendFileSync(this.server.options.logFile, `--- ended by ${signal}, started again\n`);
-    await this.server.start();
+    appendFileSync(this.server.logFile, `--- ended by ${signal}, started again\n`);
+    await this.server.start().ready();
     this.client = await Client.connect(this.server.port);
   }
 

@@ -4,10 +4,7 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../dist/base/logger.js';
@@ -20,20 +17,19 @@ import { parseCertificate } from '../../dist/net/tls/x509/parse.js';
 import { writePem } from '../../dist/net/tls/x509/pem.js';
 import { CertificatePool } from '../../dist/net/tls/x509/verify.js';
 import { goProgram } from '../harness/programs.js';
+import { defer, tempDir } from '../harness/scope.js';
 
 const host = 'member.etcd.test';
 const versions = { 'TLS 1.2': 0x0303, 'TLS 1.3': 0x0304 };
 const own = selfSigned({ commonName: 'own', notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') });
 
 const { CERTIFICATE_SEED: seed = '1', CERTIFICATE_COUNT: count = '500' } = process.env;
-const dir = mkdtempSync(join(tmpdir(), 'quorate-certificates-'));
+const scope = { after };
+const dir = tempDir(scope);
 const go = spawn(goProgram('certificates'), ['-dir', dir, '-seed', seed, '-count', count], {
   stdio: ['pipe', 'pipe', 'inherit'],
 });
-after(() => {
-  go.stdin.end();
-  rmSync(dir, { recursive: true });
-});
+defer(scope, () => go.stdin.end());
 const lines = createInterface({ input: go.stdout })[Symbol.asyncIterator]();
 const answer = async () => JSON.parse((await lines.next()).value);
 const ask = (request) => {

@@ -8,9 +8,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../../../tools/run.js';
 import { buildSuite, end, play } from '../../harness/go-cluster.js';
-import { goProgram } from '../../harness/programs.js';
+import { goProgram, root } from '../../harness/programs.js';
 
 const { values: options } = parseArgs({
   options: { kinds: { type: 'string', default: '' }, seed: { type: 'string', default: '1' } },

@@ -2,11 +2,11 @@
  * Starts a program with some configuration and tells what came of it: how it ended, what it said, and the values that it
  * runs with. A program that would serve is killed as soon as it has logged those values.
  */
-import { spawn } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readFile } from '../../../dist/cli/server/read-options.js';
 import { startOf } from '../../../dist/cli/server/server-config.js';
+import { run } from '../../harness/processes.js';
 
 const startLine = 'starting an etcd server';
 const graveLevels = ['warn', 'error', 'panic', 'fatal'];
@@ -14,8 +14,7 @@ const graveLevels = ['warn', 'error', 'panic', 'fatal'];
 const lastLevels = ['panic', 'fatal'];
 /** The port that the system chose. */
 const chosenPort = /127\.0\.0\.1:\d{5}\b/g;
-/** A program that neither ends nor starts in this time hangs. */
-const patienceMs = 300_000;
+const noVariables = Object.fromEntries(Object.keys(process.env).map((name) => [name, undefined]));
 
 /**
  * `command` is the program and its first arguments. `given` has `args`, `env` and `files`, of which all may be missing.
@@ -24,30 +23,18 @@ const patienceMs = 300_000;
 export async function outcomeOf(command, given, dir) {
   mkdirSync(dir, { recursive: true });
   for (const [name, content] of Object.entries(given.files ?? {})) writeFileSync(join(dir, name), content);
-  const [program, ...first] = command;
-  const child = spawn(program, [...first, ...(given.args ?? [])], {
+  const { code, stdout, stderr } = await run([...command, ...(given.args ?? [])], {
     cwd: dir,
-    env: given.env ?? {},
-    stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: patienceMs,
-    killSignal: 'SIGKILL',
+    env: { ...noVariables, ...given.env },
+    onOutput(child) {
+      if (given.toTheEnd !== true && child.logLines(startLine).length > 0) child.signal('SIGKILL');
+    },
   });
-  let stderr = '';
-  let stdout = '';
-  child.stdout.on('data', (chunk) => {
-    stdout += chunk;
-  });
-  child.stderr.on('data', (chunk) => {
-    stderr += chunk;
-    if (given.toTheEnd !== true && stderr.includes(`"msg":"${startLine}"`) && stderr.endsWith('\n'))
-      child.kill('SIGKILL');
-  });
-  const [status, signal] = await new Promise((resolve) => child.on('close', (...how) => resolve(how)));
   rmSync(dir, { recursive: true, force: true });
   const judged = judge(stderr, given.toTheEnd);
   // A program may end by itself before the signal arrives.
   const isKilled = given.toTheEnd !== true && judged.values !== undefined;
-  return { ...judged, end: isKilled ? 'killed' : (status ?? signal), stdout: stdout.split('\n', 1)[0] };
+  return { ...judged, end: isKilled ? 'killed' : code, stdout: stdout.split('\n', 1)[0] };
 }
 
 /**

@@ -5,20 +5,19 @@
  * `node tests/differential/configuration/run.js [--etcd PROGRAM] [--only TEXT]`: without a program, etcd is built from the module
  * that `tests/go` pins. `--only` picks the cases that contain a text.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual, parseArgs } from 'node:util';
-import { root } from '../../../tools/run.js';
-import { goProgram } from '../../harness/programs.js';
+import { commandOf, goProgram } from '../../harness/programs.js';
+import { processScope, tempDir } from '../../harness/scope.js';
 import * as tables from './cases.js';
 import { outcomeOf, refusalOf } from './outcome.js';
 import { fileSweep, flagSweep, variableSweep } from './sweeps.js';
 
 const { values: options } = parseArgs({ options: { etcd: { type: 'string' }, only: { type: 'string', default: '' } } });
-const work = mkdtempSync(join(tmpdir(), 'quorate-configuration-'));
+const work = tempDir(processScope);
 const etcd = [options.etcd ?? goProgram('etcd')];
-const quorate = [process.execPath, join(root, 'bin', 'quorate.js')];
+const quorate = commandOf('quorate');
 
 /**
  * Values in the log that are not compared: about the runtime, about discovery, which has its own tests, and what etcd
@@ -32,7 +31,6 @@ const cases = [...Object.values(tables), flagSweep(), variableSweep(), fileSweep
 let next = 0;
 let wrong = 0;
 await Promise.all(Array.from({ length: availableParallelism() }, worker));
-rmSync(work, { recursive: true, force: true });
 const deliberate = cases.filter(({ differs }) => differs !== undefined).length;
 console.log(`${cases.length} configurations, ${deliberate} of them different on purpose; ${wrong} wrong`);
 process.exit(wrong === 0 ? 0 : 1);

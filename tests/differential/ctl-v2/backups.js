@@ -2,9 +2,10 @@
  * `backup` of both programs, from the data directory of a running etcd 3.4. Another etcd starts on each result, and must
  * have the same keys.
  */
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { freePort, startServer } from '../../../bench/servers.js';
+import { startMember } from '../../harness/member.js';
+import { run } from '../../harness/processes.js';
+import { processScope } from '../../harness/scope.js';
 import { ask } from '../v2/client.js';
 import { masked } from '../v2/compare.js';
 
@@ -12,14 +13,8 @@ const everything = { path: '/v2/keys/?recursive=true&sorted=true' };
 
 /** `programs`: the folders with the programs, by name. Resolves to what is wrong. */
 export async function tryBackups({ work, programs }) {
-  const start = async (name, flags) =>
-    startServer('etcd', {
-      program: 'etcd-3.4',
-      dir: join(work, name),
-      port: await freePort(),
-      peerPort: await freePort(),
-      flags: ['--enable-v2', ...flags],
-    });
+  const start = (name, flags) =>
+    startMember(processScope, { program: 'etcd-3.4', dataDir: join(work, name), flags: ['--enable-v2', ...flags] });
   const faults = [];
   // With snapshots, some keys are in a file and others in the log. There is none before the first ten entries.
   for (const [round, count] of [3, 60].entries()) {
@@ -32,9 +27,8 @@ export async function tryBackups({ work, programs }) {
     for (const [name, folder] of Object.entries(programs)) {
       const copy = `copy-${round}-${name}`;
       const flags = [`--data-dir=${join(work, `source-${round}`)}`, `--backup-dir=${join(work, copy)}`];
-      const env = { ...process.env, ETCDCTL_API: '2' };
-      const { status, stderr } = spawnSync(join(folder, 'etcdctl'), ['backup', ...flags], { env, encoding: 'utf8' });
-      if (status !== 0) {
+      const { code, stderr } = await run([join(folder, 'etcdctl'), 'backup', ...flags], { env: { ETCDCTL_API: '2' } });
+      if (code !== 0) {
         faults.push(`${name} backup: ${stderr}`);
         continue;
       }

@@ -1,25 +1,19 @@
 /** Runs the script of `docs/reference/v2.md` that copies the keys of an old etcd to Quorate, as it is printed. */
-import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort, startServer } from '../../../bench/servers.js';
-import { root } from '../../../tools/run.js';
+import { startMember } from '../../harness/member.js';
+import { run } from '../../harness/processes.js';
+import { root } from '../../harness/programs.js';
+import { processScope } from '../../harness/scope.js';
 import { ask } from '../v2/client.js';
 
 const printed = /```\n(export ETCDCTL_API=2 OLD=[\s\S]*?)```/;
 const values = { '/a': '1', '/d/x y': '-5 & "q"', '/d/e/grün': 'two\nlines', '/empty': '', '/z': 'last' };
 
 /** `folder` has quoratectl under the name `etcdctl`. Resolves to what is wrong. */
-export async function tryCopy({ work, folder }) {
-  const start = async (kind) =>
-    startServer(kind, {
-      program: 'etcd-3.4',
-      dir: join(work, `copied-${kind}`),
-      port: await freePort(),
-      peerPort: await freePort(),
-      flags: ['--enable-v2'],
-    });
-  const servers = [await start('etcd'), await start('quorate')];
+export async function tryCopy(folder) {
+  const start = (program) => startMember(processScope, { program, flags: ['--enable-v2'] });
+  const servers = [await start('etcd-3.4'), await start('quorate')];
   const [old, own] = servers;
   for (const [key, value] of Object.entries(values))
     await ask(old.port, {
@@ -32,8 +26,7 @@ export async function tryCopy({ work, folder }) {
     .replace(/OLD=\S+/, `OLD=http://${old.endpoint}`)
     .replace(/NEW=\S+/, `NEW=http://${own.endpoint}`)
     .replaceAll('quoratectl', 'etcdctl');
-  const env = { ...process.env, PATH: `${folder}:${process.env.PATH}` };
-  const { stderr } = spawnSync('bash', ['-c', line], { env, encoding: 'utf8' });
+  const { stderr } = await run(['bash', '--norc', '-c', line], { env: { PATH: `${folder}:${process.env.PATH}` } });
   const [before, after] = await Promise.all(servers.map(keysOf));
   for (const server of servers) await server.stop();
   const isCopied = before === after && before.includes('"key":"/z"');

@@ -5,35 +5,32 @@
  * `node tests/differential/ctl-v2/run.js [--only TEXT] [--show]`: as for `tests/differential/ctl/run.js`. The command lines are in `scripts/`;
  * `tests/differential/ctl/script.js` says how they are written.
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { freePort, startServer } from '../../../bench/servers.js';
-import { root } from '../../../tools/run.js';
 import { Certificates } from '../../harness/certificates.js';
-import { goProgram } from '../../harness/programs.js';
+import { Member } from '../../harness/member.js';
+import { commandOf, goProgram, root } from '../../harness/programs.js';
+import { processScope, tempDir } from '../../harness/scope.js';
 import { differencesOf } from '../ctl/compare.js';
 import { readScript } from '../ctl/script.js';
 import { Shell } from '../ctl/shell.js';
+import { sameIds } from '../twin/members.js';
 import { tryBackups } from './backups.js';
 import { tryCopy } from './copy.js';
 import { masked } from './mask.js';
-import { secureHealth } from './secure-health.js';
 
 const { values: options } = parseArgs({
   options: { only: { type: 'string', default: '' }, show: { type: 'boolean', default: false } },
 });
 const scripts = join(root, 'tests', 'differential', 'ctl-v2', 'scripts');
-const work = mkdtempSync(join(tmpdir(), 'quorate-ctl-v2-'));
+const work = tempDir(processScope);
 const programs = {
   etcdctl: goProgram('etcdctl-3.4'),
-  quoratectl: `${process.execPath} ${join(root, 'bin', 'quoratectl.js')}`,
+  quoratectl: commandOf('quoratectl').join(' '),
 };
 for (const [name, command] of Object.entries(programs)) writePatient(join(work, name), command);
-mkdirSync(join(work, 'certificates'));
-const certificates = new Certificates(join(work, 'certificates'));
-certificates.issue('server', { hosts: ['127.0.0.1'] });
+const certificates = new Certificates(tempDir(processScope));
 
 /** The first pair is the model of the others. */
 const pairs = [
@@ -48,13 +45,12 @@ for (const name of readdirSync(scripts).filter((each) => each.includes(options.o
 if ('backups'.includes(options.only)) {
   const folders = Object.fromEntries(Object.keys(programs).map((name) => [name, join(work, name)]));
   const faults = await tryBackups({ work, programs: folders });
-  faults.push(...(await tryCopy({ work, folder: folders.quoratectl })));
+  faults.push(...(await tryCopy(folders.quoratectl)));
   for (const fault of faults) {
     counts.wrong++;
     console.log(fault);
   }
 }
-rmSync(work, { recursive: true, force: true });
 console.log(`${counts.lines} command lines, ${counts.deliberate} of them different on purpose; ${counts.wrong} wrong`);
 process.exit(counts.wrong === 0 ? 0 : 1);
 
@@ -66,7 +62,9 @@ function writePatient(folder, command) {
 }
 
 async function play(name) {
-  const places = await Promise.all(pairs.map((pair) => startFor(pair, name)));
+  const places = await Promise.all(pairs.map((pair) => placeFor(pair, name)));
+  // All servers share the file of their certificate, so none starts before the last one was created.
+  await Promise.all(places.map(({ server }) => server.start().ready()));
   const text = readFileSync(join(scripts, `${name}.sh`), 'utf8');
   for (const step of readScript(text, { flag: '-o', formats: ['simple', 'extended', 'json'] })) {
     const outcomes = await Promise.all(places.map(({ shell }) => shell.run(step)));
@@ -75,26 +73,17 @@ async function play(name) {
   await Promise.all(places.map(({ server }) => server.stop('SIGKILL')));
 }
 
-async function startFor({ program, server: kind }, name) {
+async function placeFor({ program, server: kind }, name) {
   const dir = join(work, `${name}-${program}-${kind}`);
   mkdirSync(dir);
-  const isSecure = name === 'secure';
-  const path = (file) => certificates.path(file);
-  const server = await startServer(kind, {
-    program: 'etcd-3.4',
-    dir: join(dir, 'data'),
-    port: await freePort(),
-    peerPort: await freePort(),
-    // The ids are derived from this URL, so it must be the same for all servers.
-    advertisedPeer: 'http://127.0.0.1:2380',
-    flags: ['--enable-v2', ...(isSecure ? ['--client-cert-auth', `--trusted-ca-file=${path('authority.crt')}`] : [])],
-    ...(isSecure && {
-      tls: { cert: path('server.crt'), key: path('server.key') },
-      ready: (port) => secureHealth(port, certificates.client('good')),
-    }),
+  const server = await Member.create(processScope, {
+    ...sameIds,
+    program: kind === 'etcd' ? 'etcd-3.4' : kind,
+    dataDir: join(dir, 'data'),
+    flags: ['--enable-v2'],
+    ...(name === 'secure' && { certificates }),
   });
-  const url = `${isSecure ? 'https' : 'http'}://${server.endpoint}`;
-  const variables = { url, ETCDCTL_API: '2', certificates: certificates.dir };
+  const variables = { url: server.url, ETCDCTL_API: '2', certificates: certificates.dir };
   return { server, shell: new Shell(join(work, program), dir, server.endpoint, variables) };
 }
 

@@ -5,13 +5,13 @@
  * `node tests/differential/ctl/run.js [--only TEXT] [--show]`: `--only` picks the scripts whose name contains a text, and `--show`
  * prints every command line with its output. The command lines are in `scripts/`; see `script.js`.
  */
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { availableParallelism, tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { root } from '../../../tools/run.js';
-import { goProgram } from '../../harness/programs.js';
-import { newPorts, serve } from '../twin/programs.js';
+import { commandOf, root } from '../../harness/programs.js';
+import { processScope, tempDir } from '../../harness/scope.js';
+import { fastFlags, startTwin } from '../twin/members.js';
 import { differencesOf } from './compare.js';
 import { readScript } from './script.js';
 import { Shell } from './shell.js';
@@ -20,23 +20,21 @@ const { values: options } = parseArgs({
   options: { only: { type: 'string', default: '' }, show: { type: 'boolean', default: false } },
 });
 const here = join(root, 'tests', 'differential', 'ctl');
-const work = mkdtempSync(join(tmpdir(), 'quorate-ctl-'));
+const work = tempDir(processScope);
 const kinds = ['etcdctl', 'quoratectl'];
 buildPrograms();
 
 const scripts = readdirSync(join(here, 'scripts')).filter((name) => name.includes(options.only));
 const counts = { lines: 0, deliberate: 0, wrong: 0 };
 await Promise.all(Array.from({ length: availableParallelism() }, worker));
-rmSync(work, { recursive: true, force: true });
 console.log(`${counts.lines} command lines, ${counts.deliberate} of them different on purpose; ${counts.wrong} wrong`);
 process.exit(counts.wrong === 0 ? 0 : 1);
 
 /** Both programs are called `etcdctl` in the scripts, so each gets a folder with that name in it. */
 function buildPrograms() {
-  const etcdctl = goProgram('etcdctl');
-  for (const [kind, program] of Object.entries({ etcdctl, quoratectl: join(root, 'bin', 'quoratectl.js') })) {
+  for (const kind of kinds) {
     mkdirSync(join(work, kind));
-    writeFileSync(join(work, kind, 'etcdctl'), patient(program), { mode: 0o755 });
+    writeFileSync(join(work, kind, 'etcdctl'), patient(commandOf(kind).join(' ')), { mode: 0o755 });
   }
 }
 
@@ -70,20 +68,13 @@ async function play(name) {
 async function startFor(kind, name) {
   const dir = join(work, `${name}-${kind}`);
   mkdirSync(dir);
-  return serve('etcd', {
-    dir: join(dir, 'data'),
-    ...(await newPorts()),
-    advertisedPeer: 'http://a.test:2380',
-    flags: ['--initial-cluster-token=ctl-575162'],
-    ready: knowsVersions,
-  });
-}
-
-/** A server can be healthy before it has decided on the versions that its status names. */
-async function knowsVersions(port) {
-  const asked = fetch(`http://127.0.0.1:${port}/v3/maintenance/status`, { method: 'POST', body: '{}' });
-  const { leader, storageVersion } = await asked.then((answer) => answer.json()).catch(() => ({}));
-  return leader !== undefined && storageVersion !== undefined;
+  const peerUrl = 'http://a.test:2380';
+  const ids = [
+    `--initial-advertise-peer-urls=${peerUrl}`,
+    `--initial-cluster=default=${peerUrl}`,
+    '--initial-cluster-token=ctl-575162',
+  ];
+  return startTwin(processScope, 'etcd', { dataDir: join(dir, 'data'), flags: [...fastFlags, ...ids] });
 }
 
 function judge(name, step, theirs, ours) {

@@ -1,6 +1,6 @@
 /** A program in a terminal of 80 columns, and what one sees there. */
 import { spawn } from 'node:child_process';
-import { setTimeout } from 'node:timers/promises';
+import { waitFor } from '../../harness/wait.js';
 
 export const size = { columns: 80, rows: 30 };
 const home = '\x1b[H';
@@ -30,11 +30,8 @@ export class Screen {
   async shows(...texts) {
     const beganMs = performance.now();
     const isShown = (text) => this.lines.join(' ').replaceAll(/ +/g, ' ').includes(text);
-    while (!texts.every(isShown)) {
-      if (performance.now() - beganMs > patienceMs)
-        throw new Error(`the screen never said ${texts.join(' and ')}:\n${this.lines.join('\n')}`);
-      await setTimeout(20);
-    }
+    const what = () => `the screen to say ${texts.join(' and ')}:\n${this.lines.join('\n')}`;
+    await waitFor(what, () => texts.every(isShown));
     return performance.now() - beganMs;
   }
 
@@ -44,5 +41,3 @@ export class Screen {
     return ended;
   }
 }
-
-const patienceMs = 180_000;

@@ -5,37 +5,24 @@
  * How long that takes is printed, and not judged: the machine may be busy.
  */
 import { equal, ok } from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { startServer } from '../../../bench/servers.js';
 import { connect } from '../../../dist/client/index.js';
-import { root } from '../../../tools/run.js';
-import { newPorts } from '../twin/programs.js';
+import { startCluster } from '../../harness/cluster.js';
+import { run } from '../../harness/processes.js';
+import { commandOf, root } from '../../harness/programs.js';
+import { processScope } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 import { Screen, size } from './screen.js';
 
 const isShowing = process.argv.includes('--show');
-const work = mkdtempSync(join(tmpdir(), 'quorate-screens-'));
-const quoratectl = [process.execPath, join(root, 'bin', 'quoratectl.js')];
+const quoratectl = commandOf('quoratectl');
 const quotaBytes = 4 << 20;
-const patienceMs = 180_000;
 
-const names = ['a', 'b', 'c'];
-const ports = await Promise.all(names.map(newPorts));
-const initialCluster = names.map((name, i) => `${name}=http://127.0.0.1:${ports[i].peerPort}`).join(',');
-const start = (name) =>
-  startServer('quorate', {
-    ...ports[names.indexOf(name)],
-    name,
-    initialCluster,
-    dir: join(work, name),
-    flags: [`--quota-backend-bytes=${quotaBytes}`],
-    nodeFlags: ['--require', join(root, 'tests', 'harness', 'slow-disk.cjs')],
-  });
-
-const members = await Promise.all(names.map(start));
+const { members } = await startCluster(processScope, {
+  flags: [`--quota-backend-bytes=${quotaBytes}`],
+  env: { NODE_OPTIONS: `--require "${join(root, 'tests', 'harness', 'slow-disk.cjs')}"` },
+});
 const endpoints = members.map(({ endpoint }) => endpoint).join(',');
 const etcd = connect(endpoints);
 const screen = new Screen([...quoratectl, 'top', `--endpoints=${endpoints}`]);
@@ -49,14 +36,12 @@ async function see(what, ...texts) {
 
 /** Asks again until the doctor has seen it, because a busy machine can cause more troubles than this suite does. */
 async function doctorSays(...texts) {
-  const ask = () =>
-    spawnSync(quoratectl[0], [quoratectl[1], 'doctor', `--endpoints=${endpoints}`], { encoding: 'utf8' }).stdout;
-  const deadline = Date.now() + patienceMs;
-  let said = ask();
-  for (; !texts.every((text) => said.includes(text)); said = ask()) {
-    ok(Date.now() < deadline, `the doctor never says ${texts.join(' and ')}:\n${said}`);
-    await sleep(100);
-  }
+  let said = '';
+  const what = () => `the doctor to say ${texts.join(' and ')}:\n${said}`;
+  await waitFor(what, async () => {
+    said = (await run([...quoratectl, 'doctor', `--endpoints=${endpoints}`])).stdout;
+    return texts.every((text) => said.includes(text));
+  });
   if (isShowing) console.log(`$ quoratectl doctor\n${said}`);
 }
 
@@ -72,18 +57,18 @@ try {
   await doctorSays('All is well with all 3 members.');
 
   await members[2].stop('SIGKILL');
-  await see('a killed member', '2 of 3 members up', 'c no answer', 'if one more fails, nothing can be written');
-  await doctorSays('c does not answer');
-  members[2] = await start('c');
+  await see('a killed member', '2 of 3 members up', 'm3 no answer', 'if one more fails, nothing can be written');
+  await doctorSays('m3 does not answer');
+  await members[2].start().ready();
   await see('its return', 'All is well.');
 
-  process.kill(members[0].pid, 'SIGSTOP');
-  await see('a member that hangs', 'a no answer');
-  process.kill(members[0].pid, 'SIGCONT');
+  members[0].pause();
+  await see('a member that hangs', 'm1 no answer');
+  members[0].resume();
   await see('its return', 'All is well.');
 
   const slowDown = (ms) => {
-    for (const name of names) writeFileSync(join(work, `${name}.slow`), String(ms));
+    for (const { dataDir } of members) writeFileSync(`${dataDir}.slow`, String(ms));
   };
   slowDown(300);
   const writing = new AbortController();
@@ -104,5 +89,4 @@ try {
 } finally {
   await etcd.close();
   await Promise.all(members.map((member) => member.stop('SIGKILL')));
-  rmSync(work, { recursive: true, force: true });
 }

@@ -1,10 +1,9 @@
 /** The cluster that is used for discovery: a single member of either kind, possibly with certificates and users. */
-import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
 import { authService, kvService } from '../../../dist/gen/api.js';
-import { Member, quorate, withCluster } from './member.js';
+import { outputOf } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
+import { launch, launchSecured, withCluster } from './member.js';
 
-const run = promisify(execFile);
 export const password = 'secret';
 
 export class Service {
@@ -13,15 +12,12 @@ export class Service {
   #access;
   #member;
 
-  static async start(kind, { work, certificates, name = 'service', ...ports }) {
+  static async start(t, kind, certificates) {
     const service = new Service();
     const isSecured = certificates !== undefined;
-    const own = isSecured ? certificates.issue(name, { hosts: ['127.0.0.1'] }) : '';
-    service.#member = await Member.start(kind, {
-      ...{ work, name, ...ports },
-      schemes: [isSecured ? 'https' : 'http', 'http'],
-      flags: isSecured ? [`--cert-file=${own}.crt`, `--key-file=${own}.key`] : [],
-    });
+    service.#member = isSecured
+      ? await launchSecured(t, kind, certificates.issue('service', { hosts: ['127.0.0.1'] }))
+      : await launch(t, kind);
     await service.#member.ready();
     const endpoints = [service.#member.url];
     service.#access = { endpoints };
@@ -45,7 +41,7 @@ export class Service {
 
   /** Makes a token as an operator does, and returns the flags for members. */
   async token(size) {
-    const { stdout } = await run(process.execPath, [quorate, 'discovery', 'new', `--size=${size}`, ...this.#flags]);
+    const stdout = await outputOf(commandOf('quorate', 'discovery', 'new', `--size=${size}`, ...this.#flags));
     return stdout.trim().split(' ');
   }
 
@@ -58,6 +54,10 @@ export class Service {
       }
     });
     return [`--discovery-token=${token}`, ...this.#flags.map((flag) => flag.replace('--', '--discovery-'))];
+  }
+
+  restart() {
+    return this.#member.restart();
   }
 
   stop() {

@@ -1,8 +1,8 @@
 /** Clients that end their side of the connection right after their request, as `nc -N` does, and then read. */
 import { connect } from 'node:net';
+import { waitFor } from '../../harness/wait.js';
 
 const clients = 500;
-const patienceMs = 300_000;
 
 /** Returns the number of clients that got their response. */
 export async function askHalfClosed({ port }) {
@@ -21,8 +21,7 @@ export async function askHalfClosed({ port }) {
     return Number(/"count":"(\d+)"/.exec(keys)?.[1] ?? 0);
   };
   // A key is removed after the response.
-  for (const deadline = Date.now() + patienceMs; (await held()) !== granted; )
-    if (Date.now() > deadline) throw new Error(`${await held()} locks are held, but ${granted} were granted`);
+  await waitFor(`exactly the ${granted} granted locks to be held`, async () => (await held()) === granted);
   return clients + locks.length;
 }
 

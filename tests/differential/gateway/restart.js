@@ -14,10 +14,7 @@ export async function watchAcrossRestarts(server) {
   const seen = [];
   const written = [];
   for (const signal of [undefined, ...signals]) {
-    if (signal !== undefined) {
-      await server.stop(signal);
-      await server.start();
-    }
+    if (signal !== undefined) await server.restart(signal);
     const watch = follow(server.port, seen, (written[0] ?? 0) === 0 ? undefined : seen.at(-1) + 1);
     await watch.created;
     for (let i = 0; i < putsPerLife; i++) {

@@ -4,15 +4,13 @@
  * Sends the same HTTP requests to the JSON gateways of a Go etcd and a Quorate member, and compares the responses. Then
  * runs real clients.
  */
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { startServer } from '../../../bench/servers.js';
 import { Random } from '../../../dist/base/random.js';
-import { isSettled, newPorts } from '../twin/programs.js';
+import { outputOf } from '../../harness/processes.js';
+import { processScope, tempDir } from '../../harness/scope.js';
+import { startTwin } from '../twin/members.js';
 import { ask } from './client.js';
 import { difference } from './compare.js';
 import { askHalfClosed } from './half-closed.js';
@@ -26,13 +24,8 @@ const { values: options } = parseArgs({
   options: { seed: { type: 'string', default: '1' }, requests: { type: 'string', default: '3000' } },
 });
 
-const patienceMs = 600_000;
-
-const work = mkdtempSync(join(tmpdir(), 'quorate-gateway-'));
-// The ids are derived from this URL, so it must be the same for both servers.
-const alike = { advertisedPeer: 'http://127.0.0.1:2380', ready: isSettled };
-const start = async (kind) => startServer(kind, { ...alike, dir: join(work, kind), ...(await newPorts()) });
-const [etcd, quorate] = [await start('etcd'), await start('quorate')];
+const work = tempDir(processScope);
+const [etcd, quorate] = await Promise.all(['etcd', 'quorate'].map((program) => startTwin(processScope, program)));
 
 let compared = 0;
 let failed = 0;
@@ -72,7 +65,7 @@ async function check(name, work) {
   }
 }
 
-function python(endpoint) {
+async function python(endpoint) {
   const venv = join(work, 'venv');
   const program = join(venv, 'bin', 'python');
   const here = dirname(fileURLToPath(import.meta.url));
@@ -85,15 +78,11 @@ function python(endpoint) {
     '-r',
     join(here, 'requirements.txt'),
   ];
-  run('python3', ['-m', 'venv', venv]);
-  run(program, install);
-  for (const script of ['use_etcd3gw.py', 'use_patroni.py']) run(program, [join(here, script), endpoint]);
+  await outputOf(['python3', '-m', 'venv', venv]);
+  await outputOf([program, ...install]);
+  for (const script of ['use_etcd3gw.py', 'use_patroni.py'])
+    await outputOf([program, join(here, script), endpoint], { echo: true });
   return 2;
-}
-
-function run(command, args) {
-  const { status, error } = spawnSync(command, args, { stdio: 'inherit', timeout: patienceMs });
-  if (status !== 0) throw new Error(`${command} ${args.at(-1)}: ${error?.message ?? `exit code ${status}`}`);
 }
 
 try {
@@ -116,7 +105,6 @@ try {
   await check('requests with a certificate', () => secured(work));
 } finally {
   await Promise.all([etcd.stop(), quorate.stop()]);
-  rmSync(work, { recursive: true, force: true });
 }
 console.log(`gateway: ${compared} compared, ${failed} differ or failed`);
 process.exit(failed === 0 ? 0 : 1);

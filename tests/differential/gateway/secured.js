@@ -4,9 +4,10 @@
  */
 import { deepEqual, equal } from 'node:assert/strict';
 import { request } from 'node:https';
-import { join } from 'node:path';
-import { freePort, startServer } from '../../../bench/servers.js';
 import { Certificates } from '../../harness/certificates.js';
+import { startMember } from '../../harness/member.js';
+import { processScope } from '../../harness/scope.js';
+import { sameIds } from '../twin/members.js';
 import { masked } from './compare.js';
 
 const key = Buffer.from('secured').toString('base64');
@@ -29,19 +30,11 @@ const steps = [
 export async function secured(work) {
   const certificates = new Certificates(work);
   certificates.issue('root');
-  const name = certificates.issue('gateway', { hosts: ['127.0.0.1'] });
   const seen = [];
-  for (const kind of ['etcd', 'quorate']) {
-    const port = await freePort();
-    const server = await startServer(kind, {
-      ...{ dir: join(work, `secured-${kind}`), port, peerPort: await freePort() },
-      advertisedPeer: 'http://127.0.0.1:2380',
-      tls: { cert: `${name}.crt`, key: `${name}.key` },
-      flags: ['--client-cert-auth', `--trusted-ca-file=${certificates.path('authority.crt')}`],
-      ready: async () => (await ask(port, certificates, 'GET', '/health').catch(() => ({}))).status === 200,
-    });
+  for (const program of ['etcd', 'quorate']) {
+    const server = await startMember(processScope, { ...sameIds, program, certificates });
     const responses = [];
-    for (const [path, json] of steps) responses.push(await ask(port, certificates, 'POST', path, json));
+    for (const [path, json] of steps) responses.push(await ask(server.port, certificates, path, json));
     seen.push(responses);
     await server.stop();
   }
@@ -51,9 +44,9 @@ export async function secured(work) {
   return steps.length;
 }
 
-function ask(port, certificates, method, path, json) {
+function ask(port, certificates, path, json) {
   return new Promise((resolve, reject) => {
-    const options = { host: '127.0.0.1', port, path, method, agent: false, ...certificates.client('root') };
+    const options = { host: '127.0.0.1', port, path, method: 'POST', agent: false, ...certificates.client('root') };
     const outgoing = request(options, (response) => {
       let body = '';
       response.setEncoding('utf8');
@@ -63,6 +56,6 @@ function ask(port, certificates, method, path, json) {
       response.on('end', () => resolve({ status: response.statusCode, body: masked(body) }));
     });
     outgoing.on('error', reject);
-    outgoing.end(json === undefined ? undefined : JSON.stringify(json));
+    outgoing.end(JSON.stringify(json));
   });
 }

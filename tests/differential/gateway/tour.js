@@ -1,12 +1,10 @@
 /** Runs the commands of the section "JSON over HTTP" in `docs/tutorials/tour.md`, and compares their output with the printed one. */
 import { equal, notEqual } from 'node:assert/strict';
-import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../tools/run.js';
+import { run } from '../../harness/processes.js';
+import { root } from '../../harness/programs.js';
 import { masked } from './compare.js';
-
-const patienceMs = 300_000;
 
 /** Ids and revisions depend on where the tour is taken. */
 const plain = (output) => masked(output).replace(/"(\w*_id|\w*revision|raft_term|version)":"\d+"/g, '"$1":"any"');
@@ -28,15 +26,7 @@ export async function takeTour(port) {
 }
 
 /** A watch has no end, so the command is stopped after the given number of lines. */
-function outputOf(command, lines) {
-  return new Promise((resolve, reject) => {
-    const child = spawn('bash', ['-c', `exec ${command}`], { timeout: patienceMs });
-    let output = '';
-    child.stdout.on('data', (chunk) => {
-      output += chunk;
-      if (output.split('\n').length > lines) child.kill();
-    });
-    child.on('error', reject);
-    child.on('close', () => resolve(output.trimEnd()));
-  });
+async function outputOf(command, lines) {
+  const onOutput = (child) => child.stdout.split('\n').length > lines && child.signal('SIGTERM');
+  return (await run(['bash', '-c', `exec ${command}`], { onOutput })).stdout.trimEnd();
 }

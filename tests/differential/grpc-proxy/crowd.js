@@ -3,13 +3,14 @@
  * Each gets each event once and in order, and the cluster sees one watch.
  */
 import { deepEqual } from 'node:assert/strict';
-import { join } from 'node:path';
-import { startCluster } from '../../../bench/cluster.js';
 import { Dialer } from '../../../dist/client/connection.js';
 import { connect } from '../../../dist/client/index.js';
 import { WatchRequest, WatchResponse } from '../../../dist/gen/api.js';
 import { CallHead } from '../../../dist/wire/grpc/client.js';
 import { decode, encode } from '../../../dist/wire/proto/table-codec.js';
+import { startCluster } from '../../harness/cluster.js';
+import { defer } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 import { memoryMiB, startProxy } from './proxies.js';
 
 const clientsUsual = 500;
@@ -17,7 +18,6 @@ const key = 'crowd';
 const watch = new CallHead('/etcdserverpb.Watch/Watch', 'proxy');
 const dialsAtOnce = 500;
 const putsEach = 8;
-const patienceMs = 120_000;
 
 /** What all clients have been sent. The first one that gets an event says what the others must get in its place. */
 class Story {
@@ -75,22 +75,24 @@ class Watcher {
   }
 }
 
-export async function crowd(work, { clients = clientsUsual }) {
-  const cluster = await startCluster('quorate', { dir: join(work, 'crowd') });
-  const proxy = await startProxy('quorate', work, { endpoint: cluster.endpoint });
-  const direct = connect(cluster.endpoint);
+export async function crowd(t, { clients = clientsUsual }) {
+  const cluster = await startCluster(t);
+  const endpoint = cluster.members.map((member) => member.endpoint).join();
+  const proxy = await startProxy(t, 'quorate', { endpoint });
+  const direct = connect(endpoint);
+  defer(t, () => direct.close());
   /** Whether a put whose member is killed has succeeded is not known. The watchers will tell. */
   const put = async (value) => {
-    for (const deadline = Date.now() + patienceMs; ; ) {
-      try {
-        return (await direct.put(key, value)).revision;
-      } catch (cause) {
-        if (Date.now() > deadline) throw cause;
-      }
-    }
+    let failure;
+    const attempt = () =>
+      direct.put(key, value).catch((cause) => {
+        failure = cause;
+      });
+    return (await waitFor(() => `a put, after ${failure}`, attempt)).revision;
   };
   // Thousands of connections that nobody waits for need no clock.
   const dialer = new Dialer(undefined, false);
+  defer(t, () => dialer.close());
   const first = await put('first');
   const story = new Story();
   const watchers = Array.from({ length: clients }, () => new Watcher(story));
@@ -99,15 +101,12 @@ export async function crowd(work, { clients = clientsUsual }) {
     for (let i = 0; i < some.length; i += dialsAtOnce)
       await Promise.all(some.slice(i, i + dialsAtOnce).map((watcher) => watcher.begin(dialer, proxy.port, first)));
   };
-  const haveSeen = async (revision) => {
-    const isThere = () => story.revisions.at(-1) >= revision;
-    const count = () => story.revisions.length;
-    while (!isThere() || watchers.some(({ seen }) => seen < count())) {
+  const haveSeen = (revision) =>
+    waitFor(`all clients to see revision ${revision}`, () => {
       const fault = watchers.find((watcher) => watcher.fault !== undefined)?.fault;
       if (fault !== undefined) throw new Error(fault);
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-  };
+      return story.revisions.at(-1) >= revision && watchers.every(({ seen }) => seen >= story.revisions.length);
+    });
   const putSome = async () => {
     let last = 0;
     for (let i = 0; i < putsEach; i++) last = await put(`${i}`);
@@ -121,7 +120,7 @@ export async function crowd(work, { clients = clientsUsual }) {
   for (const [round, member] of cluster.members.entries()) {
     await member.stop('SIGKILL');
     await haveSeen(await putSome());
-    await member.start();
+    await member.start().ready();
     const leaving = watchers.filter((_, i) => i % 4 === round);
     for (const watcher of leaving) watcher.leave();
     const last = await putSome();
@@ -138,10 +137,6 @@ export async function crowd(work, { clients = clientsUsual }) {
   deepEqual(story.revisions, history);
   await haveOneWatch(cluster);
   console.log(`  ${clients} clients got ${history.length} events each; the proxy takes ${memoryMiB(proxy)} MiB`);
-  dialer.close();
-  await direct.close();
-  await proxy.stop();
-  await cluster.stop();
 }
 
 /**
@@ -150,15 +145,9 @@ export async function crowd(work, { clients = clientsUsual }) {
  */
 async function haveOneWatch({ members }) {
   let counts = [];
-  for (const deadline = Date.now() + patienceMs; Date.now() < deadline; ) {
-    counts = await Promise.all(
-      members.map(async ({ port }) => {
-        const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
-        return Number(/^etcd_debugging_mvcc_watcher_total (\d+)/m.exec(metrics)?.[1]);
-      }),
-    );
-    if (counts.reduce((a, b) => a + b, 0) === 1) return;
-    await new Promise((resolve) => setTimeout(resolve, 100));
-  }
-  throw new Error(`the members see ${counts.join(' + ')} watches`);
+  const what = () => `one watch; the members see ${counts.join(' + ')}`;
+  await waitFor(what, async () => {
+    counts = await Promise.all(members.map((member) => member.metric('etcd_debugging_mvcc_watcher_total')));
+    return counts.reduce((a, b) => a + b, 0) === 1;
+  });
 }

@@ -6,11 +6,11 @@
  * member that hangs.
  */
 import { deepEqual, equal } from 'node:assert/strict';
-import { join } from 'node:path';
-import { startCluster } from '../../../bench/cluster.js';
 import { Channel } from '../../../dist/client/channel/channel.js';
 import { connect, persistently } from '../../../dist/client/index.js';
 import { leaseService } from '../../../dist/gen/api.js';
+import { startCluster } from '../../harness/cluster.js';
+import { defer } from '../../harness/scope.js';
 import { startProxy } from './proxies.js';
 
 const ttlSeconds = 60;
@@ -19,14 +19,16 @@ const leases = 10;
 /** No call gives up before it is clear that somebody is stuck. */
 const patient = { requestTimeoutMs: 120_000, dialTimeoutMs: 120_000 };
 
-export async function hung(work) {
-  const cluster = await startCluster('quorate', { dir: join(work, 'hung') });
-  const proxy = await startProxy('quorate', work, {
-    endpoint: cluster.endpoint,
+export async function hung(t) {
+  const cluster = await startCluster(t);
+  const proxy = await startProxy(t, 'quorate', {
+    endpoint: cluster.members.map(({ endpoint }) => endpoint).join(),
     flags: ['--dial-keepalive-timeout=600s'],
   });
   const client = connect(proxy.endpoint, patient);
+  defer(t, () => client.close());
   const renewals = new Renewals(proxy.endpoint);
+  defer(t, () => renewals.close());
   const ids = [];
   for (let i = 0; i < leases; i++) ids.push((await client.leases.grant(ttlSeconds)).id);
   for (const id of ids) await client.put(`leased/${id}`, '', { lease: id });
@@ -37,7 +39,7 @@ export async function hung(work) {
     const others = cluster.members.filter((other) => other !== member).map(({ port }) => `127.0.0.1:${port}`);
     const beside = connect(others, patient);
     const text = `member ${at} hangs`;
-    process.kill(member.pid, 'SIGSTOP');
+    member.pause();
     try {
       deepEqual(await renewals.ask(ids), Array(leases).fill(ttlSeconds));
       await persistently(() => beside.put('news', text));
@@ -46,19 +48,15 @@ export async function hung(work) {
       const lock = await persistently(() => client.lock('lock'));
       await lock.release();
     } finally {
-      process.kill(member.pid, 'SIGCONT');
+      member.resume();
+      await beside.close();
     }
-    await beside.close();
     // It takes part again, so that the next one can be stopped.
     await persistently(() => client.get('news', { endpoint: `127.0.0.1:${member.port}` }));
   }
   equal(await client.count({ prefix: 'leased/' }), leases);
   console.log(`  ${leases} leases, a watch, reads and locks have outlived the silence of each member`);
   watch.close();
-  renewals.close();
-  await client.close();
-  await proxy.stop();
-  await cluster.stop();
 }
 
 /** Renews leases on one stream, as a client does. */

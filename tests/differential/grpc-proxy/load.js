@@ -3,10 +3,10 @@
  * and gets return what was put. What a request costs is printed and not judged, because the machine may be busy.
  */
 import { deepEqual, equal } from 'node:assert/strict';
-import { join } from 'node:path';
-import { buildGo, generate } from '../../../bench/generators.js';
-import { freePort, startServer } from '../../../bench/servers.js';
 import { connect } from '../../../dist/client/index.js';
+import { startMember } from '../../harness/member.js';
+import { run } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
 import { kinds } from '../discovery/member.js';
 import { memoryMiB, startProxy } from './proxies.js';
 
@@ -15,36 +15,33 @@ const countedPuts = 10_000;
 const [writers, putsPerWriter] = [50, 40];
 const timeouts = { requestTimeoutMs: 120_000, dialTimeoutMs: 120_000, keepaliveTimeoutMs: 120_000 };
 
-export async function load(work) {
-  buildGo();
-  const member = await startServer('quorate', {
-    dir: join(work, 'loaded'),
-    port: await freePort(),
-    peerPort: await freePort(),
-  });
-  const { endpoint } = member;
-  const direct = connect(endpoint, timeouts);
+export async function load(t) {
+  const member = await startMember(t);
+  const direct = member.connect();
   const proxies = new Map();
-  try {
-    for (const kind of kinds) proxies.set(kind, await startProxy(kind, work, { endpoint }));
-    for (const what of ['get', 'put']) await measure(what, proxies);
-    for (const [kind, proxy] of proxies) {
-      await checkValues(kind, proxy, direct);
-      await checkPutCount(kind, proxy, direct);
-    }
-  } finally {
-    await direct.close();
-    for (const proxy of proxies.values()) await proxy.stop();
-    await member.stop();
+  for (const kind of kinds) proxies.set(kind, await startProxy(t, kind, { endpoint: member.endpoint }));
+  for (const what of ['get', 'put']) await measure(what, proxies);
+  for (const [kind, proxy] of proxies) {
+    await checkValues(kind, proxy, direct);
+    await checkPutCount(kind, proxy, direct);
   }
 }
 
-/** `generate` rejects if an operation fails. */
+/** Runs `tests/go/load` and returns its measurements. No operation may fail. */
+async function generate({ endpoint, pid }, load) {
+  const flags = Object.entries({ endpoint, pid, ...load }).map(([flag, value]) => `--${flag}=${value}`);
+  const { code, stdout, stderr } = await run(commandOf('load', ...flags));
+  equal(code, 0, stderr);
+  const result = JSON.parse(stdout);
+  equal(result.errors, 0, stderr);
+  return result;
+}
+
 async function measure(what, proxies) {
   const results = { etcd: [], quorate: [] };
   for (let round = 0; round < rounds; round++) {
     for (const [kind, proxy] of proxies)
-      results[kind].push(await generate('go', proxy, { work: what, keys: 1000, seconds: 3 }));
+      results[kind].push(await generate(proxy, { work: what, keys: 1000, seconds: 3 }));
   }
   for (const [kind, measured] of Object.entries(results)) {
     const median = (name) => measured.map((each) => each[name]).sort((a, b) => a - b)[Math.floor(rounds / 2)];
@@ -56,7 +53,7 @@ async function measure(what, proxies) {
 /** Each put makes one revision, so a put that the proxy drops or repeats changes their number. */
 async function checkPutCount(kind, proxy, direct) {
   const before = (await direct.list('none')).revision;
-  await generate('go', proxy, { work: 'put', keys: 1000, total: countedPuts });
+  await generate(proxy, { work: 'put', keys: 1000, total: countedPuts });
   const written = (await direct.list('none')).revision - before;
   equal(written, countedPuts, `${countedPuts} acknowledged puts through ${kind} made ${written} revisions`);
 }

@@ -1,19 +1,16 @@
 /** Starts gRPC proxies of both kinds. */
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { freePort } from '../../../bench/servers.js';
-import { Program } from '../discovery/member.js';
-import { commandOf } from '../proxy/command-lines.js';
+import { freePort } from '../../harness/member.js';
+import { startProcess } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
 
 /** Resolves when the proxy serves clients. `endpoint` is that of the cluster, or several separated by commas. */
-export async function startProxy(kind, work, { endpoint, flags = [] }) {
+export async function startProxy(t, kind, { endpoint, flags = [] }) {
   const port = await freePort();
   const address = `127.0.0.1:${port}`;
   const args = ['grpc-proxy', 'start', `--endpoints=${endpoint}`, `--listen-addr=${address}`];
-  const program = new Program(commandOf(kind, [...args, `--advertise-client-url=${address}`, ...flags]), {
-    log: join(work, `${kind}-proxy.log`),
-  });
-  await program.says('started gRPC proxy');
+  const program = startProcess(t, commandOf(kind, ...args, `--advertise-client-url=${address}`, ...flags));
+  await program.logged('started gRPC proxy');
   return Object.assign(program, { port, endpoint: address });
 }
 

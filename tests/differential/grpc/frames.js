@@ -3,11 +3,11 @@
  * with ours.
  */
 import { connect } from 'node:net';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { root } from '../../../tools/run.js';
-
-const load = (path) => import(join(root, 'dist', 'wire', 'http2', path));
+import { rawFrame, readFrames, uint32Bytes } from '../../../dist/wire/fixtures/raw-frames.js';
+import { HpackDecoder } from '../../../dist/wire/http2/hpack-decoder.js';
+import { HpackEncoder } from '../../../dist/wire/http2/hpack-encoder.js';
+import { preface } from '../../../dist/wire/http2/protocol.js';
 
 /** Intended differences and their reasons. */
 const byChoice = {
@@ -31,11 +31,11 @@ const resetAfterData = /( data .* end) \| \d+ reset 0$/s;
 
 /** Runs every case against both ports. Returns how many had the same responses, and prints the others. */
 export async function compareFrames(goPort, ourPort) {
-  const cases = await makeCases();
+  const cases = makeCases();
   let same = 0;
   let different = 0;
   const play = async ([name, frames]) => {
-    const [go, ours] = await Promise.all([ask(goPort, frames), ask(ourPort, frames)]);
+    const [go, ours] = [ask(goPort, frames), ask(ourPort, frames)];
     await sleep(waitMs);
     const isChoice = byChoice[name] !== undefined;
     const areAlike = () => go.said() === ours.said() && go.said() !== '';
@@ -51,9 +51,7 @@ export async function compareFrames(goPort, ourPort) {
   return { same, different };
 }
 
-async function makeCases() {
-  const { rawFrame, uint32Bytes } = await load('raw-frames.js');
-  const { HpackEncoder } = await load('hpack-encoder.js');
+function makeCases() {
   const usual = {
     ':method': 'POST',
     ':scheme': 'http',
@@ -125,10 +123,7 @@ async function makeCases() {
  * Sends the frames. `said()` describes what the server has sent so far. The end of the connection is ignored, because
  * Go delays it.
  */
-async function ask(port, frames) {
-  const { rawFrame, readFrames } = await load('raw-frames.js');
-  const { preface } = await load('protocol.js');
-  const { HpackDecoder } = await load('hpack-decoder.js');
+function ask(port, frames) {
   const isComplete = frames.some(([, , , type, flags]) => type === 0 && (flags & 1) === 1);
   const chunks = [];
   const socket = connect(port, '127.0.0.1');

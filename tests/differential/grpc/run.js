@@ -5,17 +5,13 @@
  * The output ends with `grpc: N same, M different` and `frames: N same, M different`.
  */
 import { spawn } from 'node:child_process';
-import { join } from 'node:path';
-import { build, install, root } from '../../../tools/run.js';
+import { inflaters } from '../../../dist/net/inflate.js';
+import { Listener } from '../../../dist/net/listener.js';
+import { createGrpcServer } from '../../../dist/wire/grpc/server.js';
+import { grpcCode } from '../../../dist/wire/grpc/service.js';
+import { run } from '../../harness/processes.js';
 import { goProgram } from '../../harness/programs.js';
 import { compareFrames } from './frames.js';
-
-install();
-build();
-const { createGrpcServer } = await import(join(root, 'dist', 'wire', 'grpc', 'server.js'));
-const { grpcCode } = await import(join(root, 'dist', 'wire', 'grpc', 'service.js'));
-const { inflaters } = await import(join(root, 'dist', 'net', 'inflate.js'));
-const { Listener } = await import(join(root, 'dist', 'net', 'listener.js'));
 
 /** Fails the call if the message asks for it, and reports whether it did. */
 function refused(call, said) {
@@ -74,9 +70,7 @@ const services = new Map([
 const listener = new Listener();
 listener.serve({ grpc: createGrpcServer(services, { inflate: inflaters }) });
 const { port } = await listener.listen({ url: `http://127.0.0.1:${process.env.GRPC_PORT ?? 0}` });
-const code = await new Promise((resolve) => {
-  spawn(binary, ['-target', `127.0.0.1:${port}`], { stdio: 'inherit' }).on('close', resolve);
-});
+const { code } = await run([binary, '-target', `127.0.0.1:${port}`], { echo: true });
 
 const go = spawn(binary, ['-serve'], { stdio: ['pipe', 'pipe', 'inherit'] });
 const goPort = await new Promise((resolve) => {

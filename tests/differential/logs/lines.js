@@ -2,14 +2,11 @@
  * One member of either kind lives through what operators look for in logs: slow and refused requests, a compaction, a
  * snapshot, a wrong password, and a full store. Returns the level and the fields of each message of `awaited`.
  */
-import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort, startServer } from '../../../bench/servers.js';
+import { startMember } from '../../harness/member.js';
+import { outputOf, run } from '../../harness/processes.js';
+import { processScope } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 
-const patienceMs = 180_000;
-const pollMs = 50;
 const bigValue = 'x'.repeat(100_000);
 
 export const awaited = [
@@ -33,47 +30,34 @@ const flags = [
   '--quota-backend-bytes=1000000',
 ];
 
-export async function lines(kind, dir) {
-  mkdirSync(dir);
-  const logFile = join(dir, 'log');
-  const [port, peerPort] = [await freePort(), await freePort()];
-  const place = { dir: join(dir, 'data'), port, peerPort, logFile };
-  const server = await startServer(kind, { ...place, flags });
+export async function lines(program) {
+  const server = await startMember(processScope, { program, flags });
   const always = [`--endpoints=${server.endpoint}`, '--dial-timeout=1m', '--command-timeout=1m'];
-  const attempt = (...args) => spawnSync('etcdctl', [...always, ...args], { encoding: 'utf8' });
-  const ctl = (...args) => {
-    const { status, stderr } = attempt(...args);
-    if (status !== 0) throw new Error(`${kind}: etcdctl ${args.join(' ')}: ${stderr}`);
-  };
-  for (let i = 0; i < 12; i++) ctl('put', 'key', String(i));
-  ctl('get', 'key');
-  attempt('put', 'key', 'value', '--lease=123');
-  ctl('compaction', '5', '--physical');
-  ctl('defrag');
-  ctl('user', 'add', 'root:secret');
-  ctl('user', 'grant-role', 'root', 'root');
-  ctl('auth', 'enable');
-  attempt('--user=root:wrong', 'get', 'key');
-  ctl('--user=root:secret', 'auth', 'disable');
-  for (let i = 0; i < 40; i++) if (attempt('put', `big${i}`, bigValue).status !== 0) break;
+  const attempt = (...args) => run(['etcdctl', ...always, ...args]);
+  const ctl = (...args) => outputOf(['etcdctl', ...always, ...args]);
+  for (let i = 0; i < 12; i++) await ctl('put', 'key', String(i));
+  await ctl('get', 'key');
+  await attempt('put', 'key', 'value', '--lease=123');
+  await ctl('compaction', '5', '--physical');
+  await ctl('defrag');
+  await ctl('user', 'add', 'root:secret');
+  await ctl('user', 'grant-role', 'root', 'root');
+  await ctl('auth', 'enable');
+  await attempt('--user=root:wrong', 'get', 'key');
+  await ctl('--user=root:secret', 'auth', 'disable');
+  for (let i = 0; i < 40; i++) if ((await attempt('put', `big${i}`, bigValue)).code !== 0) break;
   let said = [];
   const isSaid = (wanted) => said.some(({ msg }) => msg === wanted);
   // The lines about all requests come before the one about /health, which is asked last.
-  for (const deadline = Date.now() + patienceMs; !awaited.every(isSaid) && Date.now() < deadline; await sleep(pollMs)) {
-    await fetch(`http://${server.endpoint}/health`);
-    said = readLines(logFile);
-  }
+  const what = () => `${program} to log ${awaited.filter((wanted) => !isSaid(wanted)).join(', ')}`;
+  await waitFor(what, async () => {
+    await fetch(`${server.url}/health`);
+    said = server.process.logLines();
+    return awaited.every(isSaid);
+  });
   await server.stop();
   return Object.fromEntries(awaited.map((wanted) => [wanted, describe(said.filter(({ msg }) => msg === wanted))]));
 }
-
-/** The last line may be incomplete. */
-const readLines = (path) =>
-  readFileSync(path, 'utf8')
-    .split('\n')
-    .slice(0, -1)
-    .filter((line) => line.startsWith('{'))
-    .map((line) => JSON.parse(line));
 
 /** Fields that every line has, or that depend on what went wrong. */
 const omitted = ['ts', 'caller', 'msg', 'error'];

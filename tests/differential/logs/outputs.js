@@ -2,16 +2,13 @@
  * Starts one member of either kind with flags for its log, and describes what became of it: how it ended, what it
  * refused, which files there are, and what the lines look like.
  */
-import { spawn } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../../../bench/servers.js';
-import { root } from '../../../tools/run.js';
-import { goProgram } from '../../harness/programs.js';
+import { Member } from '../../harness/member.js';
+import { pageOf } from '../../harness/page.js';
+import { processScope } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 
-const startMs = 180_000;
-const pollMs = 20;
 const megabyte = 1 << 20;
 
 /** In the flags, `LOG` is a file in a directory that exists. `full` creates it with nearly a megabyte in it. */
@@ -54,58 +51,28 @@ export async function outcome(kind, dir, { flags, full = false }) {
   mkdirSync(logs, { recursive: true });
   const path = join(logs, 'q.log');
   if (full) writeFileSync(path, `${'x'.repeat(megabyte - 20)}\n`, { mode: 0o640 });
-  const [port, peerPort] = [await freePort(), await freePort()];
-  const [client, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
-  const own = kind === 'etcd' ? [goProgram('etcd')] : [process.execPath, join(root, 'bin', 'quorate.js')];
-  const [command, ...before] = own;
-  const child = spawn(command, [
-    ...before,
-    ...['--data-dir', join(dir, 'data'), '--listen-client-urls', client, '--advertise-client-urls', client],
-    ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer, '--initial-cluster', `default=${peer}`],
-    ...flags.flatMap((flag) => flag.split(' ')).map((flag) => flag.replaceAll('LOG', path)),
-  ]);
-  const printed = { stdout: '', stderr: '' };
-  for (const name of ['stdout', 'stderr']) {
-    child[name].on('data', (chunk) => {
-      printed[name] += chunk;
-    });
-  }
-  let ended;
-  const closed = new Promise((resolve) => child.on('close', resolve));
-  child.on('exit', (code, signal) => {
-    ended = code ?? signal;
-  });
-  const refused = await startOrEnd(client, () => ended !== undefined);
-  if (refused) await closed;
-  else if (full)
+  const words = flags.flatMap((flag) => flag.split(' ')).map((flag) => flag.replaceAll('LOG', path));
+  const member = await Member.create(processScope, { program: kind, dir, flags: words });
+  const printed = member.start().process;
+  await waitFor(`${kind} to start or end`, () => !printed.isRunning || pageOf(member.port, '/health', 10_000));
+  const refused = !printed.isRunning;
+  if (!refused && full)
     await rotated(
       logs,
       flags.some((flag) => flag.includes('"compress":true')),
     );
   // Before the end, because a Go member logs errors as it stops.
   const streams = { stdout: shapes(printed.stdout), stderr: shapes(printed.stderr) };
-  child.kill('SIGTERM');
-  await closed;
+  const code = await member.stop();
   const plain = (text) => text.replaceAll(path, 'LOG').replaceAll(dir, 'DIR');
-  const refusal = refused && { code: ended, error: plain(errorIn(printed.stderr)) };
+  const refusal = refused && { code, error: plain(errorIn(printed.stderr)) };
   return { refusal, ...streams, files: filesIn(logs) };
-}
-
-/** Returns true if the process ended instead. */
-async function startOrEnd(url, hasEnded) {
-  for (const deadline = Date.now() + startMs; Date.now() < deadline; await sleep(pollMs)) {
-    if (hasEnded()) return true;
-    const answer = await fetch(`${url}/health`).catch(() => undefined);
-    if (answer?.ok) return false;
-  }
-  throw new Error('the server neither started nor ended');
 }
 
 async function rotated(logs, compressed) {
   const isOld = (name) => (compressed ? name.endsWith('.gz') : name !== 'q.log');
   const isDone = () => readdirSync(logs).some(isOld) && !(compressed && readdirSync(logs).some(isPlainOld));
-  for (const deadline = Date.now() + startMs; !isDone(); await sleep(pollMs))
-    if (Date.now() > deadline) throw new Error('the log was not rotated');
+  await waitFor('the rotation of the log', isDone);
 }
 
 const isPlainOld = (name) => name !== 'q.log' && name.endsWith('.log');

@@ -3,26 +3,26 @@
  * notice. Afterwards every metric of the alerts and of the dashboard must have existed, and have changed.
  */
 import { equal, ok } from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse } from 'yaml';
-import { startCluster } from '../../../bench/cluster.js';
 import { Cluster, KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { dashboard, dashboardFile, dashboardText } from '../../../tools/docs/dashboard.js';
-import { root } from '../../../tools/run.js';
 import { Client } from '../../harness/client.js';
+import { startCluster } from '../../harness/cluster.js';
+import { outputOf } from '../../harness/processes.js';
+import { root } from '../../harness/programs.js';
+import { processScope, tempDir } from '../../harness/scope.js';
 import { startLoneMember } from './lone-member.js';
 import { raiseAlarm, useEverything } from './ordinary-use.js';
 import { Prometheus } from './prometheus.js';
 
 const folder = join(root, 'deploy', 'prometheus');
 const rulesFile = join(folder, 'alerts.yml');
-promtool('check', 'rules', '--lint-fatal', rulesFile);
-promtool('test', 'rules', join(folder, 'alerts.test.yml'));
+await outputOf(['promtool', 'check', 'rules', '--lint-fatal', rulesFile]);
+await outputOf(['promtool', 'test', 'rules', join(folder, 'alerts.test.yml')]);
 ok(readFileSync(dashboardFile, 'utf8') === dashboardText, 'to update the dashboard, run node tools/docs/dashboard.js');
 
 /** These do not change while a member runs, change for too short a time, or exist only while something is wrong. */
@@ -54,19 +54,19 @@ const uncaused = [
   'QuorateScrubOverdue',
 ];
 
-const work = mkdtempSync(join(tmpdir(), 'quorate-alerts-'));
+const work = tempDir(processScope);
 const quotaBytes = 8 << 20;
 /** A common limit. This process has it, too, and can open enough connections nevertheless. */
 const descriptors = 1024;
 const connections = 900;
-limitDescriptors();
-const cluster = await startCluster('quorate', {
-  dir: work,
-  nodeFlags: ['--require', join(root, 'tests', 'harness', 'slow-disk.cjs')],
-  memberOptions: () => ({ flags: [`--quota-backend-bytes=${quotaBytes}`] }),
+// The programs that start from now on inherit the limit. Node would raise a soft one.
+await outputOf(['prlimit', `--pid=${process.pid}`, `--nofile=${descriptors}:${descriptors}`]);
+const cluster = await startCluster(processScope, {
+  env: { NODE_OPTIONS: `--require "${join(root, 'tests', 'harness', 'slow-disk.cjs')}"` },
+  flags: [`--quota-backend-bytes=${quotaBytes}`],
 });
 const { members } = cluster;
-const lone = await startLoneMember(work);
+const lone = await startLoneMember();
 const prometheus = await Prometheus.start(work, rulesFile, {
   quorate: members.map(({ port }) => port),
   'quorate-lone': [lone.metricsPort],
@@ -131,16 +131,12 @@ for (const metric of metrics)
   await prometheus.has(constant.has(metric) ? `count_over_time(${metric}[1h])` : hasChanged(metric));
 console.log(`  all ${metrics.size} metrics of the dashboard and the alerts exist and change`);
 
-prometheus.child.kill();
-await members[0].stop();
-await lone.stop();
-rmSync(work, { recursive: true, force: true });
 console.log(`alerts: ${rules.length} passed, 0 failed`);
 process.exit(0);
 
 /** Each write to a member's disk takes this much longer. */
 function slowDown(ms) {
-  for (const { options } of members) writeFileSync(`${options.dir}.slow`, String(ms));
+  for (const { dataDir } of members) writeFileSync(`${dataDir}.slow`, String(ms));
 }
 
 function hasChanged(metric) {
@@ -179,19 +175,18 @@ async function moveLeader() {
 }
 
 async function damageCatalog() {
-  const { options } = members[2];
   await members[2].stop();
-  truncateSync(join(options.dir, 'member', 'snap', 'values', 'book.lmdb'), 5000);
-  await members[2].start();
+  truncateSync(join(members[2].dataDir, 'member', 'snap', 'values', 'book.lmdb'), 5000);
+  await members[2].start().ready();
 }
 
 /** Freezes a member in the middle of its work: its network and its clients seem slow. */
 async function standStill() {
-  const [{ pid, port }] = members;
-  const written = put(port, 1000);
-  process.kill(pid, 'SIGSTOP');
+  const [member] = members;
+  const written = put(member.port, 1000);
+  member.pause();
   await sleep(500);
-  process.kill(pid, 'SIGCONT');
+  member.resume();
   await written;
 }
 
@@ -220,18 +215,6 @@ async function remove(port) {
   const client = await Client.connect(port);
   await client.call(KV.method.deleteRange, { key: new TextEncoder().encode('a') }).catch(() => {});
   client.close();
-}
-
-/** The programs that start from now on inherit the limit. Node would raise a soft one. */
-function limitDescriptors() {
-  const args = [`--pid=${process.pid}`, `--nofile=${descriptors}:${descriptors}`];
-  const { status, stderr } = spawnSync('prlimit', args, { encoding: 'utf8' });
-  if (status !== 0) throw new Error(`prlimit: ${stderr}`);
-}
-
-function promtool(...args) {
-  const { status } = spawnSync('promtool', args, { stdio: 'inherit' });
-  if (status !== 0) throw new Error(`promtool ${args.join(' ')} exited with ${status}`);
 }
 
 /** Does what Grafana does with the reader's choice. */

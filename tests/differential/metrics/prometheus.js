@@ -1,9 +1,11 @@
 /** A Prometheus of its own, which scrapes some members every second and evaluates our rules without delays. */
-import { spawn } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../../../bench/servers.js';
+import { freePort } from '../../harness/member.js';
+import { startProcess } from '../../harness/processes.js';
+import { processScope } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 
 /** Long enough for a busy machine. Anything that takes longer will never happen. */
 const patienceMs = 600_000;
@@ -32,13 +34,9 @@ export class Prometheus {
       'web.listen-address': `127.0.0.1:${prometheus.port}`,
       'log.level': 'error',
     };
-    prometheus.child = spawn(
-      'prometheus',
-      Object.entries(flags).map(([name, value]) => `--${name}=${value}`),
-      { stdio: ['ignore', 'inherit', 'inherit'] },
-    );
-    process.on('exit', () => prometheus.child.kill('SIGKILL'));
-    await until(async () => (await prometheus.query('vector(1)').catch(() => [])).length > 0, 'Prometheus to start');
+    const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+    startProcess(processScope, ['prometheus', ...args], { echo: true });
+    await waitFor('Prometheus to start', async () => (await prometheus.query('vector(1)').catch(() => [])).length > 0);
     return prometheus;
   }
 
@@ -52,7 +50,8 @@ export class Prometheus {
 
   /** Waits until an expression has samples. Repeats `cause` meanwhile. */
   async has(expression, cause = () => sleep(pollMs)) {
-    await until(async () => (await this.query(expression)).length > 0, expression, cause);
+    const ask = async () => (await this.query(expression)).length > 0 || void (await cause());
+    await waitFor(expression, ask, patienceMs);
   }
 
   isFiring = async (alert) => (await this.query(firing(alert))).length > 0;
@@ -60,8 +59,3 @@ export class Prometheus {
 }
 
 const firing = (alert) => `ALERTS{alertname="${alert}",alertstate="firing"}`;
-
-async function until(isSo, what, meanwhile = () => sleep(pollMs)) {
-  for (const deadline = Date.now() + patienceMs; !(await isSo()); await meanwhile())
-    if (Date.now() > deadline) throw new Error(`waited in vain for ${what}`);
-}

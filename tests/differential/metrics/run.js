@@ -2,19 +2,17 @@
  * `node tests/differential/metrics/run.js`: three members of Go etcd and three of Quorate do the same. Then both must have the same
  * metrics, with the same types, labels and buckets. And `go tool pprof` must be able to read our profiles.
  */
-import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
-import { startCluster } from '../../../bench/cluster.js';
+import { startCluster } from '../../harness/cluster.js';
+import { outputOf } from '../../harness/processes.js';
+import { processScope, tempDir } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 import { readFamilies } from './exposition.js';
 import { raiseAlarm, useEverything } from './ordinary-use.js';
 import { differences } from './same-metrics.js';
 
-const work = mkdtempSync(join(tmpdir(), 'quorate-metrics-'));
-const patienceMs = 180_000;
+const work = tempDir(processScope);
 /** These appear with the first failure, which a member that stands still for a moment can cause. */
 const ofFailures = ['etcd_network_disconnected_peers_total{', 'etcd_network_peer_sent_failures_total{'];
 const problems = [];
@@ -24,14 +22,13 @@ const quorate = await scrapesOf('quorate', profilesAreReadable);
 problems.push(...differences(etcd, quorate));
 
 for (const problem of problems) console.log(`WRONG ${problem}`);
-if (problems.length === 0) rmSync(work, { recursive: true, force: true });
 console.log(`metrics: ${problems.length === 0 ? '1 passed, 0 failed' : '0 passed, 1 failed'}`);
 process.exit(problems.length === 0 ? 0 : 1);
 
 /** Returns the metrics of each member after ordinary use. */
 async function scrapesOf(kind, more = () => {}) {
-  const cluster = await startCluster(kind, {
-    dir: join(work, kind),
+  const cluster = await startCluster(processScope, {
+    programs: [kind, kind, kind],
     // Nothing here has to elect another leader.
     flags: ['--metrics=extensive', '--election-timeout=10000', ...(kind === 'quorate' ? ['--enable-pprof'] : [])],
   });
@@ -44,7 +41,7 @@ async function scrapesOf(kind, more = () => {}) {
     const texts = await Promise.all(cluster.members.map(({ port }) => page(port, 'metrics')));
     return texts.map((text) => readFamilies(`${text}`));
   } finally {
-    await cluster.stop();
+    await Promise.all(cluster.members.map((member) => member.stop('SIGKILL')));
   }
 }
 
@@ -56,9 +53,8 @@ async function loseFollower({ members }, leader) {
     const text = `${await page(leader.port, 'metrics')}`;
     return ofFailures.every((metric) => text.includes(metric));
   };
-  for (const deadline = Date.now() + patienceMs; !(await noticed()); await sleep(100))
-    if (Date.now() > deadline) throw new Error(`the leader never had ${ofFailures.join(' and ')}`);
-  await follower.start();
+  await waitFor(`the leader to have ${ofFailures.join(' and ')}`, noticed);
+  await follower.start().ready();
 }
 
 async function profilesAreReadable(port) {
@@ -74,7 +70,7 @@ async function profilesAreReadable(port) {
     do await useEverything(port);
     while (!isRecorded);
     writeFileSync(file, await recorded);
-    const top = await go(['tool', 'pprof', '-top', '-lines', file], work);
+    const top = await outputOf(['go', 'tool', 'pprof', '-top', '-lines', file], { cwd: work });
     if (!top.includes(`Type: ${unit}`)) problems.push(`go tool pprof finds no ${unit} in ${path}: ${top}`);
     if (!/ src\/\S+\.ts:\d+/.test(top)) problems.push(`go tool pprof finds no source in ${path}: ${top}`);
   }
@@ -84,10 +80,4 @@ async function page(port, path) {
   const answer = await fetch(`http://127.0.0.1:${port}/${path}`);
   if (!answer.ok) throw new Error(`/${path} of port ${port}: ${answer.status} ${await answer.text()}`);
   return Buffer.from(await answer.arrayBuffer());
-}
-
-/** Does not block this process, because it must notice when a server closes an idle connection. */
-async function go(args, cwd) {
-  const { stdout } = await promisify(execFile)('go', args, { cwd });
-  return stdout;
 }

@@ -2,62 +2,42 @@
  * A member of a three-member cluster whose two other members are played by this program. Its peer port gets input that
  * no member would send, or only a broken one. It must reject the input, log it, and survive.
  */
-import { spawn } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
 import { createServer as createHttpServer, request } from 'node:http';
 import { connect, createServer } from 'node:net';
-import { join } from 'node:path';
 import { Random } from '../../../dist/base/random.js';
 import { clusterIdOf, memberIdOf } from '../../../dist/cluster/ids.js';
-import { freePort } from '../../../dist/net/fixtures/free-ports.js';
 import { messageType } from '../../../dist/wire/raftpb/types.js';
+import { freePort, Member } from '../../harness/member.js';
+import { defer } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 import { encoded, message, snapshotMessage } from './messages.js';
-import { until } from './place.js';
 
 export class Victim {
-  log = '';
-  exit;
-
-  static async start(root, work) {
+  static async start(t) {
     const victim = new Victim();
-    const ports = await Promise.all([freePort(), freePort(), freePort(), freePort()]);
-    victim.ports = ports;
-    const urls = ports.slice(0, 3).map((port) => `http://127.0.0.1:${port}`);
     const token = 'garbage';
+    const member = await Member.create(t, { name: 'a', flags: [`--initial-cluster-token=${token}`] });
+    const ports = [member.peerPort, await freePort(), await freePort()];
+    victim.ports = ports;
+    const urls = ports.map((port) => `http://127.0.0.1:${port}`);
     const ids = urls.map((url) => memberIdOf([url], token, undefined));
     [victim.id, victim.other, victim.third] = ids;
     victim.cluster = clusterIdOf(ids);
     victim.url = urls[0];
-    const client = `http://127.0.0.1:${ports[3]}`;
-    victim.clientUrl = client;
-    const flags = {
-      name: 'a',
-      'data-dir': mkdtempSync(join(work, 'victim-')),
-      'initial-cluster': ['a', 'b', 'c'].map((name, i) => `${name}=${urls[i]}`).join(','),
-      'initial-cluster-token': token,
-      'initial-advertise-peer-urls': urls[0],
-      'listen-peer-urls': urls[0],
-      'listen-client-urls': client,
-      'advertise-client-urls': client,
-      'listen-metrics-urls': `http://127.0.0.1:${await freePort()}`,
-    };
+    member.initialCluster = ['a', 'b', 'c'].map((name, i) => `${name}=${urls[i]}`).join();
     // The victim starts only when a second member says that it is new too.
     const headers = { 'X-Quorate-Empty-Member': victim.cluster.toString(16), Connection: 'close' };
     const second = createHttpServer((_, answer) => answer.writeHead(503, headers).end());
     await new Promise((resolve) => second.listen(ports[1], '127.0.0.1', resolve));
-    const args = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-    victim.process = spawn(process.execPath, [join(root, 'bin', 'quorate.js'), ...args], {
-      stdio: ['ignore', 'pipe', 'pipe'],
-    });
-    victim.process.stderr.on('data', (chunk) => {
-      victim.log += chunk;
-    });
-    victim.process.on('exit', (code, signal) => {
-      victim.exit = code ?? signal;
-    });
-    await until(() => victim.log.includes('serving peer traffic'), 'a member that serves its peers');
+    defer(t, () => second.close());
+    victim.process = member.start().process;
+    await waitFor('a member that serves its peers', () => victim.log.includes('serving peer traffic'));
     await new Promise((resolve) => second.close(resolve).closeAllConnections());
     return victim;
+  }
+
+  get log() {
+    return this.process.stderr;
   }
 
   /** Headers as one of the other members sends them. */
@@ -93,10 +73,6 @@ export class Victim {
       socket.on('close', resolve);
       socket.setTimeout(300, () => socket.destroy());
     });
-  }
-
-  stop() {
-    this.process.kill('SIGKILL');
   }
 }
 
@@ -253,7 +229,10 @@ async function answerDials(victim, make) {
     });
   });
   await new Promise((resolve) => server.listen(victim.ports[1], '127.0.0.1', resolve));
-  await until(() => dialled >= 4, 'dials');
-  for (const socket of sockets) socket.destroy();
-  await new Promise((resolve) => server.close(resolve));
+  try {
+    await waitFor('dials', () => dialled >= 4);
+  } finally {
+    for (const socket of sockets) socket.destroy();
+    await new Promise((resolve) => server.close(resolve));
+  }
 }

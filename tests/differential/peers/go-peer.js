@@ -1,8 +1,8 @@
 /** A process of `main.go`: a peer built from etcd's own rafthttp. */
 import { spawn } from 'node:child_process';
-import { mkdtempSync } from 'node:fs';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { goProgram } from '../../harness/programs.js';
+import { defer, tempDir } from '../../harness/scope.js';
 
 export class GoPeer {
   /** Received messages in hex, and all other lines of output. */
@@ -12,9 +12,10 @@ export class GoPeer {
   #process;
   #url;
 
-  constructor(binary, work, id, cluster) {
-    this.dir = mkdtempSync(join(work, 'go-'));
-    this.#process = spawn(binary, [id.toString(16), cluster.toString(16), this.dir], { stdio: 'pipe' });
+  constructor(t, id, cluster) {
+    this.dir = tempDir(t);
+    this.#process = spawn(goProgram('peers'), [id.toString(16), cluster.toString(16), this.dir], { stdio: 'pipe' });
+    defer(t, () => this.stop());
     this.#process.stderr.on('data', (chunk) => {
       this.log += chunk;
     });

@@ -82,11 +82,3 @@ export class Place {
     for (const socket of this.#sockets) socket.destroy();
   }
 }
-
-export async function until(holds, what, timeoutMs = 120_000) {
-  for (const end = Date.now() + timeoutMs; Date.now() < end; ) {
-    if (holds()) return;
-    await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-  throw new Error(`in vain: ${what}`);
-}

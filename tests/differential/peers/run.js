@@ -1,29 +1,27 @@
 /**
- * `node tests/differential/peers/run.js [SEED]`: tests our transport against etcd's own rafthttp. Messages of all types and sizes,
+ * `node tests/differential/peers/run.js [--seed 1] [NAME...]`: tests our transport against etcd's own rafthttp. Messages of all types and sizes,
  * in streams and in posts, and snapshots must arrive unchanged in both directions. Both sides must give the same
  * responses to strangers.
  */
 import { deepStrictEqual, equal, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { request as httpRequest } from 'node:http';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { Random } from '../../../dist/base/random.js';
 import { messageType } from '../../../dist/wire/raftpb/types.js';
-import { root } from '../../../tools/run.js';
 import { withPlainSpaces } from '../../harness/go-text.js';
-import { goProgram } from '../../harness/programs.js';
+import { testScenarios } from '../../harness/scenarios.js';
+import { defer } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 import { attacks, Victim } from './garbage.js';
 import { GoPeer } from './go-peer.js';
 import { brief, fromHex, hex, message, snapshotMessage, traffic } from './messages.js';
-import { Place, until } from './place.js';
+import { Place } from './place.js';
 import { strangers } from './strangers.js';
 
-const work = mkdtempSync(join(tmpdir(), 'quorate-peers-'));
-const binary = goProgram('peers');
-
-const random = new Random(Number(process.argv[2] ?? Date.now() % 1_000_000));
+const { values: options, positionals } = parseArgs({ allowPositionals: true, options: { seed: { type: 'string' } } });
+const random = new Random(Number(options.seed ?? Date.now() % 1_000_000));
 console.log(`seed ${random.seed}`);
 const [ours, theirs, cluster] = [0xa1a1a1a1a1a1a1a1n, 0xb2n, 0xcdf818194e3a8c32n];
 const established = 'established TCP streaming connection with remote peer';
@@ -33,14 +31,15 @@ const ends = ['stream-writer-type', 'stream-reader-type'].flatMap((end) =>
   ['stream MsgApp v2', 'stream Message'].map((carrier) => [end, carrier]),
 );
 
-async function both(otherCluster = cluster) {
-  const go = new GoPeer(binary, work, theirs, otherCluster);
+async function both(t, otherCluster = cluster) {
+  const go = new GoPeer(t, theirs, otherCluster);
   const place = await new Place().start(ours, cluster);
+  defer(t, () => place.stop());
   return { go, place, url: await go.url() };
 }
 
-async function connected() {
-  const { go, place, url } = await both();
+async function connected(t) {
+  const { go, place, url } = await both(t);
   go.tell('peer', ours.toString(16), place.url);
   place.transport.add(theirs, [url]);
   await haveStreams({ go, place });
@@ -52,7 +51,7 @@ function haveStreams({ go, place }) {
   const isThere = ([end, carrier]) =>
     place.lines.some((line) => line.msg === established && line[end] === carrier) &&
     go.log.includes(`${established}\t{"${end}": "${carrier}"`);
-  return until(() => ends.every(isThere), 'four streams');
+  return waitFor('four streams', () => ends.every(isThere));
 }
 
 function end({ go, place }) {
@@ -82,135 +81,122 @@ async function longestPauseMs(go, ms) {
     const pongs = () => go.told.filter((line) => line === 'pong').length;
     const before = pongs();
     go.tell('ping');
-    await until(() => pongs() > before, 'a sign of life');
+    await waitFor('a sign of life', () => pongs() > before);
     longest = Math.max(longest, Date.now() - beganMs);
   }
   return longest;
 }
 
 const scenarios = {
-  async 'messages by streams'() {
-    const link = await connected();
-    const { go, place } = link;
+  async 'messages by streams'(t) {
+    const { go, place } = await connected(t);
     const [there, back] = [traffic(random, ours, theirs, 1500), traffic(random, theirs, ours, 1500)];
     for (const [i, each] of there.entries()) {
       place.transport.send(theirs, each);
       go.tell('send', hex(back[i]));
       if (random.oneIn(8)) await new Promise((resolve) => setImmediate(resolve));
     }
-    await until(() => go.received.length === there.length && place.received.length === back.length, 'all messages');
+    await waitFor('all messages', () => go.received.length === there.length && place.received.length === back.length);
     sameStreams(go.received.map(fromHex), there, 'to Go');
     sameStreams(place.received, back, 'from Go');
-    end(link);
   },
 
-  async 'messages by posts'() {
-    const link = await both();
-    const { go, place, url } = link;
+  async 'messages by posts'(t) {
+    const { go, place, url } = await both(t);
     const [there, back] = [traffic(random, ours, theirs, 60), traffic(random, theirs, ours, 60)];
     // Neither side opens a stream to the other: first Go does not know us, then we do not know Go.
     place.transport.add(theirs, [url]);
     for (const each of there) place.transport.send(theirs, each);
-    await until(() => go.received.length === there.length, 'posts to Go');
+    await waitFor('posts to Go', () => go.received.length === there.length);
     place.transport.remove(theirs);
     go.tell('peer', ours.toString(16), place.url);
     for (const each of back) go.tell('send', hex(each));
-    await until(() => place.received.length === back.length, 'posts from Go');
+    await waitFor('posts from Go', () => place.received.length === back.length);
     // Up to four posts are in flight at once, so they arrive in any order.
     deepStrictEqual(go.received.map(fromHex).map(brief).sort(), there.map(brief).sort());
     deepStrictEqual(place.received.map(brief).sort(), back.map(brief).sort());
-    end(link);
   },
 
-  async 'snapshots both ways'() {
-    const link = await connected();
-    const { go, place } = link;
+  async 'snapshots both ways'(t) {
+    const { go, place } = await connected(t);
     for (const [i, size] of [0, 1, 70_000, 5_000_000, 80_000_000].entries()) {
       const index = 100 + i;
       const bytes = madeBytes(size);
       const hash = createHash('sha256').update(bytes).digest('hex');
       const arrived = await sendDump(place, snapshotMessage(ours, theirs, index), bytes);
       ok(arrived, `a snapshot of ${size} bytes arrived at Go`);
-      await until(() => go.told.includes(`database ${index} ${hash}`), 'the database at Go');
+      await waitFor('the database at Go', () => go.told.includes(`database ${index} ${hash}`));
       go.tell('snapshot', hex(snapshotMessage(theirs, ours, index)), size, -1);
-      await until(
-        () => go.told.filter((line) => line === `snapshot ${ours.toString(16)} finished`).length > i,
+      await waitFor(
         'report',
+        () => go.told.filter((line) => line === `snapshot ${ours.toString(16)} finished`).length > i,
       );
       const database = place.databases.at(-1);
       deepStrictEqual([database.state, database.bytes, database.hash.digest('hex')], ['kept', size, hash]);
       equal(place.received.at(-1).snapshot.metadata.index, index);
     }
-    end(link);
   },
 
-  async 'snapshots cut short'() {
-    const link = await connected();
-    const { go, place } = link;
+  async 'snapshots cut short'(t) {
+    const { go, place } = await connected(t);
     go.tell('snapshot', hex(snapshotMessage(theirs, ours, 7)), 5_000_000, 3_000_000);
-    await until(() => go.told.includes(`snapshot ${ours.toString(16)} failed`), 'report');
-    await until(() => place.databases.at(-1)?.state === 'aborted', 'abort');
-    await until(() => place.has('failed to save incoming database snapshot'), 'our line about it');
+    await waitFor('report', () => go.told.includes(`snapshot ${ours.toString(16)} failed`));
+    await waitFor('abort', () => place.databases.at(-1)?.state === 'aborted');
+    await waitFor('our line about it', () => place.has('failed to save incoming database snapshot'));
     const sending = sendDump(place, snapshotMessage(ours, theirs, 8), madeBytes(5_000_000), 3_000_000, () =>
       place.stop(),
     );
     equal(await sending, false);
-    await until(() => go.log.includes('failed to save incoming database snapshot'), 'refusal');
+    await waitFor('refusal', () => go.log.includes('failed to save incoming database snapshot'));
     deepStrictEqual([place.received.length, go.received.length], [0, 0]);
     deepStrictEqual(readdirSync(go.dir), []);
-    go.stop();
   },
 
-  async 'another cluster'() {
-    const link = await both(cluster + 1n);
-    const { go, place, url } = link;
+  async 'another cluster'(t) {
+    const { go, place, url } = await both(t, cluster + 1n);
     go.tell('peer', ours.toString(16), place.url);
     place.transport.add(theirs, [url]);
     go.tell('send', hex(message(messageType.heartbeat, theirs, ours)));
     place.transport.send(theirs, message(messageType.heartbeat, ours, theirs));
     const said = 'request sent was ignored by remote peer due to cluster ID mismatch';
-    await until(() => place.has(said) && go.log.includes(said), 'refusal of streams');
+    await waitFor('refusal of streams', () => place.has(said) && go.log.includes(said));
     const post = 'request sent was ignored due to cluster ID mismatch';
-    await until(() => place.has(post) && go.log.includes(post), 'refusal of posts');
+    await waitFor('refusal of posts', () => place.has(post) && go.log.includes(post));
     deepStrictEqual([place.received.length, go.received.length], [0, 0]);
     equal(place.transport.activeSinceMs(theirs), undefined);
-    end(link);
   },
 
-  async 'removed members'() {
-    const first = await both();
+  async 'removed members'(t) {
+    const first = await both(t);
     first.go.tell('removed', ours.toString(16));
     first.place.transport.add(theirs, [first.url]);
-    await until(() => first.place.removedByPeer > 0, 'Go tells us that we were removed');
+    await waitFor('Go tells us that we were removed', () => first.place.removedByPeer > 0);
     end(first);
-    const second = await both();
+    const second = await both(t);
     second.place.removed.add(theirs);
     second.go.tell('peer', ours.toString(16), second.place.url);
     const told = 'error the member has been permanently removed from the cluster';
-    await until(() => second.go.told.includes(told), 'we tell Go that it was removed');
-    end(second);
+    await waitFor('we tell Go that it was removed', () => second.go.told.includes(told));
   },
 
-  async 'a peer that returns at another address'() {
-    const link = await connected();
-    const { go, place } = link;
+  async 'a peer that returns at another address'(t) {
+    const { go, place } = await connected(t);
     go.stop();
-    await until(() => place.unreachable.length > 0 && place.transport.activeSinceMs(theirs) === undefined, 'loss');
+    await waitFor('loss', () => place.unreachable.length > 0 && place.transport.activeSinceMs(theirs) === undefined);
     place.lines = [];
-    const again = new GoPeer(binary, work, theirs, cluster);
+    const again = new GoPeer(t, theirs, cluster);
     place.transport.update(theirs, ['http://127.0.0.1:1', await again.url()]);
     again.tell('peer', ours.toString(16), place.url);
     await haveStreams({ go: again, place });
     const sent = traffic(random, ours, theirs, 100);
     for (const each of sent) place.transport.send(theirs, each);
-    await until(() => again.received.length === sent.length, 'messages');
+    await waitFor('messages', () => again.received.length === sent.length);
     sameStreams(again.received.map(fromHex), sent, 'to the new Go peer');
-    end({ go: again, place });
   },
 
-  async 'heartbeats keep a silent link alive'() {
+  async 'heartbeats keep a silent link alive'(t) {
     for (;;) {
-      const link = await connected();
+      const link = await connected(t);
       const { go, place } = link;
       const hasPaused = (await longestPauseMs(go, 7000)) > pauseMsMax;
       if (!hasPaused) {
@@ -218,22 +204,23 @@ const scenarios = {
         ok(!go.log.includes('lost TCP streaming connection'), 'Go lost no stream');
         ok(!go.log.includes('unhealthy'), 'Go finds us healthy');
         ok(!place.has('prober detected unhealthy status'), 'we find Go healthy');
-        await until(() => place.counters.of('b2').roundTripSeconds.count >= 2, 'two probes');
+        await waitFor('two probes', () => place.counters.of('b2').roundTripSeconds.count >= 2);
       }
       end(link);
       if (!hasPaused) return;
     }
   },
 
-  async strangers() {
-    const go = new GoPeer(binary, work, ours, cluster);
+  async strangers(t) {
+    const go = new GoPeer(t, ours, cluster);
     const place = await new Place().start(ours, cluster);
+    defer(t, () => place.stop());
     const goUrl = await go.url();
     place.removed.add(0xc3n);
     go.tell('removed', 'c3');
     go.tell('peer', theirs.toString(16), 'http://127.0.0.1:1');
     place.transport.add(theirs, ['http://127.0.0.1:1']);
-    await until(() => go.log.includes('added remote peer'), 'peer');
+    await waitFor('peer', () => go.log.includes('added remote peer'));
     for (const { method, path, headers, body } of strangers({ ours, theirs, cluster, removed: 0xc3n })) {
       const [a, b] = [
         await call(goUrl + path, method, headers, body),
@@ -241,19 +228,18 @@ const scenarios = {
       ];
       deepStrictEqual(b, a, `${method} ${path} ${JSON.stringify(headers)}`);
     }
-    end({ go, place });
   },
 
-  async 'input that no member sends'() {
-    const victim = await Victim.start(root, work);
+  async 'input that no member sends'(t) {
+    const victim = await Victim.start(t);
     for (const { name, run, status, said } of attacks(victim, random.seed)) {
       const before = victim.log.length;
       const answer = await run().catch((cause) => cause);
       await new Promise((resolve) => setTimeout(resolve, 5));
-      equal(victim.exit, undefined, `alive after ${name}: ${victim.log.slice(before).slice(-3000)}`);
+      ok(victim.process.isRunning, `alive after ${name}: ${victim.log.slice(before).slice(-3000)}`);
       if (status !== undefined) equal(answer.status, status, `${name}: ${answer}`);
       if (said !== undefined)
-        await until(() => victim.log.slice(before).includes(said), `${name}: "${said}" in the log`);
+        await waitFor(`${name}: "${said}" in the log`, () => victim.log.slice(before).includes(said));
     }
     const version = await fetch(`${victim.url}/version`);
     equal(version.status, 200);
@@ -261,7 +247,6 @@ const scenarios = {
     const lines = victim.log.split('\n').filter((line) => !line.includes('was it damaged, cut off or lost?'));
     const grave = lines.filter((line) => /"level":"(error|panic|fatal)"/.test(line));
     deepStrictEqual(grave, [], 'no error that it blames on itself');
-    victim.stop();
   },
 };
 
@@ -308,19 +293,4 @@ function call(url, method, headers, body) {
   });
 }
 
-/** `--only` runs the scenarios whose name contains the given text. */
-const only = process.argv.includes('--only') ? process.argv.at(-1) : '';
-let failed = 0;
-for (const [name, run] of Object.entries(scenarios)) {
-  if (!name.includes(only)) continue;
-  const began = Date.now();
-  try {
-    await run();
-    console.log(`ok      ${name} (${Date.now() - began} ms)`);
-  } catch (cause) {
-    failed++;
-    console.error(`FAILED  ${name}:`, cause);
-  }
-}
-rmSync(work, { recursive: true, force: true });
-process.exit(failed === 0 ? 0 : 1);
+testScenarios(scenarios, positionals);

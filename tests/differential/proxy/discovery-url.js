@@ -4,8 +4,9 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { defer } from '../../harness/scope.js';
 import { kinds } from '../discovery/member.js';
-import { startOld, startStore } from './old-cluster.js';
+import { startOld, startStore, waitForForwarding } from './old-cluster.js';
 
 /** Creates the token's directory. `entries` are further keys in it. */
 async function makeToken(store, name, size, entries = {}) {
@@ -19,7 +20,7 @@ const peersOf = async ({ peerUrl }) =>
   (await (await fetch(`${peerUrl}/members`)).json()).flatMap(({ peerURLs }) => peerURLs).sort();
 
 /** Counts the connections that pass through an HTTP proxy. */
-async function startWebProxy() {
+async function startWebProxy(t) {
   const seen = [];
   const server = createServer(async (asked, response) => {
     seen.push(asked.url);
@@ -35,38 +36,32 @@ async function startWebProxy() {
     client.pipe(far).pipe(client);
   });
   await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
-  return { server, seen, url: `http://127.0.0.1:${server.address().port}` };
+  defer(t, () => server.close());
+  return { seen, url: `http://127.0.0.1:${server.address().port}` };
 }
 
-export async function tokensByUrl(work) {
-  const store = await startStore({ work, name: 'tokens' });
+export async function tokensByUrl(t) {
+  const store = await startStore(t);
   const token = await makeToken(store, 'three', 3);
-  const start = (kind, name, ...flags) => startOld(kind, { work, name, flags });
-  const web = await startWebProxy();
+  const start = (kind, name, ...flags) => startOld(t, kind, { name, flags });
+  const web = await startWebProxy(t);
   const ways = [[], [`--discovery-proxy=${web.url}`], []];
   const members = await Promise.all(ways.map((way, i) => start('quorate', `m${i}`, `--discovery=${token}`, ...way)));
-  for (const member of members) await member.isServing();
+  for (const member of members) await member.ready();
   const peers = members.map(({ peerUrl }) => peerUrl).sort();
   for (const member of members) deepEqual(await peersOf(member), peers);
   match(web.seen.join(), /\/v2\/keys\/discovery\/three\/_config\/size/);
 
   const fourth = await start('quorate', 'm3', `--discovery=${token}`);
-  await fourth.isForwarding();
+  await waitForForwarding(fourth);
   equal((await fetch(`${fourth.url}/health`)).status, 200);
-  equal(existsSync(join(work, 'm3.data', 'member')), false);
+  equal(existsSync(join(fourth.dataDir, 'member')), false);
   await fourth.stop();
-  const again = await startOld('quorate', {
-    work,
-    name: 'm3',
-    ports: fourth.ports,
-    flags: [`--discovery=${token}`],
-  });
-  await again.isForwarding();
-  equal((await fetch(`${again.url}/version`)).status, 200);
+  await waitForForwarding(fourth.start());
+  equal((await fetch(`${fourth.url}/version`)).status, 200);
 
   await refusals(store, start);
-  for (const each of [...members, again, store]) await each.stop();
-  web.server.close();
+  for (const each of [...members, fourth, store]) await each.stop();
 }
 
 /** Both kinds fail for the same reasons. */
@@ -82,8 +77,11 @@ async function refusals(store, start) {
   const end = async (kind, what, [why, urlOf]) => {
     const name = `${what}-${kind}`;
     const member = await start(kind, name, `--discovery=${await urlOf(name)}`, '--discovery-fallback=exit');
-    const { code } = await member.refusal();
-    const said = member.lines.map(({ error = '' }) => error).join(' ');
+    const code = await member.process.ended();
+    const said = member.process
+      .logLines()
+      .map(({ error = '' }) => error)
+      .join(' ');
     equal(code, 1, `${name}: ${said}`);
     match(said, why, name);
   };

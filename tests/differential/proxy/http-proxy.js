@@ -1,12 +1,10 @@
 /** Our proxy for the v2 API beside that of etcd 3.4, both in front of the same cluster. */
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { request } from 'node:http';
-import { promisify } from 'node:util';
+import { outputOf } from '../../harness/processes.js';
 import { kinds } from '../discovery/member.js';
-import { startOld, startStore } from './old-cluster.js';
+import { startOld, startStore, waitForForwarding } from './old-cluster.js';
 
-const run = promisify(execFile);
 const form = { 'Content-Type': 'application/x-www-form-urlencoded' };
 
 /** Method, path and form. `DIR` is a directory of its own for each proxy. */
@@ -66,16 +64,16 @@ function ask(url, [method, path, body], dir) {
 /** After the first refresh, a proxy never looks for its members again, and one that has failed is never tried again. */
 const steady = ['--proxy-refresh-interval=3600000', '--proxy-failure-wait=3600000'];
 
-export async function oldProxies(work) {
-  const store = await startStore({ work, name: 'store' });
+export async function oldProxies(t) {
+  const store = await startStore(t);
   const proxies = {};
   for (const kind of kinds) {
     const flags = ['--proxy=on', `--initial-cluster=store=${store.peerUrl}`, ...steady];
-    proxies[kind] = await startOld(kind, { work, name: `proxy-${kind}`, flags });
+    proxies[kind] = await startOld(t, kind, { name: `proxy-${kind}`, flags });
   }
   const readonly = ['--proxy=readonly', `--initial-cluster=store=${store.peerUrl}`];
-  const reader = await startOld('quorate', { work, name: 'reader', flags: readonly });
-  for (const proxy of [...Object.values(proxies), reader]) await proxy.isForwarding();
+  const reader = await startOld(t, 'quorate', { name: 'reader', flags: readonly });
+  for (const proxy of [...Object.values(proxies), reader]) await waitForForwarding(proxy);
 
   for (const line of requests) {
     const [etcd, own] = await Promise.all(kinds.map((kind, i) => ask(proxies[kind].url, line, `dir${i}`)));
@@ -89,7 +87,7 @@ export async function oldProxies(work) {
   void changed.finally(() => {
     isOver = true;
   });
-  while (!isOver) equal((await run('etcdctl', etcdctl, { env: { ...process.env, ETCDCTL_API: '2' } })).stdout, 'new\n');
+  while (!isOver) equal(await outputOf(['etcdctl', ...etcdctl], { env: { ETCDCTL_API: '2' } }), 'new\n');
   match((await changed)[3], /"action":"set","node":\{"key":"\/DIR\/key","value":"new"/);
   deepEqual((await ask(reader.url, requests[0], 'dir')).slice(0, 2), [501, 'Not Implemented']);
   equal((await ask(reader.url, ['GET', '/v2/keys/watched'], 'dir'))[0], 200);
@@ -100,5 +98,4 @@ export async function oldProxies(work) {
     deepEqual(own, etcd);
     equal(own[0], status);
   }
-  for (const proxy of [...Object.values(proxies), reader]) await proxy.stop();
 }

@@ -1,51 +1,24 @@
 /** Members and proxies of the last etcd that has the v2 API, and our proxies in front of them. */
-import { join } from 'node:path';
-import { freePort } from '../../../bench/servers.js';
-import { goProgram } from '../../harness/programs.js';
-import { Program, quorate } from '../discovery/member.js';
+import { Member, startMember } from '../../harness/member.js';
+import { pageOf } from '../../harness/page.js';
+import { waitFor } from '../../harness/wait.js';
 
 const logged = ['--logger=zap', '--log-outputs=stderr'];
-const patienceMs = 120_000;
-const serving = {
-  etcd: 'serving client traffic insecurely; this is strongly discouraged!',
-  quorate: 'serving client traffic insecurely; this is strongly discouraged!',
-  proxy: 'v2 proxy started listening on client requests',
-};
 
-/** `kind` is `etcd` or `quorate`. Returns the process with its URL. */
-export async function startOld(kind, { work, name, flags, ports = [] }) {
-  const [port = await freePort(), peerPort = await freePort()] = ports;
-  const [url, peerUrl] = [port, peerPort].map((each) => `http://127.0.0.1:${each}`);
-  const args = [
-    ...[`--name=${name}`, `--data-dir=${join(work, `${name}.data`)}`, ...logged],
-    ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
-    ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
-    ...flags,
-  ];
-  const command = kind === 'etcd' ? [goProgram('etcd-3.4'), args] : [process.execPath, [quorate, ...args]];
-  const program = new Program(command, { log: join(work, `${name}.log`) });
-  return Object.assign(program, {
-    ...{ name, url, peerUrl, ports: [port, peerPort] },
-    isServing: () => program.says(serving[kind]),
-    isForwarding: () => program.says(serving.proxy).then(() => forwards(url)),
-  });
+/** `kind` is `etcd` or `quorate`. Only its flags tell it its cluster. Does not wait for it. */
+export async function startOld(t, kind, { name, flags }) {
+  const program = kind === 'etcd' ? 'etcd-3.4' : kind;
+  const member = await Member.create(t, { program, name, flags: [...logged, ...flags] });
+  member.initialCluster = '';
+  return member.start();
 }
 
 /** A proxy may listen before it knows its members. */
-async function forwards(url) {
-  for (const deadline = Date.now() + patienceMs; Date.now() < deadline; ) {
-    const answer = await fetch(`${url}/version`).catch(() => ({ ok: false }));
-    if (answer.ok) return;
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-  throw new Error(`the proxy at ${url} knows no members`);
+export async function waitForForwarding({ process, name, port }) {
+  await process.logged('v2 proxy started listening on client requests');
+  await waitFor(`${name} to know its members`, () => pageOf(port, '/version', 10_000));
 }
 
 /** Starts a single member that serves the v2 API. */
-export async function startStore({ work, name }) {
-  const ports = [await freePort(), await freePort()];
-  const flags = ['--enable-v2', `--initial-cluster=${name}=http://127.0.0.1:${ports[1]}`];
-  const store = await startOld('etcd', { work, name, ports, flags });
-  await store.isServing();
-  return store;
-}
+export const startStore = (t) =>
+  startMember(t, { program: 'etcd-3.4', name: 'store', flags: [...logged, '--enable-v2'] });

@@ -1,24 +1,23 @@
 /** `quorate gateway start` beside `etcd gateway start`, in front of members of both kinds, for a real client. */
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { connect } from 'node:tls';
-import { promisify } from 'node:util';
-import { freePort } from '../../../bench/servers.js';
 import { Certificates } from '../../harness/certificates.js';
+import { freePort } from '../../harness/member.js';
+import { outputOf, startProcess } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
+import { tempDir } from '../../harness/scope.js';
 import { at, serve } from '../discovery/dns.js';
-import { kinds, Member, Program } from '../discovery/member.js';
-import { commandOf, endAlike } from './command-lines.js';
+import { kinds, launch, launchSecured, programOf } from '../discovery/member.js';
+import { endAlike } from './command-lines.js';
 
-const run = promisify(execFile);
 const ready = 'ready to proxy client requests';
 
 /** Starts a gateway of either kind on a free port. */
-async function start(kind, work, { name, flags, env, host = '127.0.0.1', port }) {
+async function start(t, kind, { flags, env, host = '127.0.0.1', port }) {
   const listening = port ?? (await freePort());
   const args = ['gateway', 'start', `--listen-addr=${host}:${listening}`, ...flags];
-  const gateway = new Program(commandOf(kind, args), { log: join(work, `${name}-${kind}.log`), env });
+  const gateway = startProcess(t, commandOf(programOf(kind), ...args), { env });
   return Object.assign(gateway, { port: listening });
 }
 
@@ -53,72 +52,64 @@ export async function commandLines() {
   await endAlike(lines, withoutNews);
 }
 
-const etcdctl = async (port, ...args) => {
-  const env = { ...process.env, ETCDCTL_API: '3' };
+const etcdctl = (port, ...args) => {
   const flags = [`--endpoints=127.0.0.1:${port}`, '--dial-timeout=60s', '--command-timeout=60s'];
-  return (await run('etcdctl', [...flags, ...args], { env })).stdout;
+  return outputOf(['etcdctl', ...flags, ...args], { env: { ETCDCTL_API: '3' } });
 };
 
 /** The endpoints come from DNS. The record changes from a member of one kind to one of the other. */
-export async function movingCluster(work) {
+export async function movingCluster(t) {
   const members = [];
-  for (const kind of kinds) members.push(await Member.start(kind, { work, name: `moving-${kind}`, flags: [] }));
+  for (const kind of kinds) members.push(await launch(t, kind));
   const [first, second] = members;
   await Promise.all(members.map((member) => member.ready()));
   const service = '_etcd-client._tcp.moving.test';
-  const records = { [service]: [at(first.ports.port)] };
-  const { server, env } = await serve(records);
+  const records = { [service]: [at(first.port)] };
+  const { env } = await serve(t, records);
   const flags = ['--discovery-srv=moving.test', '--insecure-discovery', '--retry-delay=100ms'];
-  const gateway = await start('quorate', work, { name: 'moving', flags, env });
-  await gateway.says(ready);
+  const gateway = await start(t, 'quorate', { flags, env });
+  await gateway.logged(ready);
   equal(await etcdctl(gateway.port, 'put', 'where', 'first'), 'OK\n');
-  records[service] = [at(second.ports.port)];
-  await gateway.says('discovered cluster from SRV', ({ endpoints }) => endpoints[0].endsWith(`:${second.ports.port}`));
+  records[service] = [at(second.port)];
+  await gateway.logged('discovered cluster from SRV', ({ endpoints }) => endpoints[0].endsWith(`:${second.port}`));
   await first.stop();
   equal(await etcdctl(gateway.port, 'put', 'where', 'second'), 'OK\n');
   equal(await etcdctl(gateway.port, 'get', 'where', '--print-value-only'), 'second\n');
   equal(await gateway.stop(), 'SIGTERM');
-  await second.stop();
-  await server[Symbol.asyncDispose]();
 }
 
 /** etcd compares only the addresses in its flags, so a gateway on all addresses accepts itself. */
-export async function ownEndpoint(work) {
+export async function ownEndpoint(t) {
   for (const kind of kinds) {
     const port = await freePort();
-    const options = { name: 'loop', flags: [`--endpoints=127.0.0.1:${port}`], host: '0.0.0.0', port };
-    const gateway = await start(kind, work, options);
-    if (kind === 'quorate') equal((await gateway.refusal()).code, 1);
-    else await gateway.says(ready);
+    const options = { flags: [`--endpoints=127.0.0.1:${port}`], host: '0.0.0.0', port };
+    const gateway = await start(t, kind, options);
+    if (kind === 'quorate') equal(await gateway.ended(), 1);
+    else await gateway.logged(ready);
     await gateway.stop();
   }
 }
 
 /** A record leads to a server whose certificate is for another domain. etcd never looks at it. */
-export async function forgedRecords(work) {
-  const certificates = new Certificates(work);
+export async function forgedRecords(t) {
+  const certificates = new Certificates(tempDir(t));
   const forged = certificates.issue('forged', { hosts: ['elsewhere.test'] });
-  const member = await Member.start('etcd', {
-    ...{ work, name: 'forged', schemes: ['https', 'http'] },
-    flags: [`--cert-file=${forged}.crt`, `--key-file=${forged}.key`],
-  });
+  const member = await launchSecured(t, 'etcd', forged);
   await member.ready();
-  const { server, env } = await serve({ '_etcd-client-ssl._tcp.safe.test': [at(member.ports.port)] });
+  const { env } = await serve(t, { '_etcd-client-ssl._tcp.safe.test': [at(member.port)] });
   const flags = ['--discovery-srv=safe.test', `--trusted-ca-file=${certificates.path('authority.crt')}`];
   const reached = {};
   for (const kind of kinds) {
-    const gateway = await start(kind, work, { name: 'forged', flags, env });
-    await gateway.says(ready);
+    const gateway = await start(t, kind, { flags, env });
+    await gateway.logged(ready);
     reached[kind] = await isServed(gateway.port);
     if (kind === 'quorate') {
-      const { error } = await gateway.says('failed to activate endpoint (stay inactive for another interval)');
+      const { error } = await gateway.logged('failed to activate endpoint (stay inactive for another interval)');
       match(error, /certificate is valid for elsewhere\.test, not localhost/);
     }
     await gateway.stop();
   }
   deepEqual(reached, { etcd: true, quorate: false });
-  await member.stop();
-  await server[Symbol.asyncDispose]();
 }
 
 /** Whether a client that verifies nothing reaches somebody behind the gateway. */

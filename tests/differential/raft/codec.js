@@ -4,17 +4,10 @@
  * later and elsewhere.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { build, install } from '../../../tools/run.js';
+import { decodeMessage } from '../../../dist/wire/raftpb/codec.js';
 import { goProgram } from '../../harness/programs.js';
 
-install();
-build();
-const { decodeMessage } = await import('../../../dist/wire/raftpb/codec.js');
-const work = mkdtempSync(join(tmpdir(), 'quorate-codec-'));
 const binary = goProgram('raft/codec');
 
 const seed = process.argv[2] ?? '1';
@@ -30,7 +23,6 @@ for await (const line of createInterface({ input: child.stdout })) {
   else different.push(`WRONG: ${hex}\n  Go:   ${theirs}\n  ours: ${ours}`);
   if (theirs !== 'refused') taken++;
 }
-rmSync(work, { recursive: true, force: true });
 for (const one of different.sort((a, b) => a.length - b.length).slice(0, 10)) console.log(one);
 console.log(`codec: seed ${seed}, ${same} decoded alike, ${taken} of them valid messages; ${different.length} differ`);
 process.exit(different.length === 0 && taken > 0 ? 0 : 1);

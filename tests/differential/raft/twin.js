@@ -7,8 +7,7 @@
  * single stream.
  */
 import { execFileSync, spawn } from 'node:child_process';
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -22,7 +21,6 @@ const [streams, steps, first] = single
   ? [1, numbers[1] ?? 500, numbers[0]]
   : [numbers[0] ?? 5_000, numbers[1] ?? 500, numbers[2] ?? 1];
 
-const work = mkdtempSync(join(tmpdir(), 'quorate-raft-twin-'));
 const binary = goProgram('raft');
 
 const go = spawn(binary, [String(first), String(first + streams - 1), String(steps)], {
@@ -55,7 +53,6 @@ else {
   console.log(`WRONG: ${differing.length} of ${compared} streams differ, and there should be ${streams}`);
   process.exitCode = 1;
 }
-rmSync(work, { recursive: true });
 
 function show(seed) {
   const theirs = execFileSync(binary, [String(seed), String(seed), String(steps), 'show'], { maxBuffer: 1 << 28 })

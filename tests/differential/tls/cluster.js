@@ -2,7 +2,6 @@
 import { equal } from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { freePort } from '../../../bench/servers.js';
 import { UnaryClient } from '../../../dist/client/unary.js';
 import {
   HashKVRequestSchema,
@@ -14,7 +13,8 @@ import {
   StatusRequestSchema,
   StatusResponseSchema,
 } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
-import { SecureServer } from './server.js';
+import { startCluster } from '../../harness/cluster.js';
+import { waitFor } from '../../harness/wait.js';
 
 const patienceMs = 300_000;
 
@@ -65,21 +65,15 @@ async function needsSnapshot(server, writer, from) {
   await server.stop();
   await sleep(forgottenAfterMs);
   await write(writer, from, entriesToForget);
-  server.newLines();
-  await server.start();
+  await server.start().ready();
   equal(await countAt(server), from + entriesToForget);
-  await server.says(snapshotArrived);
+  await server.process.logged(snapshotArrived);
 }
 
-export async function testCluster(work, certificates) {
-  const cluster = [];
-  for (const name of ['go', 'q1', 'q2']) cluster.push({ name, port: await freePort(), peerPort: await freePort() });
-  const flags = [...calm, ...shortLog, '--peer-cert-allowed-cn=go,q1,q2'];
-  const servers = await Promise.all(
-    cluster.map((each) =>
-      SecureServer.start(each.name === 'go' ? 'etcd' : 'quorate', { ...each, cluster, work, certificates, flags }),
-    ),
-  );
+export async function testCluster(t, certificates) {
+  const flags = [...calm, ...shortLog, '--peer-cert-allowed-cn=m1,m2,m3'];
+  const { members } = await startCluster(t, { programs: ['etcd', 'quorate', 'quorate'], certificates, flags });
+  const servers = members.map((member) => Object.assign(member, { tls: certificates.client('good') }));
   const [go, q1, q2] = servers;
   for (const [i, server] of servers.entries()) await write(server, i, 1);
   for (const server of servers) equal(await countAt(server), 3);
@@ -91,7 +85,7 @@ export async function testCluster(work, certificates) {
     if (leader === header.memberId)
       await call(server, 'Maintenance/MoveLeader', MoveLeaderRequestSchema, { targetID: leaderId });
   }
-  while ((await statusOf(q1)).leader !== leaderId) await sleep(50);
+  await waitFor('the Go member to lead', async () => (await statusOf(q1)).leader === leaderId);
   await needsSnapshot(q2, go, 3 + entriesToForget);
 
   const hashes = [];
@@ -108,5 +102,4 @@ export async function testCluster(work, certificates) {
     hashes.push(`${hash} ${hashRevision}`);
   }
   equal(new Set(hashes).size, 1, hashes.join());
-  await Promise.all(servers.map((server) => server.stop()));
 }

@@ -1,20 +1,21 @@
 /** Data directories of a Go etcd: a small one for the command lines, and a large one that moves to Quorate and back. */
-import { deepEqual, equal } from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { deepEqual } from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { freePort, startServer } from '../../../bench/servers.js';
 import { base64, call, putKeys } from '../../../dist/cli/fixtures/filled-directory.js';
-import { root } from '../../../tools/run.js';
+import { startMember } from '../../harness/member.js';
+import { outputOf } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
+import { processScope } from '../../harness/scope.js';
 
 const leases = 200;
 
 /** Runs a server of either kind on a directory while `use` talks to it. */
-async function serving(kind, dir, use, signal) {
-  const ports = { port: await freePort(), peerPort: await freePort() };
-  const server = await startServer(kind, { dir, ...ports, flags: ['--snapshot-count=500'] });
+async function serving(program, dataDir, use, signal) {
+  const flags = ['--snapshot-count=500', '--quota-backend-bytes=8589934592', '--log-level=error'];
+  const server = await startMember(processScope, { program, dataDir, flags });
   try {
-    return await use(`http://127.0.0.1:${ports.port}`);
+    return await use(server.url);
   } finally {
     await server.stop(signal);
   }
@@ -81,12 +82,9 @@ async function snapshotOf(url) {
 }
 
 /** Prints how long the command took. */
-function quorateutl(...args) {
+async function quorateutl(...args) {
   const [beganMs, before] = [performance.now(), cpuSecondsOfChildren()];
-  const { status, stdout, stderr } = spawnSync(process.execPath, [join(root, 'bin', 'quorateutl.js'), ...args], {
-    encoding: 'utf8',
-  });
-  equal(status, 0, `quorateutl ${args.join(' ')}: ${stdout}${stderr}`);
+  await outputOf(commandOf('quorateutl', ...args));
   const seconds = ((performance.now() - beganMs) / 1000).toFixed(1);
   const cpu = (cpuSecondsOfChildren() - before).toFixed(1);
   console.log(`quorateutl ${args[0]}: ${seconds} s, ${cpu} s of CPU`);
@@ -132,16 +130,16 @@ export class DataDirectories {
       'SIGKILL',
     );
     const compare = async (url) => deepEqual((await stateOf(url, before.revision)).state, before.state);
-    quorateutl('verify', '--data-dir', at('go.etcd'));
-    quorateutl('adopt', at('go.etcd'), '--data-dir', at('ours.etcd'));
+    await quorateutl('verify', '--data-dir', at('go.etcd'));
+    await quorateutl('adopt', at('go.etcd'), '--data-dir', at('ours.etcd'));
     const ours = async (url) => {
       await compare(url);
       await putKeys(url, 1000, 3);
       return stateOf(url);
     };
     const between = await serving('quorate', at('ours.etcd'), ours, 'SIGKILL');
-    quorateutl('verify', '--data-dir', at('ours.etcd'));
-    quorateutl('export', at('ours.etcd'), '--data-dir', at('back.etcd'));
+    await quorateutl('verify', '--data-dir', at('ours.etcd'));
+    await quorateutl('export', at('ours.etcd'), '--data-dir', at('back.etcd'));
     await serving('etcd', at('back.etcd'), async (url) => {
       await compare(url);
       deepEqual((await stateOf(url, between.revision)).state, between.state);

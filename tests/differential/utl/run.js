@@ -5,16 +5,15 @@
  */
 import { deepEqual } from 'node:assert/strict';
 import { fork, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rewriteDatabase } from '../../../dist/disk/offline/rewritten-database.js';
-import { root } from '../../../tools/run.js';
-import { goProgram } from '../../harness/programs.js';
+import { goProgram, root } from '../../harness/programs.js';
+import { processScope, tempDir } from '../../harness/scope.js';
 import { commandLines } from './command-lines.js';
 import { DataDirectories } from './directories.js';
 
-const work = mkdtempSync(join(tmpdir(), 'quorate-utl-'));
+const work = tempDir(processScope);
 const etcdutl = goProgram('etcdutl');
 
 /** Commands that only quorateutl has. */
@@ -107,12 +106,7 @@ async function compare(directories) {
   return different;
 }
 
-let wrong = 0;
-try {
-  const directories = await DataDirectories.make(work);
-  wrong += await compare(directories);
-  await directories.moveThereAndBack(100_000);
-} finally {
-  rmSync(work, { recursive: true, force: true });
-}
+const directories = await DataDirectories.make(work);
+const wrong = await compare(directories);
+await directories.moveThereAndBack(100_000);
 process.exit(wrong === 0 ? 0 : 1);

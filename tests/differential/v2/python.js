@@ -1,7 +1,7 @@
 /** Lets the client library python-etcd use both servers, and compares what its calls return. */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { root } from '../../../tools/run.js';
+import { root } from '../../harness/programs.js';
 
 const here = join(root, 'tests', 'differential', 'v2', 'python');
 const patienceMs = 1_200_000;

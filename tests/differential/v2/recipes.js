@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../../tools/run.js';
+import { root } from '../../harness/programs.js';
 import { masked } from './compare.js';
 
 const patienceMs = 300_000;

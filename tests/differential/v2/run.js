@@ -5,12 +5,11 @@
  * Both begin empty, so that all indexes are equal, too. Also runs the recipes of `docs/reference/v2.md` and programs with python-etcd
  * on both, and adds a current Go etcd, which has no v2 API, to a cluster that uses it.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { freePort, startServer } from '../../../bench/servers.js';
 import { Random } from '../../../dist/base/random.js';
+import { startMember } from '../../harness/member.js';
+import { processScope, tempDir } from '../../harness/scope.js';
+import { sameIds } from '../twin/members.js';
 import { ask } from './client.js';
 import { difference } from './compare.js';
 import { growth, scrape } from './metrics.js';
@@ -25,21 +24,9 @@ const { values: options } = parseArgs({
   options: { seed: { type: 'string', default: '1' }, requests: { type: 'string', default: '1500' } },
 });
 
-const work = mkdtempSync(join(tmpdir(), 'quorate-v2-'));
-// The ids are derived from this URL, so it must be the same for both servers.
-const advertisedPeer = 'http://127.0.0.1:2380';
-
-async function start(kind) {
-  return startServer(kind, {
-    program: 'etcd-3.4',
-    advertisedPeer,
-    dir: join(work, kind),
-    port: await freePort(),
-    peerPort: await freePort(),
-    flags: ['--enable-v2'],
-  });
-}
-const [etcd, quorate] = await Promise.all([start('etcd'), start('quorate')]);
+const work = tempDir(processScope);
+const start = (program) => startMember(processScope, { ...sameIds, program, flags: ['--enable-v2'] });
+const [etcd, quorate] = await Promise.all([start('etcd-3.4'), start('quorate')]);
 
 let passed = 0;
 let failed = 0;
@@ -47,7 +34,7 @@ let failed = 0;
 let index = 0;
 
 // This cluster has nothing to do with the other servers, so it need not wait for them.
-const mixed = joinGoMember(work, (name, holds) => {
+const mixed = joinGoMember((name, holds) => {
   if (holds) passed++;
   else {
     failed++;
@@ -81,13 +68,13 @@ function judgeText(name, one, other) {
 }
 
 // The first requests, because the printed indexes are those of a new store.
-for (const { kind, port } of [etcd, quorate]) {
+for (const { program, port } of [etcd, quorate]) {
   tryRecipes(port, (command, printed, found) => {
     if (found === printed) passed++;
     else {
       failed++;
       console.log(
-        `DIFFERENCE docs/reference/v2.md on ${kind}: ${command}\n    printed: ${printed}\n    found:   ${found}`,
+        `DIFFERENCE docs/reference/v2.md on ${program}: ${command}\n    printed: ${printed}\n    found:   ${found}`,
       );
     }
   });
@@ -113,6 +100,5 @@ if (failed === 0)
   tryPython([etcd.port, quorate.port], work, (name, ...lines) => judgeText(`python-etcd: ${name}`, ...lines));
 
 await Promise.all([etcd.stop(), quorate.stop()]);
-rmSync(work, { recursive: true, force: true });
 console.log(`v2: ${passed} passed, ${failed} failed`);
 process.exit(failed === 0 ? 0 : 1);

@@ -4,13 +4,12 @@
  * Nothing says when the last event has arrived. So the responses may take some time to become equal, and must be equal
  * again after one more change that all of them could see.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../../dist/base/random.js';
+import { waitFor } from '../../harness/wait.js';
 import { watch } from './client.js';
 import { difference } from './compare.js';
 import { drawRequest } from './requests.js';
 
-const patienceMs = 300_000;
 const keys = '/v2/keys';
 const put = (path, form = 'value=1') => ({ method: 'PUT', path: keys + path, form });
 const remove = (path) => ({ method: 'DELETE', path: keys + path });
@@ -113,6 +112,4 @@ function* drawn(random, count, index) {
 /** Waits until all responses are equal. If some never are, the comparison tells. */
 const settled = (watchers) => until(() => watchers.every(([one, other]) => difference(one, other) === undefined));
 
-async function until(holds) {
-  for (const deadline = Date.now() + patienceMs; !holds() && Date.now() < deadline; ) await sleep(10);
-}
+const until = (holds) => waitFor('watchers', holds).catch(({ message }) => console.log(message));

@@ -7,8 +7,7 @@
  */
 import { deepStrictEqual } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Random } from '../../../dist/base/random.js';
@@ -18,9 +17,10 @@ import { createWal, openWal } from '../../../dist/wire/wal/open.js';
 import { metadataBytes } from '../../../dist/wire/wal/records.js';
 import { WalWriter } from '../../../dist/wire/wal/writer.js';
 import { goProgram } from '../../harness/programs.js';
+import { processScope, tempDir } from '../../harness/scope.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
-const work = mkdtempSync(join(tmpdir(), 'quorate-wal-'));
+const work = tempDir(processScope);
 const judge = goProgram('wal');
 const disk = new NodeDisk({ unsafeNoFsync: true });
 const metadata = metadataBytes({ memberId: 0x8e9e05c52164694dn, clusterId: 0xcdf818194e3a8c32n });
@@ -211,18 +211,14 @@ function writeTestdata() {
   for (const name of readdirSync(directory)) if (name.endsWith('.tmp')) rmSync(join(directory, name));
 }
 
-try {
-  if (process.argv.includes('--testdata')) writeTestdata();
-  const rounds = Number(process.argv[2]) || 60;
-  let entries = 0;
-  for (let seed = 1; seed <= rounds; seed++) {
-    try {
-      entries += await round(seed);
-    } catch (cause) {
-      throw new Error(`seed ${seed}: ${cause.message}`, { cause });
-    }
+if (process.argv.includes('--testdata')) writeTestdata();
+const rounds = Number(process.argv[2]) || 60;
+let entries = 0;
+for (let seed = 1; seed <= rounds; seed++) {
+  try {
+    entries += await round(seed);
+  } catch (cause) {
+    throw new Error(`seed ${seed}: ${cause.message}`, { cause });
   }
-  console.log(`${rounds} logs written by each and read by both, ${entries} entries; torn tails truncated alike`);
-} finally {
-  rmSync(work, { recursive: true, force: true });
 }
+console.log(`${rounds} logs written by each and read by both, ${entries} entries; torn tails truncated alike`);

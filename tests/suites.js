@@ -424,23 +424,9 @@ export const suites = [
   {
     name: 'twin',
     args: nodeTest('tests/differential/twin.test.js'),
-    env: { TWIN_SEQUENCES: '250' },
+    env: { TWIN_GENERATORS: 'all' },
     needs: ['go'],
-    parallel: true,
-    proves: 'every response equals that of Go etcd',
-  },
-  {
-    name: 'auth-twin',
-    args: ['tests/differential/twin/auth.js'],
-    needs: ['go'],
-    parallel: true,
-    proves: 'requests of many users get the same responses as from Go etcd, while their permissions change',
-  },
-  {
-    name: 'auth-matrix',
-    args: ['tests/differential/twin/auth-matrix.js'],
-    needs: ['go'],
-    proves: 'every method decides like Go etcd for every kind of caller, on leaders and followers',
+    proves: 'every response equals that of Go etcd: to any request, for every kind of caller, and across restarts',
   },
   {
     name: 'gateway',
@@ -459,13 +445,6 @@ export const suites = [
     args: ['tests/differential/ctl-v2/run.js'],
     needs: ['go', 'bash'],
     proves: 'quoratectl and etcdctl 3.4 print and return the same for the v2 API, on etcd 3.4 and on Quorate',
-  },
-  {
-    name: 'ordinary',
-    args: ['tests/differential/ordinary/run.js'],
-    needs: ['go'],
-    parallel: true,
-    proves: 'ordinary use has the same results as on Go etcd, across restarts, kills and compactions',
   },
   {
     name: 'raft',
@@ -488,7 +467,7 @@ export const suites = [
   },
   {
     name: 'peers',
-    args: ['tests/differential/peers/run.js'],
+    args: nodeTest('tests/differential/peers/run.js'),
     needs: ['go'],
     proves: "messages and snapshots cross to etcd's rafthttp and back, and strangers get the same responses",
   },
@@ -526,19 +505,19 @@ export const suites = [
   },
   {
     name: 'discovery',
-    args: ['tests/differential/discovery/run.js'],
+    args: nodeTest('tests/differential/discovery/run.js'),
     needs: ['go'],
     proves: 'Go and Quorate members find each other through tokens and DNS, and fail for the same reasons',
   },
   {
     name: 'proxy',
-    args: ['tests/differential/proxy/run.js'],
+    args: nodeTest('tests/differential/proxy/run.js'),
     needs: ['go', 'etcdctl'],
     proves: 'gateway and proxy forward like those of Go etcd, but never to themselves or to strangers',
   },
   {
     name: 'grpc-proxy',
-    args: ['tests/differential/grpc-proxy/run.js'],
+    args: nodeTest('tests/differential/grpc-proxy/run.js'),
     needs: ['go', 'python3', 'etcdctl'],
     proves:
       'clients use our gRPC proxy like a member, also while one hangs, and a crowd that watches is one watch for the cluster',
@@ -640,7 +619,7 @@ export const suites = [
   },
   {
     name: 'tls',
-    args: ['tests/differential/tls/run.js'],
+    args: nodeTest('tests/differential/tls/run.js'),
     needs: ['go', 'java', 'javac', 'python3', 'openssl'],
     proves: 'the same clients are accepted over TLS as by Go, and both kinds form a cluster over mutual TLS',
   },

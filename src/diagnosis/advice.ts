@@ -18,177 +18,188 @@ export const stepsOf = <Text extends string>({ steps }: Advice<Text>, values: Va
   steps.filter(({ needs }) => needs === undefined || values[needs] !== 0);
 
 const replacingCertificate = [
-  { text: 'Issue a new one, and replace the file. The member reads it again without a restart.' },
+  { text: 'Issue a new certificate and replace the file. The member reloads it without a restart.' },
 ] as const;
-const replacingOwn = [{ text: 'Get a new one, and name it with {flag}.' }] as const;
+const replacingOwn = [{ text: 'Get a new certificate and pass it with {flag}.' }] as const;
 const otherFiles = {
-  text: 'Delete other files on that disk, or enlarge it. Do not delete files in the data directory.',
+  text: 'Delete other files on that disk, or expand it. Do not delete files in the data directory.',
 } as const;
 const shrinkingData = [
   {
     needs: 'dataBytes',
-    text: 'Or shrink the database, which takes {dataBytes}. Delete keys that you can spare:',
+    text: 'Or shrink the database, which uses {dataBytes}. Delete keys that you no longer need:',
     command: 'quoratectl del --prefix PREFIX',
   },
   {
     needs: 'dataBytes',
-    text: 'Look here again, because that raises the revision. Then drop old revisions:',
+    text: 'Deleting raises the revision, so check again for an updated command. Then compact:',
     command: 'quoratectl compaction --physical {revision}',
   },
-  { needs: 'dataBytes', text: 'Give their space back:', command: 'quoratectl defrag --cluster' },
+  { needs: 'dataBytes', text: 'Reclaim the space:', command: 'quoratectl defrag --cluster' },
 ] as const;
 const freeingDisk = [
   otherFiles,
   {
     needs: 'setAsideBytes',
-    text: 'The folder member/damaged is an exception: you may delete it. It holds {setAsideBytes} that a repair has set aside.',
+    text: 'The exception is member/damaged, which you can delete. It holds {setAsideBytes} left over from a repair.',
   },
   ...shrinkingData,
 ] as const;
-const disarming = { text: 'Then take writes again:', command: 'quoratectl alarm disarm' } as const;
+const disarming = {
+  text: 'Then disarm the alarm to accept writes again:',
+  command: 'quoratectl alarm disarm',
+} as const;
 
 const repairing = {
   title: '{name} is repairing its data.',
-  steps: [{ text: 'Wait, and do not stop another member.' }, { text: 'Its log says what was damaged. {detail}' }],
+  steps: [
+    { text: 'Wait for it to finish, and do not stop another member.' },
+    { text: 'See its log for what was damaged. {detail}' },
+  ],
 } as const;
 
 export const advice = {
   certificateExpired: {
     title: 'A certificate of {name} expired {agoSeconds} ago.',
-    text: 'It is the one in {flag}. New connections that depend on it are refused.',
+    text: 'It is set by {flag}. New connections that depend on it are rejected.',
     steps: replacingCertificate,
   },
   certificateExpires: {
     title: 'A certificate of {name} expires in {leftSeconds}.',
-    text: 'It is the one in {flag}. From then on, new connections that depend on it are refused.',
+    text: 'It is set by {flag}. Once it expires, new connections that depend on it will be rejected.',
     steps: replacingCertificate,
   },
   ownCertificateExpired: { title: 'Your certificate in {flag} expired {agoSeconds} ago.', steps: replacingOwn },
   ownCertificateExpires: { title: 'Your certificate in {flag} expires in {leftSeconds}.', steps: replacingOwn },
   diskFull: {
     title: 'The disk of {name} is full.',
-    text: '{freeBytes} of {diskBytes} are free. The cluster refuses writes.',
+    text: '{freeBytes} of {diskBytes} free. The cluster rejects writes.',
     steps: [...freeingDisk, disarming],
   },
   diskWasFull: {
-    title: '{name} has raised the alarm for a full disk.',
-    text: 'The cluster refuses writes, although the database is below its quota.',
-    steps: [{ text: 'Make sure that its disk has room.' }, disarming],
+    title: '{name} raised an alarm because its disk was full.',
+    text: 'The cluster rejects writes, although the database is below its quota.',
+    steps: [{ text: 'Make sure that its disk has free space.' }, disarming],
   },
   diskLow: {
     title: 'The disk of {name} is nearly full.',
-    text: '{freeBytes} of {diskBytes} are free. When it is full, the cluster refuses writes.',
+    text: '{freeBytes} of {diskBytes} free. Once it is full, the cluster will reject writes.',
     steps: freeingDisk,
   },
   repairNoSpace: {
-    title: '{name} lacks the disk space to repair its data.',
-    text: 'It needs about {neededBytes}, and {freeBytes} are free. It goes on by itself when there is room.',
-    steps: [otherFiles, ...shrinkingData, { text: 'Do not stop another member meanwhile.' }],
+    title: '{name} does not have enough disk space to repair its data.',
+    text: 'It needs about {neededBytes} and has {freeBytes} free. The repair resumes automatically when there is enough space.',
+    steps: [otherFiles, ...shrinkingData, { text: 'Do not stop another member in the meantime.' }],
   },
-  repairWaiting: { ...repairing, text: 'It waits until another member can give it a copy.' },
+  repairWaiting: { ...repairing, text: 'It is waiting for another member to provide a copy.' },
   repairReceiving: { ...repairing, text: 'It has received {receivedBytes} of about {totalBytes} from another member.' },
-  repairLoading: { ...repairing, text: 'It has received a copy from another member, and is loading it.' },
-  repairCatchingUp: { ...repairing, text: 'It has a new copy, and is catching up with the latest writes.' },
+  repairLoading: { ...repairing, text: 'It is loading the copy that it received from another member.' },
+  repairCatchingUp: { ...repairing, text: 'It has loaded a new copy and is catching up on recent writes.' },
   damaged: {
-    title: '{name} has found damage on its disk.',
-    text: 'Damaged files since it started: {n}.',
+    title: '{name} found damaged data on its disk.',
+    text: 'Damaged files since startup: {n}.',
     steps: [
-      { text: 'Its log names the files, and says whether they were repaired.' },
-      { text: 'Check the disk, because one that damages data once often does so again:', command: 'dmesg' },
+      { text: 'Its log lists the files and whether they were repaired.' },
+      { text: 'Check the disk, because corruption tends to recur:', command: 'dmesg' },
     ],
   },
   memoryHigh: {
     title: '{name} is nearly out of memory.',
-    text: 'It uses {usedBytes} of its limit of {limitBytes}. At the limit, the system kills it.',
+    text: 'It is using {usedBytes} of its {limitBytes} limit. It will be killed if it reaches the limit.',
     steps: [{ text: 'Raise the memory limit of its container or service.' }],
   },
   heapHigh: {
     title: 'The heap of {name} is nearly full.',
-    text: 'It uses {usedBytes} of its limit of {limitBytes}. At the limit, it crashes.',
+    text: 'It is using {usedBytes} of its {limitBytes} limit. It will crash if it reaches the limit.',
     steps: [{ text: 'Give it more memory, or raise --max-old-space-size in NODE_OPTIONS.' }],
   },
   descriptorsHigh: {
     title: '{name} is running out of file descriptors.',
-    text: 'It uses {n} of {limit}. Near the limit, it refuses connections.',
-    steps: [{ text: 'Raise its limit of open files, or find the client that opens so many connections.' }],
+    text: 'It is using {n} of {limit}. Near the limit, it rejects new connections.',
+    steps: [{ text: 'Raise its open file limit, or find the client that is opening so many connections.' }],
   },
   backupNeverWorked: {
-    title: 'The backup fails on {name}.',
-    text: 'No member knows of a good one.',
+    title: 'Backups are failing on {name}.',
+    text: 'No member has a record of a successful backup.',
     steps: [
-      { text: 'Look for "backup failed" in the logs of the members.' },
-      { text: 'Check that the folder or bucket of --backup-to exists, and that the members may write to it.' },
+      { text: 'Search the member logs for "backup failed".' },
+      { text: 'Check that the --backup-to directory or bucket exists and that the members can write to it.' },
     ],
   },
   backupFailing: {
-    title: 'The backup fails on {name}.',
+    title: 'Backups are failing on {name}.',
     text: 'Changes were last saved {agoSeconds} ago.',
-    steps: [{ text: 'Look for "backup failed" in the logs of the members.' }],
+    steps: [{ text: 'Search the member logs for "backup failed".' }],
   },
   backupLate: {
     title: 'No backup has succeeded for {agoSeconds}.',
-    text: 'If all members were lost now, the changes of that time would be lost too.',
-    steps: [{ text: 'Look for "backup failed" in the logs of the members.' }],
+    text: 'If all members were lost now, every change since the last backup would be lost.',
+    steps: [{ text: 'Search the member logs for "backup failed".' }],
   },
   backupUnverified: {
     title: 'No backup has been verified for {agoSeconds}.',
-    text: 'Backups are written, but it is not known whether they can be restored.',
+    text: 'Backups are being written, but they may not be restorable.',
     steps: [
-      { text: 'Look for "backup failed" in the logs of the members.' },
-      { text: 'Verify them by hand, to see why it fails:', command: 'quorateutl backup verify PLACE' },
+      { text: 'Search the member logs for "backup failed".' },
+      { text: 'Run the verification manually to see the error:', command: 'quorateutl backup verify PLACE' },
     ],
   },
   noCompaction: {
-    title: 'Old revisions are not compacted.',
-    text: 'At least {n} are kept. The database grows with each write until it is full.',
+    title: 'Old revisions are not being compacted.',
+    text: 'At least {n} are retained. The database will grow with every write until it is full.',
     steps: [
-      { text: 'Drop old revisions:', command: 'quoratectl compaction {revision}' },
-      { text: 'So that it does not come back, start members with --auto-compaction-retention=1h.' },
+      { text: 'Compact the history:', command: 'quoratectl compaction {revision}' },
+      { text: 'To prevent a recurrence, start the members with --auto-compaction-retention=1h.' },
     ],
   },
   unusedSpace: {
-    title: '{unusedBytes} of the file of {name} are empty.',
+    title: 'The database of {name} has {unusedBytes} of reclaimable space.',
     steps: [{ command: 'quoratectl defrag --endpoints {endpoint}' }],
   },
   leaderChanges: {
-    title: 'The leader has changed {n} times in the last minutes.',
+    title: 'The leader has changed {n} times in the last few minutes.',
     steps: [
       {
-        text: 'Often a slow disk, a busy machine, or a network that drops packets. Each change stops writes for a second or two.',
+        text: 'Common causes are a slow disk, an overloaded host or packet loss. Each leader change pauses writes for a second or two.',
       },
     ],
   },
   failedWrites: {
-    title: '{n} writes have failed in the last minutes.',
-    steps: [{ text: 'Writes that were not committed in time, or lost with their leader.' }],
+    title: '{n} writes have failed in the last few minutes.',
+    steps: [{ text: 'These writes timed out before they were committed, or were lost in a leader change.' }],
   },
   slowFollower: {
-    title: '{name} takes {n} ms to answer the leader.',
-    steps: [{ text: 'Look at its disk and network, and at its log.' }],
+    title: '{name} takes {n} ms to respond to the leader.',
+    steps: [{ text: 'Check its disk, network and log.' }],
   },
   twoMembers: {
-    title: 'A cluster of two fails when either member does.',
-    text: 'Three can lose one.',
+    title: 'A two-member cluster stops if either member fails.',
+    text: 'A three-member cluster tolerates one failure.',
     steps: [{ command: 'quoratectl member add NAME --peer-urls=URL --learner' }],
   },
   mixedVersions: {
-    title: 'The members have different versions: {versions}.',
+    title: 'The members run different versions: {versions}.',
     steps: [{ text: 'Finish the upgrade.' }],
   },
   downgrade: {
-    title: 'A downgrade to {version} has begun.',
-    steps: [{ text: 'Replace the members by version {version}, or:', command: 'quoratectl downgrade cancel' }],
+    title: 'A downgrade to {version} is in progress.',
+    steps: [
+      {
+        text: 'Restart each member with version {version}, or cancel the downgrade:',
+        command: 'quoratectl downgrade cancel',
+      },
+    ],
   },
   moveNotFinal: {
     title:
-      'The move from etcd {version} is not final: the cluster keeps that version, so its members can still go back.',
-    steps: [{ text: 'When you are sure to stay:', command: 'quoratectl migrate finalize' }],
+      'The migration from etcd {version} is not finalized: the cluster stays at that version, so members can still be rolled back.',
+    steps: [{ text: 'When you no longer need to roll back:', command: 'quoratectl migrate finalize' }],
   },
 } as const satisfies Record<string, Advice>;
 
 export type AdviceKind = keyof typeof advice;
 
-/** How a program writes figures. */
+/** How a program formats numbers. */
 export interface Units {
   size(bytes: number): string;
   duration(seconds: number): string;

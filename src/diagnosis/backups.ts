@@ -1,4 +1,4 @@
-/** Rules about the backups of `--backup-to`. One member does the work at a time, so the newest figure of any counts. */
+/** Rules about the backups of `--backup-to`. One member does the work at a time, so the newest metric of any counts. */
 import { type Finding, risky } from './finding.js';
 import { type ClusterState, namesOf } from './state.js';
 import { thresholds } from './thresholds.js';

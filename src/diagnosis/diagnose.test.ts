@@ -1,4 +1,4 @@
-// Proves: each rule is silent below its threshold and without its figures, and reports from the threshold on.
+// Proves: each rule is silent below its threshold and without its metrics, and reports from the threshold on.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noSpaceFailure } from '../member/repair/status.js';

@@ -1,4 +1,4 @@
-/** Rules about who is there: the quorum, members that do not answer, the leader, and versions. */
+/** Rules about membership: the quorum, unresponsive members, the leader and versions. */
 import { type Details, type Finding, risky } from './finding.js';
 import { type ClusterState, type MemberState, type Members, quorumOf } from './state.js';
 import { thresholds } from './thresholds.js';

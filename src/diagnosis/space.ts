@@ -31,7 +31,7 @@ const isDiskToBlame = (member: MemberState): boolean =>
 function alarmFinding(id: string, members: Members, revision: number): Finding {
   const member = members.find((each) => each.id === id);
   if (member !== undefined && isDiskToBlame(member)) return broken('diskFull', diskValues(member, revision));
-  // A member that does not answer tells no figures, but the database of the others has about the same size.
+  // A member that does not answer tells no metrics, but the database of the others has about the same size.
   const shares = members.flatMap(({ database }) => (database?.quotaBytes ? quotaShareOf(database) : []));
   if (member?.answers === false && shares.length > 0 && Math.max(...shares) < thresholds.quotaShare)
     return broken('diskWasFull', {

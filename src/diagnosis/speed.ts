@@ -1,4 +1,4 @@
-/** Rules about members that are too slow to stand in for another. */
+/** Rules about members that are too slow to take over from a failed one. */
 import { type Finding, risky } from './finding.js';
 import type { ClusterState, MemberState } from './state.js';
 import { thresholds } from './thresholds.js';

@@ -1,6 +1,6 @@
 /**
  * A cluster as the rules see it. Each program fills in what it can measure from where it stands, and a rule is silent
- * about a figure that is missing.
+ * about a metric that is missing.
  */
 import type { RepairProgress } from './repair.js';
 import type { Vitals } from './vitals.js';

@@ -1,6 +1,6 @@
 /**
- * The figures that the rules need from a member's metrics. `quoratectl` takes them from the page `/metrics`, and a member
- * takes its own from the same metrics for the dashboard. A figure is missing if the member has no such metric, as etcd has
+ * The values that the rules need from a member's metrics. `quoratectl` takes them from the page `/metrics`, and a member
+ * takes its own from the same metrics for the dashboard. A value is missing if the member has no such metric, as etcd has
  * none of `quorate_*`.
  */
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
@@ -52,14 +52,14 @@ export type Vitals = { readonly [Name in keyof typeof vitalMetrics]?: number } &
 };
 
 export function vitalsOf(samplesOf: SamplesOf): Vitals {
-  const figures = Object.entries(vitalMetrics).flatMap(([name, metric]) => {
+  const values = Object.entries(vitalMetrics).flatMap(([name, metric]) => {
     const total = totalOf(samplesOf(metric));
     return total === undefined ? [] : [[name, total] as const];
   });
   const certificates = samplesOf(certificateMetric).flatMap(([{ use = '' }, expiresAt]) =>
     Object.hasOwn(certificateFlags, use) && Number.isFinite(expiresAt) ? [[use, expiresAt] as const] : [],
   );
-  return { ...Object.fromEntries<number>(figures), certificates: Object.fromEntries(certificates) };
+  return { ...Object.fromEntries<number>(values), certificates: Object.fromEntries(certificates) };
 }
 
 /** The sum over all labels. Undefined without a sample, or if it is not a finite number. */

@@ -1,4 +1,4 @@
-/** The cluster as it is, asked for once a second. */
+/** The state of the cluster, polled once a second. */
 import { computed, signal } from '@preact/signals';
 import type { Cluster, Member } from '../../src/http/ui-api/views';
 import { mustLogIn } from '../app/session';
@@ -10,7 +10,7 @@ import { leaderAmong, viewsOf } from './membership';
 
 /** Its members are in the order of their names. */
 export const cluster = signal<Cluster | undefined>(undefined);
-/** Why there was no answer, and since when. The last figures stay, but they are old. */
+/** Why there was no answer, and since when. The last metrics stay, but they are old. */
 export const connectionLoss = signal<{ readonly sinceMs: number; readonly reason: string } | undefined>(undefined);
 
 export const leader = computed(() => leaderAmong(cluster.value?.members ?? []));

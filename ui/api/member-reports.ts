@@ -1,4 +1,4 @@
-/** What all members tell about themselves, to those who may know it. It is asked for again while the page is open. */
+/** Polls a report that every member provides, such as its slow requests or its configuration. */
 import type { MemberReports } from '../../src/http/ui-api/views';
 import { fetchJson } from './api';
 import { usePolled } from './polled';

@@ -1,4 +1,4 @@
-/** Something that is read again and again, while somebody can see it. */
+/** A hook that polls while the page is visible. */
 import { useEffect, useState } from 'preact/hooks';
 import { errorMessage } from './errors';
 

@@ -1,4 +1,4 @@
-/** What `Ctrl K` and `?` open: a field that finds pages and keys, and the list of shortcuts. */
+/** The command palette (`Ctrl K`) and the list of shortcuts (`?`). */
 import { signal } from '@preact/signals';
 import { useState } from 'preact/hooks';
 import { Dialog } from '../components/dialog';
@@ -28,7 +28,7 @@ function itemsFor(text: string): readonly PaletteItem[] {
   const wanted = text.toLowerCase();
   const actions: readonly PaletteItem[] = [
     ...pages.map(({ id, letter, name }) => ({ name: name(), about: `g ${letter}`, run: () => navigate(id) })),
-    { name: t('Dark or light'), about: 'Shift D', run: changeTheme },
+    { name: t('Toggle theme'), about: 'Shift D', run: changeTheme },
   ];
   const matching = actions.filter(({ name }) => name.toLowerCase().includes(wanted));
   if (text === '') return matching;
@@ -36,7 +36,7 @@ function itemsFor(text: string): readonly PaletteItem[] {
     updateFilter({ mode: 'begins', text });
     navigate('keys');
   };
-  return [...matching, { name: text, about: t('keys that begin so'), run: search }];
+  return [...matching, { name: text, about: t('keys with this prefix'), run: search }];
 }
 
 function CommandPalette() {
@@ -62,8 +62,8 @@ function CommandPalette() {
         aria-expanded="true"
         aria-controls="found"
         aria-activedescendant={`found-${at}`}
-        aria-label={t('A page, an action or the beginning of a key')}
-        placeholder={t('A page, an action or the beginning of a key')}
+        aria-label={t('Page, action or key prefix')}
+        placeholder={t('Page, action or key prefix')}
         value={text}
         onInput={(event) => {
           setText(event.currentTarget.value);
@@ -95,8 +95,8 @@ function Shortcuts() {
   const list: readonly (readonly [string, string])[] = [
     ['Ctrl K', t('Find')],
     ...pages.map(({ letter, name }) => [`g ${letter}`, name()] as const),
-    ['/', t('Search on this page')],
-    ['Shift D', t('Dark or light')],
+    ['/', t('Search this page')],
+    ['Shift D', t('Toggle theme')],
     ['Esc', t('Close')],
   ];
   return (
@@ -119,7 +119,7 @@ function Shortcuts() {
             checked={areLettersOn()}
             onChange={(event) => turnLetters(event.currentTarget.checked)}
           />{' '}
-          {t('Single letters are shortcuts')}
+          {t('Enable single-key shortcuts')}
         </label>
       </div>
     </Dialog>

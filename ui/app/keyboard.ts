@@ -1,4 +1,4 @@
-/** Keys that work on every page. Letters do nothing while somebody types. */
+/** Global keyboard shortcuts. Single-key shortcuts are ignored while the user types. */
 import { overlay } from './command-palette';
 import { pages } from './pages';
 import { navigate } from './route';

@@ -1,4 +1,4 @@
-/** Asks for a user of etcd. The page can then do what that user may. */
+/** The login form. The dashboard then has the permissions of that etcd user. */
 import { logIn } from '../api/api';
 import { useSubmission } from '../components/submission';
 import { takeFocus } from './focus';
@@ -16,9 +16,9 @@ export function Login() {
           <path d="M2 6h5v16H2zM17 6h5v16h-5z" />
           <path class="leads" d="M9.5 2h5v20h-5z" />
         </svg>
-        <h1>{user.value === '' || !mustLogIn.value ? t('This cluster has users.') : t('The login has ended.')}</h1>
+        <h1>{user.value === '' || !mustLogIn.value ? t('Authentication required') : t('Your session has expired.')}</h1>
         <p class="quiet">
-          {t('Log in with a name and a password of etcd. You see and change here what that user may.')}
+          {t('Log in as an etcd user. The permissions of that user determine what you can see and change.')}
         </p>
         <label>
           {t('Name')}
@@ -30,7 +30,7 @@ export function Login() {
         </label>
         {refusal !== '' && (
           <p class="bad" role="alert">
-            {t('Not logged in.')} <code>{refusal}</code>
+            {t('Login failed.')} <code>{refusal}</code>
           </p>
         )}
         <button type="submit" class="main" aria-disabled={isSending}>

@@ -1,4 +1,4 @@
-/** A bar for each member, as high as its log reaches; the leader's has the accent. It is the logo, and it is always true. */
+/** The logo, drawn from live data: one bar per member, as tall as its log. The leader's bar has the accent colour. */
 import { cluster, leader } from '../api/cluster';
 
 const membersMax = 7;

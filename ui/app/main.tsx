@@ -29,7 +29,7 @@ function App() {
   return (
     <>
       <a class="skip" href={location.hash || '#/live'} onClick={() => document.querySelector('main')?.focus()}>
-        {t('Skip to the page')}
+        {t('Skip to content')}
       </a>
       <div class="side" inert={isAsked}>
         <Sidebar />
@@ -55,8 +55,8 @@ function Notice({ isLive }: { isLive: boolean }) {
     const { sinceMs, reason } = connectionLoss.value;
     return (
       <div class="notice" data-severity="bad" role="alert">
-        <b>{t('This member has not answered since {time}.', { time: clock(sinceMs / 1000) })}</b>
-        <span>{reason === '' ? t('All figures are from before. The page goes on asking.') : reason}</span>
+        <b>{t('This member has not responded since {time}.', { time: clock(sinceMs / 1000) })}</b>
+        <span>{reason === '' ? t('The data shown is out of date. Retrying.') : reason}</span>
       </div>
     );
   }

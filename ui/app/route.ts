@@ -1,4 +1,4 @@
-/** Which page is shown: the part of the address after `#/`. It works below any path, and the server needs to know nothing of it. */
+/** The current route: the part of the URL after `#/`. Hash routing works under any path and needs no server support. */
 import { signal } from '@preact/signals';
 
 export interface Route {

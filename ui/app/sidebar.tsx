@@ -1,4 +1,4 @@
-/** At the left of every page: how the cluster is, where to go, and who is asking. */
+/** The sidebar: cluster status, navigation and the current user. */
 import { cluster, ownMember } from '../api/cluster';
 import { verdict } from '../live/facts';
 import { overlay } from './command-palette';
@@ -37,12 +37,12 @@ export function Sidebar() {
       </nav>
       <div class="foot">
         <span>
-          {t('Seen from {name}', { name: ownMember.value?.name || '–' })}
+          {t('Connected to {name}', { name: ownMember.value?.name || '–' })}
           {user !== '' && `, ${user}`}
         </span>
         <div>
           <button type="button" onClick={changeTheme}>
-            {t('Dark or light')}
+            {t('Toggle theme')}
           </button>
           <button
             type="button"
@@ -65,7 +65,7 @@ export function Sidebar() {
           </button>
           {login === 'certificate' && (
             <button type="button" onClick={askForLogin}>
-              {t('Other user')}
+              {t('Switch user')}
             </button>
           )}
           {token.value !== '' && (

@@ -1,4 +1,4 @@
-/** Texts in the reader's language, with values for the names in braces. */
+/** Translates texts and fills in their placeholders. */
 import { signal } from '@preact/signals';
 import { filled } from '../../src/diagnosis/advice';
 import { chinese } from './chinese';

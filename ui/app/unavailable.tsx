@@ -20,15 +20,15 @@ export function IfAvailable({ page, children }: { page: Page; children: Componen
       <div class="empty unavailable">
         <p>
           {isLocal
-            ? t('This member checked your password without a quorum. Such a login shows only how the cluster is.')
-            : t('This page needs a quorum. It comes back by itself.')}
+            ? t('You logged in while the cluster had no quorum. This session can only view the cluster status.')
+            : t('This page needs a quorum. It will load when the quorum is restored.')}
         </p>
         {mayLogIn ? (
           <button type="button" class="main" onClick={askForLogin}>
             {t('Log in again')}
           </button>
         ) : (
-          <a href={linkTo('live')}>{t('See what is wrong')}</a>
+          <a href={linkTo('live')}>{t('View cluster status')}</a>
         )}
       </div>
     </div>

@@ -27,7 +27,8 @@ export function CopyButton({ text, kind = '' }: { text: string; kind?: string })
 /** A command line to copy. Each `quoratectl` in it gets the flags for this member and this user. */
 export function Command({ text }: { text: string }) {
   // A shell would cut the word there, and so name another key.
-  if (/\$'[^']*\\x00/.test(text)) return <p class="quiet">{t('No shell can pass on a key with a zero byte.')}</p>;
+  if (/\$'[^']*\\x00/.test(text))
+    return <p class="quiet">{t('A key that contains a NUL byte cannot be passed on a command line.')}</p>;
   const pieces = completed(text, connection.value);
   return (
     <div class="command">

@@ -1,4 +1,4 @@
-/** Asks before something is changed: what it costs, whom, and with which command it could be done as well. */
+/** The confirmation dialog for a change. It shows the consequences and the equivalent command. */
 import { signal } from '@preact/signals';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { t } from '../app/texts';
@@ -97,7 +97,7 @@ function ConfirmationForm({ title, consequence, command, label, isDanger = false
         <Command text={typeof command === 'string' ? command : command(filled)} />
         {refusal !== '' && (
           <p class="bad" role="alert">
-            {t('It was refused.')} <code>{refusal}</code>
+            {t('The request failed.')} <code>{refusal}</code>
           </p>
         )}
         {progress !== '' && <p class="quiet">{progress}</p>}

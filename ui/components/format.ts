@@ -1,4 +1,4 @@
-/** Figures as people read them. */
+/** Formats numbers, sizes and times for display. */
 import { durationParts } from '../../src/diagnosis/advice';
 import { t } from '../app/texts';
 

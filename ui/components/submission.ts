@@ -1,4 +1,4 @@
-/** A form that is sent to the member: whether it is under way, and why it was refused. */
+/** Tracks the submission of a form: whether it is in progress, and why it failed. */
 import { useState } from 'preact/hooks';
 import { errorMessage } from '../api/errors';
 

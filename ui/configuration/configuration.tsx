@@ -32,13 +32,13 @@ export function Configuration() {
         />
         <div class="pair">
           <button type="button" aria-pressed={!isAll} onClick={() => setIsAll(false)}>
-            {t('set')}
+            {t('non-default')}
           </button>
           <button type="button" aria-pressed={isAll} onClick={() => setIsAll(true)}>
             {t('all')}
           </button>
         </div>
-        <span class="quiet">{t('Options are set when a member starts.')}</span>
+        <span class="quiet">{t('Options are set at startup.')}</span>
       </header>
       {refusal !== '' && <Refusal reason={refusal} />}
       {reporting.length > 0 && (
@@ -60,7 +60,7 @@ export function Configuration() {
                   <th scope="row">
                     <code>{flag}</code>
                     <small>{about}</small>
-                    {differs && <small class="warn">▲ {t('The members differ.')}</small>}
+                    {differs && <small class="warn">▲ {t('Differs between members.')}</small>}
                   </th>
                   {settings.map((setting, at) => (
                     <td key={reporting[at]?.id}>

@@ -19,8 +19,8 @@ import { running } from './node-shims';
 
 const commands: Command = {
   use: 'quoratectl',
-  short: 'The commands that a browser can run.',
-  wording: { groups: Object.values(groups), helpEnd: 'All others need quoratectl itself.' },
+  short: 'The quoratectl commands that are available in the browser.',
+  wording: { groups: Object.values(groups), helpEnd: 'For other commands, use quoratectl in a shell.' },
   flags: globalFlags.map((flag) => (flag.name === 'endpoints' ? { ...flag, fallback: ownEndpoint } : flag)),
   commands: [
     getCommand,

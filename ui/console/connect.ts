@@ -56,9 +56,13 @@ export const ownEndpoint = location.host;
 class GatewayCaller implements Caller {
   async call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response> {
     const [path, changes] = paths[method.path.replace(prefix, '')] ?? [];
-    if (path === undefined) throw new EtcdError(grpcCode.unimplemented, 'this needs quoratectl itself');
+    if (path === undefined)
+      throw new EtcdError(grpcCode.unimplemented, 'this command is not available in the browser: use quoratectl');
     if (changes && !isQuestion(request as Json) && !canChange.value)
-      throw new EtcdError(grpcCode.permissionDenied, 'this page may only show: the member runs without --ui=on');
+      throw new EtcdError(
+        grpcCode.permissionDenied,
+        'the dashboard is read-only: the member was started without --ui=on',
+      );
     try {
       return messageIn(
         method.response,
@@ -71,7 +75,7 @@ class GatewayCaller implements Caller {
   }
 
   open(): never {
-    throw new EtcdError(grpcCode.unimplemented, 'this needs quoratectl itself');
+    throw new EtcdError(grpcCode.unimplemented, 'this command is not available in the browser: use quoratectl');
   }
 
   close(): void {}
@@ -83,10 +87,10 @@ const identityFlags = ['user', 'password', 'auth-jwt-token', 'cert', 'key'];
 export async function openChannel(session: Session): Promise<Caller> {
   const isOwn = session.text('endpoints').replace(/^https?:\/\/|\/$/g, '') === ownEndpoint;
   if (!isOwn || session.isOn('cluster') || session.isGiven('discovery-srv'))
-    throw badArguments(`this page only reaches ${ownEndpoint}`);
+    throw badArguments(`the console can only connect to ${ownEndpoint}`);
   const identity = identityFlags.find((flag) => session.isGiven(flag));
   if (identity !== undefined)
-    throw badArguments(`--${identity} cannot be used: commands run with the login of this page`);
+    throw badArguments(`--${identity} cannot be used: commands run as the user who is logged in`);
   return new GatewayCaller();
 }
 

@@ -1,4 +1,4 @@
-/** A line for commands of `quoratectl`. They do what the user who is logged in may do, and nothing else. */
+/** A console for `quoratectl` commands. They run with the permissions of the logged-in user. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { connection } from '../api/access';
@@ -39,8 +39,8 @@ async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
     throw new Error(
       t(
         isOpen
-          ? 'A {sign} is not closed. Nothing was run.'
-          : "{sign} needs a shell. Within '…' it is plain text. Nothing was run.",
+          ? 'Unclosed {sign}. Nothing was run.'
+          : '{sign} requires a shell. Put it in single quotes to use it as text. Nothing was run.',
         { sign },
       ),
     );
@@ -49,7 +49,7 @@ async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
     echo(text);
     const first = program.test(text) ? words.findIndex((word) => program.test(word)) + 1 : 0;
     const code = await run(withoutConnection(words.slice(first), connection.value), print, stopped);
-    if (code !== 0 && at < script.commands.length - 1) throw new Error(t('The commands after it were not run.'));
+    if (code !== 0 && at < script.commands.length - 1) throw new Error(t('The remaining commands were not run.'));
   }
 }
 
@@ -92,11 +92,11 @@ export function Console() {
     <div class="console">
       <header>
         <h1>{t('Console')}</h1>
-        <span class="quiet">{t('Commands of quoratectl, with your rights. Try "help".')}</span>
+        <span class="quiet">{t('Run quoratectl commands with your permissions. Try "help".')}</span>
       </header>
       {/* It scrolls, so the keyboard must reach it. */}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: see above. */}
-      <pre ref={output} role="log" aria-label={t('Answers')} tabIndex={0}>
+      <pre ref={output} role="log" aria-label={t('Output')} tabIndex={0}>
         {transcript.value}
       </pre>
       <form>

@@ -1,4 +1,4 @@
-/** What the commands of `quoratectl` find around them in a browser, in place of Node. Imported before them. */
+/** Browser replacements for the Node APIs that the `quoratectl` commands use. It must be imported before them. */
 import { bytesOf, toBase64 } from '../api/bytes';
 
 const missing = (text: string) => Object.assign(new Error(text), { code: 'ENOTSUP' });
@@ -27,7 +27,7 @@ Object.assign(globalThis, {
     env: {},
     stdin: {
       [Symbol.asyncIterator]() {
-        throw missing('there is no standard input here: write it into the line');
+        throw missing('standard input is not available in the browser: pass the value as an argument');
       },
     },
   },
@@ -35,7 +35,7 @@ Object.assign(globalThis, {
 
 // `vite.config.js` puts this file in the place of Node's modules.
 export function readFileSync(): never {
-  throw missing('there are no files here');
+  throw missing('files are not available in the browser');
 }
 /** What `Ctrl C` is in a terminal. One command runs at a time. */
 export const running = { stopped: new AbortController().signal };

@@ -8,14 +8,14 @@ import { newestSecond } from '../live/time-series';
 
 const shownMax = 12;
 const sentences: Readonly<Record<ClusterEvent['kind'], Text>> = {
-  leads: '{about} took the lead.',
-  leaderless: 'There was no leader.',
+  leads: '{about} became the leader.',
+  leaderless: 'The cluster had no leader.',
   added: '{about} was added.',
-  votes: '{about} got a vote.',
+  votes: '{about} was promoted.',
   removed: '{about} was removed.',
-  alarm: 'The alarm {about} was raised.',
-  disarmed: 'The alarm {about} was disarmed.',
-  compacted: 'The history before revision {about} was forgotten.',
+  alarm: 'Alarm {about} was raised.',
+  disarmed: 'Alarm {about} was disarmed.',
+  compacted: 'The history was compacted to revision {about}.',
 };
 
 export function Events() {
@@ -23,7 +23,7 @@ export function Events() {
   if (events.length === 0) return null;
   return (
     <section>
-      <h2>{t('What happened')}</h2>
+      <h2>{t('Events')}</h2>
       <table>
         <tbody>
           {events.slice(0, shownMax).map(({ second, kind, about }) => (

@@ -1,4 +1,4 @@
-/** What can be done with a key without an editor. Each action happens only if the key is still as it is shown. */
+/** Key actions that need no editor. Each applies only if the key is unchanged since it was displayed. */
 import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
 import { t } from '../app/texts';
@@ -13,14 +13,14 @@ export function deletion({ key, revision }: Version, onGone: () => void): Confir
   return {
     title: t('Delete {name}?', { name }),
     consequence: t(
-      'Programs that read it find nothing from then on. Its old values stay readable until the next compaction.',
+      'Clients will no longer find this key. Its previous values remain readable until the next compaction.',
     ),
     command: `quoratectl del ${keyArgument(name)}`,
     label: t('Delete key'),
     isDanger: true,
     async run() {
       const done = await remove(key, revision);
-      if (!done.ok) throw new Error(t('Somebody has changed it meanwhile. Nothing was deleted.'));
+      if (!done.ok) throw new Error(t('The key was modified by someone else. It was not deleted.'));
       onGone();
     },
   };
@@ -30,12 +30,12 @@ export function restoring(old: Version, now: Version): Confirmation {
   const name = keyArgument(shownKey(now.key));
   const value = `quoratectl get --rev=${old.revision} -w json ${name} | jq -j '.kvs[0].value // ""' | base64 -d`;
   return {
-    title: t('Put back the value of revision {n}?', { n: whole(old.revision) }),
+    title: t('Restore the value from revision {n}?', { n: whole(old.revision) }),
     consequence: isDeletion(now)
-      ? t('The key is created again, without a lease.')
-      : t('It becomes a new version, to the byte. The present value stays in the history.'),
+      ? t('The key is recreated without a lease.')
+      : t('The old value is written as a new version, byte for byte. The current value stays in the history.'),
     command: `${value} | quoratectl put${now.lease === '0' ? '' : ' --ignore-lease'} ${name}`,
-    label: t('Put it back'),
+    label: t('Restore'),
     run: async () => show(await put(now.key, old.value, isDeletion(now) ? 0 : now.revision)),
   };
 }
@@ -47,9 +47,9 @@ export function expiry(now: Version): Confirmation {
       .trim()
       .replace(/^0+(?=\d)/, '');
   return {
-    title: t('When shall {name} be deleted?', { name }),
+    title: t('Set a TTL for {name}', { name }),
     consequence: t(
-      'It gets a lease of its own that nobody renews, and leaves the one that it has. Without a time, it stays for good.',
+      'The key is moved to a new lease that is not renewed. Leave the field empty to make the key permanent.',
     ),
     command(form) {
       const lease = ` --lease=$(quoratectl lease grant ${quoted(secondsIn(form))} | cut -d' ' -f2)`;
@@ -69,6 +69,6 @@ export function expiry(now: Version): Confirmation {
 }
 
 async function show({ ok }: Written): Promise<void> {
-  if (!ok) throw new Error(t('Somebody has changed it meanwhile. Nothing was saved.'));
+  if (!ok) throw new Error(t('The key was modified by someone else. Your change was not saved.'));
   await showNewest();
 }

@@ -52,7 +52,7 @@ const brief = (text: string): string => (text.length > lettersMax ? `${text.slic
 export function summary(now: Version, old: Version | undefined): string {
   if (isDeletion(now)) return t('deleted');
   if (now.version === 1) return t('created');
-  if (old === undefined) return t('the oldest value kept');
+  if (old === undefined) return t('oldest retained value');
   // What somebody asked for says more than the counters that Kubernetes raises with it.
   const rank = ({ path }: FieldChange) => Number(path.startsWith('metadata.'));
   const parts = changesOf(shownKey(now.key), old.value, now.value)
@@ -61,7 +61,7 @@ export function summary(now: Version, old: Version | undefined): string {
       if (was === undefined) return `+ ${fieldText(path, brief(is ?? ''))}`;
       return is === undefined ? `− ${fieldText(path, brief(was))}` : fieldText(path, `${brief(was)} → ${brief(is)}`);
     });
-  if (parts.length === 0) return equalBytes(now.value, old.value) ? t('put again, unchanged') : t('Changed');
+  if (parts.length === 0) return equalBytes(now.value, old.value) ? t('rewritten with the same value') : t('Changed');
   const rest = parts.length - partsShown;
   return parts.slice(0, partsShown).join(', ') + (rest > 0 ? `, ${t('{n} more', { n: rest })}` : '');
 }

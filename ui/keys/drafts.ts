@@ -1,6 +1,6 @@
 /**
- * Text that somebody has typed and not saved. It outlives the editor: another page, another key or a new login do not
- * lose it. The version is that which the text was made from, and it is only saved over that one.
+ * Unsaved editor text. A draft survives navigation and a new login. It records the version that it is based on, and is
+ * saved only over that version.
  */
 import type { Version } from './store';
 

@@ -1,6 +1,6 @@
 /**
- * Changes a value, or creates a key. It is saved only over the revision that was read. If somebody was quicker, both
- * changes are joined where that is possible, and otherwise the person decides. Typed text is never lost.
+ * Edits a value or creates a key. A save succeeds only if the key is still at the revision that was read. On a
+ * conflict, the changes are merged if possible, and otherwise the user decides. Typed text is never lost.
  */
 import { useState } from 'preact/hooks';
 import { bytesOf, shownKey, textOf, typedKey } from '../api/bytes';
@@ -117,8 +117,8 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         <div class="theirs" role="alert">
           <b>
             {version === undefined
-              ? t('This key exists already. Nothing was saved.')
-              : t('Somebody was quicker. Nothing was saved. Their value, at revision {n}:', {
+              ? t('This key already exists. Your value was not saved.')
+              : t('Someone else saved first, so your change was not saved. Their value at revision {n}:', {
                   n: whole(theirs.revision),
                 })}
           </b>
@@ -136,23 +136,23 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
               write(editable(theirs.value), theirs);
             }}
           >
-            {t('Go on from their value')}
+            {t('Edit their value')}
           </button>
         </div>
       )}
       {earlier !== undefined && (
         <div class="theirs">
-          <b>{t('What you had typed:')}</b>
+          <b>{t('Your version:')}</b>
           <ValueText value={bytesOf(earlier)} changes={new Map()} />
         </div>
       )}
       {hasMixedLineEnds(version) && (
-        <p class="theirs">{t('Its lines end in different ways. Saving makes all of them LF.')}</p>
+        <p class="theirs">{t('This value has mixed line endings. Saving converts them all to LF.')}</p>
       )}
       {isGone && (
         <p class="theirs" role="alert">
-          {t('Somebody has deleted this key meanwhile. Saving creates it again.')}
-          {version?.lease !== '0' && ` ${t('It had a lease, and would then stay for good.')}`}
+          {t('Someone else deleted this key. Saving will recreate it.')}
+          {version?.lease !== '0' && ` ${t('It had a lease, but will be recreated without one.')}`}
         </p>
       )}
       <textarea
@@ -175,8 +175,8 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
       <div class="under">
         <span class={fault === undefined ? 'quiet grow' : 'bad grow'} role="status">
           {isFull
-            ? t('Out of space: nothing can be saved now.')
-            : refusal || (fault === undefined ? savedHow(over) : `${t('Not JSON:')} ${fault}`)}
+            ? t('Cannot save: the database is out of space.')
+            : refusal || (fault === undefined ? savedHow(over) : `${t('Invalid JSON:')} ${fault}`)}
         </span>
         <button type="button" onClick={close}>
           {t('Cancel')}
@@ -186,7 +186,7 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
             ? version === undefined
               ? t('Create key')
               : t('Save')
-            : t('Save over revision {n}', { n: whole(theirs.revision) })}
+            : t('Overwrite revision {n}', { n: whole(theirs.revision) })}
         </button>
       </div>
     </form>
@@ -215,9 +215,9 @@ function asBefore(text: string, version: Version | undefined): string {
 }
 
 const putCommand = (key: string, over: number): string =>
-  `quoratectl put${over === 0 ? '' : ' --ignore-lease'} ${keyArgument(key)} < value  # ${t('overwrites without a check')}`;
+  `quoratectl put${over === 0 ? '' : ' --ignore-lease'} ${keyArgument(key)} < value  # ${t('overwrites unconditionally')}`;
 
 const savedHow = (revision: number): string =>
   revision === 0
-    ? t('It is created only if it does not exist.')
-    : t('Saved only over revision {n}.', { n: whole(revision) });
+    ? t('The key is created only if it does not exist.')
+    : t('Saves only if the key is still at revision {n}.', { n: whole(revision) });

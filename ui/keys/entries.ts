@@ -1,6 +1,6 @@
 /**
- * The tree of keys as far as somebody has opened it, or the keys that a search found. A folder is read in pages, each when
- * it scrolls into view, so the tree stands at once however many keys there are.
+ * The expanded part of the key tree, or the results of a search. Folders are loaded in pages as they scroll into view,
+ * so the tree appears immediately however many keys there are.
  */
 import { computed, effect, signal } from '@preact/signals';
 import { fetchJson } from '../api/api';

@@ -1,4 +1,4 @@
-/** Takes keys out of the cluster as lines of JSON, as `quoratectl export` does. */
+/** The dialog that exports keys as JSON Lines, like `quoratectl export`. */
 import { typedKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
@@ -11,14 +11,14 @@ import { rangeOf } from './store';
 export function exportDialog(folder: string, revision: number): Confirmation {
   return {
     title: revision === 0 ? t('Export keys') : t('Export keys as of revision {n}', { n: whole(revision) }),
-    consequence: t('All keys that begin so, with their values, as lines of JSON. They are from one moment.'),
+    consequence: t('Exports all keys with this prefix and their values as JSON Lines, at a single revision.'),
     command(form) {
       const prefix = keyArgument(textIn(form, 'prefix'));
       if (revision === 0) return `quoratectl export ${prefix} > keys.jsonl`;
       return `quoratectl get --prefix --rev=${revision} -w json ${prefix} > keys.jsonl`;
     },
     label: t('Export'),
-    fields: [{ name: 'prefix', label: t('Beginning of the keys'), value: folder, isOptional: true }],
+    fields: [{ name: 'prefix', label: t('Key prefix'), value: folder, isOptional: true }],
     async run(form, { stopped, setProgress }) {
       const parts: Blob[] = [];
       let keys = 0;

@@ -8,7 +8,7 @@ import { fieldText } from './changes';
 const fieldsMax = 1000;
 
 export function FieldChanges({ changes }: { changes: readonly FieldChange[] }) {
-  if (changes.length === 0) return <p class="quiet">{t('No field that is shown has changed.')}</p>;
+  if (changes.length === 0) return <p class="quiet">{t('None of the displayed fields changed.')}</p>;
   return (
     <div class="changed">
       {changes.slice(0, fieldsMax).map(({ path, was, is }) => (

@@ -1,4 +1,4 @@
-/** Which keys somebody wants to see: all or some of them, as they are or as they were at an older revision. */
+/** The filter of the key browser: a search text, its mode, and the revision to read at. */
 import { signal } from '@preact/signals';
 import { percentEncoded, typedKey } from '../api/bytes';
 

@@ -1,4 +1,4 @@
-/** Bytes in columns, with their offset and their letters. A line never wraps: where sixteen do not fit, it has eight. */
+/** A hex dump. Lines never wrap: they have sixteen bytes, or eight if the view is narrow. */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { t } from '../app/texts';
 import { size } from '../components/format';

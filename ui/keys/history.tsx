@@ -39,7 +39,7 @@ export function History({ opened: { versions, end, refusal } }: { opened: OpenKe
         </button>
       )}
       {end === 'all' && oldest !== undefined && oldest.version > 1 && (
-        <p class="quiet">{t('{n} older versions were forgotten by compaction.', { n: whole(oldest.version - 1) })}</p>
+        <p class="quiet">{t('Older versions removed by compaction: {n}.', { n: whole(oldest.version - 1) })}</p>
       )}
     </section>
   );

@@ -11,17 +11,17 @@ export function importDialog(): Confirmation {
   const keepsExisting = (form: FormData) => form.get('existing') !== 'replaced';
   return {
     title: t('Import keys'),
-    consequence: t('Puts the keys of an export, or of "etcdctl get -w json". Those that had a lease are left out.'),
+    consequence: t('Imports an export file or the output of "etcdctl get -w json". Keys that had a lease are skipped.'),
     command: (form) => `quoratectl import ${keepsExisting(form) ? '--keep-existing ' : ''}keys.jsonl`,
     label: t('Import'),
     fields: [
       { name: 'file', label: t('File'), isFile: true },
       {
         name: 'existing',
-        label: t('Keys that exist already'),
+        label: t('Existing keys'),
         options: [
-          ['kept', t('stay as they are')],
-          ['replaced', t('get the value of the file')],
+          ['kept', t('keep')],
+          ['replaced', t('overwrite')],
         ],
       },
     ],

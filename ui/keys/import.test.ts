@@ -38,7 +38,7 @@ async function withoutPauses<T>({ mock }: TestContext, work: () => Promise<T>): 
 
 test('all keys are put, in transactions that a member accepts', async () => {
   const job = importOf(numbered(300));
-  equal(await job.run(), '300 of 300 keys were put.');
+  equal(await job.run(), 'Imported 300 of 300 keys.');
   deepEqual(job.stored(), numbered(300));
   deepEqual(job.batches, [127, 127, 46]);
   deepEqual(job.progress, ['0 / 300', '127 / 300', '254 / 300']);
@@ -46,19 +46,19 @@ test('all keys are put, in transactions that a member accepts', async () => {
 
 test('an empty file sends nothing', async () => {
   const job = importOf([]);
-  equal(await job.run(), '0 of 0 keys were put.');
+  equal(await job.run(), 'Imported 0 of 0 keys.');
   deepEqual(job.batches, []);
 });
 
 test('keys that exist and keys that had a lease are counted apart', async () => {
   const job = importOf(['a', 'leased', 'exists']);
-  equal(await job.run(), '1 of 3 keys were put. 1 existed already. 1 had a lease.');
+  equal(await job.run(), 'Imported 1 of 3 keys. 1 already existed. Skipped 1 with a lease.');
   deepEqual(job.stored(), ['a']);
 });
 
 test('a stopped import sends no further transaction', async () => {
   const job = importOf(numbered(1000), () => job.stop());
-  equal(await job.run(), 'Stopped. 127 of 1,000 keys were put.');
+  equal(await job.run(), 'Stopped. Imported 127 of 1,000 keys.');
   deepEqual(job.batches, [127]);
 });
 
@@ -67,7 +67,7 @@ test('the key that is refused is named, and all before it are put', async () => 
     const job = importOf(numbered(200), (batch) => {
       if (batch.includes(`k${at}`)) throw new ApiError('etcdserver: permission denied');
     });
-    await rejects(job.run(), new RegExp(`^Error: k${at}: etcdserver: permission denied. ${at} of 200 keys were put.`));
+    await rejects(job.run(), new RegExp(`^Error: k${at}: etcdserver: permission denied. Imported ${at} of 200 keys.`));
     deepEqual(job.stored(), numbered(at));
   }
 });
@@ -77,7 +77,7 @@ test('an election and a lost connection are outlasted', async (t) => {
   const job = importOf(['a', 'b'], () => {
     if (failures.length > 0) throw failures.shift();
   });
-  equal(await withoutPauses(t, job.run), '2 of 2 keys were put.');
+  equal(await withoutPauses(t, job.run), 'Imported 2 of 2 keys.');
   deepEqual(job.batches, [2, 2, 2]);
 });
 
@@ -89,6 +89,6 @@ for (const [reason, attempts] of [
     const job = importOf(['a', 'b'], () => {
       throw new ApiError(`etcdserver: ${reason}`);
     });
-    await rejects(withoutPauses(t, job.run), new RegExp(`a: etcdserver: ${reason}. 0 of 2 keys were put.`));
+    await rejects(withoutPauses(t, job.run), new RegExp(`a: etcdserver: ${reason}. Imported 0 of 2 keys.`));
     equal(job.batches.length, attempts);
   });

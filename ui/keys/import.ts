@@ -1,4 +1,4 @@
-/** Puts the keys of a file into the cluster, in their order. However that ends, it says how far it has come. */
+/** Imports the keys of a file in order. It always reports how many were imported, even after a failure. */
 import { batchesOf, type ReadPair } from '../../src/cli/ctl/data/pair-file';
 import { shownKey } from '../api/bytes';
 import { ApiError, errorMessage } from '../api/errors';
@@ -42,7 +42,7 @@ export class Import {
     } catch (cause) {
       const key = shownKey(this.#pairs[this.#put + this.#kept]?.key ?? new Uint8Array());
       throw new Error(
-        `${key}: ${errorMessage(cause)}. ${this.#account()} ${t('The same file can be imported again.')}`,
+        `${key}: ${errorMessage(cause)}. ${this.#account()} ${t('You can safely import the same file again.')}`,
       );
     }
   }
@@ -68,10 +68,10 @@ export class Import {
 
   #account(): string {
     const sentences = [
-      t('{n} of {all} keys were put.', { n: whole(this.#put), all: whole(this.#pairs.length + this.#leased) }),
+      t('Imported {n} of {all} keys.', { n: whole(this.#put), all: whole(this.#pairs.length + this.#leased) }),
     ];
-    if (this.#kept > 0) sentences.push(t('{n} existed already.', { n: whole(this.#kept) }));
-    if (this.#leased > 0) sentences.push(t('{n} had a lease.', { n: whole(this.#leased) }));
+    if (this.#kept > 0) sentences.push(t('{n} already existed.', { n: whole(this.#kept) }));
+    if (this.#leased > 0) sentences.push(t('Skipped {n} with a lease.', { n: whole(this.#leased) }));
     return sentences.join(' ');
   }
 }

@@ -21,7 +21,7 @@ export function pairsIn(file: Uint8Array): readonly ReadPair[] {
     .flatMap((line, at) => {
       const pairs = line.trim() === '' ? [] : readPairs(line);
       if (pairs === undefined)
-        throw new Error(t('Line {n} is not {"key":"…","value":"…"}. Nothing was put.', { n: at + 1 }));
+        throw new Error(t('Line {n} is not of the form {"key":"…","value":"…"}. Nothing was imported.', { n: at + 1 }));
       return pairs;
     });
 }
@@ -32,6 +32,6 @@ function decoded(bytes: Uint8Array): string {
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw new Error(t('The file is not UTF-8. Nothing was put.'));
+    throw new Error(t('The file is not UTF-8. Nothing was imported.'));
   }
 }

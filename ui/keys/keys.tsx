@@ -46,7 +46,7 @@ export function Keys() {
       <header>
         <h1>{t('Keys')}</h1>
         <Search />
-        {!hasQuorum.value && <span class="old">▲ {t('As this member last had them')}</span>}
+        {!hasQuorum.value && <span class="old">▲ {t('No quorum: data may be stale')}</span>}
         <button type="button" class="plain" onClick={() => showConfirmation(exportDialog(folder, revision))}>
           {t('Export…')}
         </button>
@@ -108,8 +108,8 @@ function NoSelection() {
   return (
     <section class="value">
       <div class="empty">
-        <h2>{t('No key is open.')}</h2>
-        <p class="quiet">{t('Choose one at the left. Its value and its history stand here.')}</p>
+        <h2>{t('No key selected')}</h2>
+        <p class="quiet">{t('Select a key to see its value and history.')}</p>
       </div>
     </section>
   );

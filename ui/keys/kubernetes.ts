@@ -66,7 +66,7 @@ export function labelOf(found: Recognized): string {
     case 'encrypted':
       return t('Encrypted by Kubernetes');
     case 'malformed':
-      return t('Not readable as a Kubernetes object');
+      return t('Not a valid Kubernetes object');
     case 'loading':
       return '…';
   }

@@ -1,4 +1,4 @@
-/** Joins two changes of a text that is not JSON, line by line, as version control does. */
+/** A line-based three-way merge, for text that is not JSON. */
 import type { Conflict, Merge } from './merge';
 
 /** Comparing takes time and memory for each pair of lines. */

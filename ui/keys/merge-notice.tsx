@@ -1,4 +1,4 @@
-/** Says that two changes were joined, and lets somebody choose where both changed the same field. */
+/** Reports a merge, and lets the user resolve its conflicts. */
 import { useState } from 'preact/hooks';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
@@ -24,7 +24,7 @@ export function MergeNotice({ merge, revision, onText, onUndo }: MergeNoticeProp
   return (
     <div class="theirs" role="alert">
       <b>
-        {t('Somebody was quicker, at revision {n}. Nothing was saved yet. Below, both changes are joined.', {
+        {t('Someone else saved first, at revision {n}. Both changes are merged below, but not saved yet.', {
           n: whole(revision),
         })}
       </b>
@@ -32,7 +32,7 @@ export function MergeNotice({ merge, revision, onText, onUndo }: MergeNoticeProp
         <Choice key={conflict.name} conflict={conflict} isTheirs={fromThem.has(conflict.name)} onChoose={choose} />
       ))}
       <button type="button" onClick={onUndo}>
-        {t('Only my text')}
+        {t('Keep only my version')}
       </button>
     </div>
   );
@@ -52,7 +52,7 @@ function Choice({ conflict: { name, mine, theirs }, isTheirs, onChoose }: Choice
   return (
     <fieldset class="conflict">
       <legend>
-        {t('Both changed')} <code>{name}</code>
+        {t('Conflict in')} <code>{name}</code>
       </legend>
       <span class="pair">
         {sides.map(([side, label, value]) => (

@@ -1,5 +1,5 @@
 /**
- * Joins two changes of one JSON value, field by field. `base` is what both began with.
+ * A field-based three-way merge of JSON values. `base` is the common ancestor.
  *
  *     base    { "daily": 5000, "paused": false }
  *     mine    { "daily": 5000, "paused": true }      joined: { "daily": 8000, "paused": true }

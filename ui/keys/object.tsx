@@ -26,7 +26,7 @@ export function ObjectValue(props: ObjectProps) {
   const views = [
     ['fields', t('Fields')],
     ['changes', t('Changes')],
-    ['stored', t('As stored')],
+    ['stored', t('Raw')],
   ] as const;
   return (
     <div class="object">
@@ -80,7 +80,7 @@ function aboutOf(found: Recognized): string {
   if (found.state === 'object') return `${found.apiVersion}, ${found.encoding}`;
   if (found.state === 'malformed') return found.fault;
   if (found.state === 'loading') return '';
-  return t('Provider {provider}, key {key}. Only kube-apiserver can read it.', {
+  return t('Provider {provider}, key {key}. Only kube-apiserver can decrypt it.', {
     provider: found.provider,
     key: found.keyName,
   });
@@ -89,7 +89,7 @@ function aboutOf(found: Recognized): string {
 function Content({ name, found, shown, older, view }: ObjectProps & { view: View }) {
   if (found.state === 'loading') return null;
   if (found.state !== 'object' || view === 'stored') {
-    if (isHidden(name, shown.value)) return <p class="empty">{t('The stored bytes contain the secret.')}</p>;
+    if (isHidden(name, shown.value)) return <p class="empty">{t('The raw bytes contain the secret.')}</p>;
     return <ValueText value={shown.value} changes={new Map()} />;
   }
   if (view === 'fields')
@@ -100,7 +100,8 @@ function Content({ name, found, shown, older, view }: ObjectProps & { view: View
       </>
     );
   const [before] = older;
-  if (shown.version > 1 && before === undefined) return <p class="empty">{t('The version before is not known.')}</p>;
+  if (shown.version > 1 && before === undefined)
+    return <p class="empty">{t('The previous version is not available.')}</p>;
   const was = before === undefined || isDeletion(before) || shown.version === 1 ? undefined : before.value;
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: it scrolls, so the keyboard must reach it.

@@ -1,4 +1,4 @@
-/** All revisions that are kept, from the last compaction until now. Drag it, and the page is as of then. */
+/** A slider over the retained revisions. Dragging it shows the keys as of that revision. */
 import { useEffect, useState } from 'preact/hooks';
 import { ownMember } from '../api/cluster';
 import { t } from '../app/texts';
@@ -59,8 +59,8 @@ export function RevisionSlider({ versions }: { versions: readonly Version[] }) {
             ))}
         </svg>
         <div class="times">
-          <span>{oldest === 1 ? t('the first revision') : t('{n}, the oldest kept', { n: whole(oldest) })}</span>
-          <span>{versions.length > 0 && t('the tall lines are this key')}</span>
+          <span>{oldest === 1 ? t('first revision') : t('{n}, oldest retained', { n: whole(oldest) })}</span>
+          <span>{versions.length > 0 && t('tall marks are changes to this key')}</span>
           <span>{t('now')}</span>
         </div>
       </div>

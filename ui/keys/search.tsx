@@ -1,4 +1,4 @@
-/** What the tree shows: a text, and whether keys begin with it, contain it, or match it as a pattern. */
+/** The search field of the key browser: by prefix, substring or regular expression. */
 import { useEffect, useState } from 'preact/hooks';
 import { ownMember } from '../api/cluster';
 import { t } from '../app/texts';
@@ -11,8 +11,8 @@ const debounceMs = 200;
 
 const modes = (): readonly (readonly [Mode, string])[] => [
   ['contains', t('contains')],
-  ['begins', t('begins')],
-  ['matches', t('pattern')],
+  ['begins', t('prefix')],
+  ['matches', t('regex')],
 ];
 
 export function Search() {
@@ -56,5 +56,5 @@ function found(): string {
   const n = whole(folder.entries.length);
   return folder.next === undefined
     ? t('{n} of {all} keys', { n, all: whole(ownMember.value?.view?.keys ?? 0) })
-    : t('the first {n} keys', { n });
+    : t('first {n} keys', { n });
 }

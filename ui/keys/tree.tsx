@@ -1,4 +1,4 @@
-/** Draws the rows of the tree that are in view. Arrows walk it, as in every tree. */
+/** The key tree. Only the visible rows are rendered, and the arrow keys navigate it. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { t } from '../app/texts';
 import { short, size } from '../components/format';
@@ -109,7 +109,7 @@ export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: E
         </div>
         {all.length === 0 && (
           <div class="empty" role="treeitem" id="row-0" tabIndex={-1}>
-            {t('There are no keys here that you may read.')}
+            {t('There are no keys here that you have permission to read.')}
           </div>
         )}
         {refusal.value !== '' && <p class="empty bad">{refusal.value}</p>}

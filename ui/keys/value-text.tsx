@@ -55,7 +55,7 @@ export function ValueText({ value, changes }: { value: Uint8Array; changes: Read
   );
 }
 
-/** Times are known for as long as the figures go back. Before that, there is the revision. */
+/** Times are known for as long as the metrics go back. Before that, there is the revision. */
 export const agoOf = (revision: number): string => timeAgoOf(revision) ?? t('revision {n}', { n: whole(revision) });
 
 export function timeAgoOf(revision: number): string | undefined {

@@ -54,7 +54,7 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
           {text !== undefined && found === undefined && <CopyButton kind="plain" text={text} />}
           {mayChange && restorable !== undefined && (
             <button type="button" onClick={() => showConfirmation(restoring(restorable, now))}>
-              {isDeletion(shown) ? t('Put its last value back…') : t('Put this value back…')}
+              {isDeletion(shown) ? t('Restore last value…') : t('Restore this value…')}
             </button>
           )}
           {mayChange && !isPast && !isDeletion(now) && (
@@ -126,7 +126,7 @@ function Facts({ shown, isPast }: { shown: Version; isPast: boolean }) {
 
 function Countdown({ lease }: { lease: string }) {
   const { data } = usePolled(() => leaseOf(lease, false));
-  return data === undefined ? null : <b>{t('ends in {time}', { time: duration(secondsLeft(data)) })}</b>;
+  return data === undefined ? null : <b>{t('expires in {time}', { time: duration(secondsLeft(data)) })}</b>;
 }
 
 interface MissingProps {
@@ -146,12 +146,14 @@ function Missing({ name, isReading, refusal, isPast }: MissingProps) {
         {refusal !== '' ? (
           <>
             <p>
-              {refusal.includes('permission denied') ? t('You may not read this.') : t('This key could not be read.')}
+              {refusal.includes('permission denied')
+                ? t('You do not have permission to read this.')
+                : t('This key could not be read.')}
             </p>
             <code>{refusal}</code>
           </>
         ) : (
-          !isReading && <p>{isPast ? t('This key did not exist then.') : t('This key does not exist.')}</p>
+          !isReading && <p>{isPast ? t('This key did not exist at that revision.') : t('This key does not exist.')}</p>
         )}
       </div>
     </section>

@@ -1,4 +1,4 @@
-/** Who holds a lock and who waits for it, and all leases. */
+/** The page of leases, with the holders and waiters of locks. */
 import { useState } from 'preact/hooks';
 import { fetchJson } from '../api/api';
 import { shownKey } from '../api/bytes';
@@ -27,10 +27,10 @@ export function Leases() {
   const [all, locks] = [usePolled(read, part), usePolled(readWaitLists)];
   const end: End = ({ id, name, consequence }) =>
     showConfirmation({
-      title: t('End the lease of {name}?', { name }),
+      title: t('Revoke the lease of {name}?', { name }),
       consequence,
       command: `quoratectl lease revoke ${id}`,
-      label: t('End the lease'),
+      label: t('Revoke lease'),
       isDanger: true,
       async run() {
         await fetchJson('v3/lease/revoke', { ID: decimalOf(id) });
@@ -55,13 +55,13 @@ export function Leases() {
       {refusal !== '' && (
         <p class="bad">
           {refusal.includes('permission denied') &&
-            `${t('Only users who may read the keys of all leases may list them.')} `}
+            `${t('Listing leases requires read permission for the keys of every lease.')} `}
           <code>{refusal}</code>
         </p>
       )}
       {lists.length > 0 && (
         <section>
-          <h2>{t('Who holds, and who waits')}</h2>
+          <h2>{t('Holders and waiters')}</h2>
           <table>
             <tbody>
               {lists.map((list) => (
@@ -69,7 +69,7 @@ export function Leases() {
               ))}
             </tbody>
           </table>
-          {!isAll && <p class="quiet">{t('There are more than these.')}</p>}
+          {!isAll && <p class="quiet">{t('Only some of them are shown.')}</p>}
         </section>
       )}
       {all.data?.part === part ? (
@@ -84,9 +84,7 @@ export function Leases() {
 function Reading({ done, all }: { done: number; all: number }) {
   return (
     <div class="reading quiet">
-      <span role="status">
-        {all === 0 ? t('Reading the leases') : t('Reading the leases: {done} of {all}', { done, all })}
-      </span>
+      <span role="status">{all === 0 ? t('Loading leases') : t('Loading leases: {done} of {all}', { done, all })}</span>
       <meter value={all === 0 ? 0 : done / all} />
     </div>
   );
@@ -94,7 +92,7 @@ function Reading({ done, all }: { done: number; all: number }) {
 
 function WaitListRow({ list: { name, holders, waiting, more, items }, end }: { list: WaitList; end: End }) {
   const consequence = t(
-    'The holder is not asked. If it still works, two may do the same work for a moment. The next in the queue follows.',
+    'The lock passes to the next waiter without the consent of its holder. If the holder is still running, both may briefly do the same work.',
   );
   const [holder] = holders;
   return (
@@ -115,7 +113,7 @@ function WaitListRow({ list: { name, holders, waiting, more, items }, end }: { l
             </span>
           ))}
           {more > 0 && t('{n} more', { n: whole(more) })}
-          {items !== undefined && <span>{t('{n} items wait', { n: whole(items) })}</span>}
+          {items !== undefined && <span>{t('{n} items waiting', { n: whole(items) })}</span>}
         </div>
       </td>
       <td class="number">
@@ -140,12 +138,12 @@ function All({ found: { total, leases }, isFiltered, end }: { found: LeaseList; 
     <section>
       <h2>
         {total > leasesMax
-          ? t('{n} leases of {total}, the shortest time first', { n: leasesMax, total: whole(total) })
-          : t('Leases, the shortest time first')}
+          ? t('{n} of {total} leases, by time remaining', { n: leasesMax, total: whole(total) })
+          : t('Leases by time remaining')}
       </h2>
       {total === 0 && !isFiltered && (
         <div class="empty">
-          <p>{t('There are no leases. Keys with a lease go when its time is over:')}</p>
+          <p>{t('There are no leases. Keys attached to a lease are deleted when it expires. To grant one:')}</p>
           <Command text="quoratectl lease grant 60" />
         </div>
       )}
@@ -163,14 +161,18 @@ function All({ found: { total, leases }, isFiltered, end }: { found: LeaseList; 
 function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
   const { id, granted, keys } = lease;
   const left = secondsLeft(lease);
-  const consequence = t('{n} keys are deleted with it.', { n: keys?.length ?? '?' });
+  const consequence = t('Attached keys that will be deleted: {n}.', { n: keys?.length ?? '?' });
   return (
     <tr>
       <th scope="row" class="mono">
         {id}
       </th>
       <td class="mono">
-        {keys === undefined ? <span class="quiet">{t('You may not read this.')}</span> : <Attached keys={keys} />}
+        {keys === undefined ? (
+          <span class="quiet">{t('You do not have permission to read this.')}</span>
+        ) : (
+          <Attached keys={keys} />
+        )}
       </td>
       <td class="time">
         <meter value={granted === 0 ? 0 : left / granted} />
@@ -179,7 +181,7 @@ function LeaseRow({ lease, end }: { lease: Lease; end: End }) {
       <td class="number">
         {canChange.value && (
           <button type="button" class="plain" onClick={() => end({ id, name: id, consequence })}>
-            {t('End')}…
+            {t('Revoke')}…
           </button>
         )}
       </td>

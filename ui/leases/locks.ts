@@ -1,4 +1,6 @@
-/** Who holds, and who waits. Of the keys of a lock or an election, the oldest holds it, and the others wait in their order. */
+/**
+ * The holders and waiters of locks, elections and queues. The oldest key holds a lock, and the others wait in order.
+ */
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
 import type { Locks } from '../../src/http/ui-api/views';
 import { encodingOf } from '../../src/kubernetes/encoding';

@@ -1,4 +1,4 @@
-/** The rows that the recorder draws: those of one member, or of all together. */
+/** The data of the charts, per member or aggregated. */
 
 import { signal } from '@preact/signals';
 import type { MetricName, Row } from '../../src/http/ui-api/views';
@@ -52,7 +52,7 @@ export interface Annotation {
   readonly name: string;
 }
 
-/** What happened, on the same clock as the figures, so that a spike has a name. */
+/** What happened, on the same clock as the metrics, so that a spike has a name. */
 export function annotations(): readonly Annotation[] {
   const { members = [], seenFrom = '' } = cluster.value ?? {};
   const found: Annotation[] = [];
@@ -78,5 +78,5 @@ export function niceTop(rows: readonly Row[], least: number): number {
   return unit * ([1, 1.5, 2, 3, 4, 5, 8, 10].find((factor) => factor * unit >= top) ?? 10);
 }
 
-/** The moment under the cursor in the recorder, as a place in the rows. Undefined while nobody points at one: then all figures are those of now. */
+/** The index of the point under the chart cursor. Undefined if there is none. */
 export const cursorIndex = signal<number | undefined>(undefined);

@@ -1,4 +1,4 @@
-/** One plot of the recorder: a few lines over the last ten minutes. uPlot draws them; names and figures stand beside it. */
+/** One chart. uPlot draws the lines; the labels and current values are rendered beside it. */
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
 import type { Row } from '../../src/http/ui-api/views';
@@ -138,7 +138,7 @@ function drawAnnotations(plot: uPlot, found: readonly Annotation[], isNamed: boo
     const isLate = x > bbox.left + bbox.width * 0.85;
     ctx.textAlign = isLate ? 'right' : 'left';
     ctx.fillText(
-      kind === 'compacted' ? t('compacted') : t('{name} leads', { name }),
+      kind === 'compacted' ? t('compacted') : t('{name} elected', { name }),
       x + (isLate ? -5 : 5) * pixel,
       bbox.top + 17 * pixel,
     );

@@ -1,4 +1,4 @@
-/** The alerts that people know from etcd, each with its value and its limit. The rules decide whether one fails. */
+/** The usual etcd alerts, each with its value and threshold. The diagnosis rules decide whether a check fails. */
 
 import { backupAgesOf } from '../../src/diagnosis/backups';
 import type { Finding } from '../../src/diagnosis/finding';
@@ -53,7 +53,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
       value: String(up),
       limit: t('of {n}', { n: members.length }),
       isBad: up < members.length,
-      about: t('A member that is down costs no data, but there is one fewer to spare.'),
+      about: t('No data is lost while a member is down, but the cluster tolerates one failure fewer.'),
       command: 'quoratectl endpoint health --cluster',
     },
     {
@@ -61,7 +61,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
       value: leader?.name || '–',
       limit: '',
       isBad: leader === undefined,
-      about: t('Without a leader, nothing can be written.'),
+      about: t('The cluster cannot accept writes without a leader.'),
       command: 'quoratectl endpoint status --cluster -w table',
     },
     {
@@ -70,26 +70,29 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
       limit: String(thresholds.leaderChanges),
       isBad: fails('leaderChanges'),
       about: t(
-        'Often a slow disk, a busy machine, or a network that drops packets. Each change stops writes for a second or two.',
+        'Common causes are a slow disk, an overloaded host or packet loss. Each leader change pauses writes for a second or two.',
       ),
     },
     {
-      name: t('Members that lag'),
+      name: t('Lagging members'),
       value: leader?.view == null ? '–' : namesOf(behind) || t('none'),
       limit: '',
       isBad: behind.length > 0,
-      about: t('A member lags if it lacks over {n} writes, or receives a snapshot. It cannot stand in for another.', {
-        n: whole(thresholds.lagEntries),
-      }),
+      about: t(
+        'A member is lagging if it is more than {n} writes behind or is receiving a snapshot. It cannot take over from a failed member.',
+        {
+          n: whole(thresholds.lagEntries),
+        },
+      ),
     },
     {
-      name: t('Data of all members'),
-      value: cluster.compared === null ? '–' : differs ? t('differ') : t('equal'),
+      name: t('Data consistency'),
+      value: cluster.compared === null ? '–' : differs ? t('mismatch') : t('match'),
       limit: '',
       isBad: differs,
       about:
         cluster.compared === null
-          ? t('Compared after the next compaction.')
+          ? t('Will be compared after the next compaction.')
           : t('Compared at revision {n}.', { n: whole(cluster.compared.revision) }),
       command: 'quoratectl endpoint hashkv --cluster',
     },
@@ -98,37 +101,37 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
       value: withMs(sync),
       limit: String(thresholds.syncMs),
       isBad: fails('slowDisk'),
-      about: t('Each write waits for it. Give members a disk of their own, an SSD.'),
+      about: t('Every write waits for a disk sync. Give each member a dedicated SSD.'),
       command: 'iostat -x 1',
     },
     {
-      name: t('Answers of followers, p99'),
+      name: t('Follower latency, p99'),
       value: answer === 0 ? '–' : withMs(answer),
       limit: String(thresholds.followerAnswerMs),
       isBad: fails('slowFollower'),
-      about: t('The network and the disk of a follower together.'),
+      about: t('The network round trip plus the disk sync of a follower.'),
     },
     {
       name: t('Failed writes, 10 min'),
       value: whole(state.failedWrites ?? 0),
       limit: String(thresholds.failedWrites),
       isBad: fails('failedWrites'),
-      about: t('Writes that were not committed in time, or lost with their leader.'),
+      about: t('These writes timed out before they were committed, or were lost in a leader change.'),
     },
     {
       name: t('Space used'),
       value: `${used < 9.95 ? used.toFixed(1) : used.toFixed(0)} %`,
       limit: percent(thresholds.quotaShare),
       isBad: fails('nearlyFull', 'noSpace'),
-      about: t('At the quota, all writes are refused.'),
+      about: t('Once the quota is reached, all writes are rejected.'),
       command: `quoratectl compaction ${fullest?.revision ?? ''}`,
     },
     {
-      name: t('Free space in the file'),
+      name: t('Reclaimable space'),
       value: `${free.toFixed(0)} %`,
       limit: percent(thresholds.unusedShare),
       isBad: fails('unusedSpace'),
-      about: t('{size} could be given back to the file system.', {
+      about: t('Defragmentation would return {size} to the file system.', {
         size: size(fullest ? fullest.sizeBytes - fullest.inUseBytes : 0),
       }),
       command: 'quoratectl defrag --cluster',
@@ -138,7 +141,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
   ];
 }
 
-/** Each shows the member that is worst off. One that no member has a figure for is left out. */
+/** Each shows the member that is worst off. One that no member has a metric for is left out. */
 function resourceChecks({ members, now }: ClusterState, fails: Fails): readonly Check[] {
   const all = members.flatMap(({ vitals }) => vitals ?? []);
   const oldRevisions = members.flatMap((member) => oldRevisionsOf(member) ?? []);
@@ -151,16 +154,14 @@ function resourceChecks({ members, now }: ClusterState, fails: Fails): readonly 
       value: short(Math.max(...oldRevisions)),
       limit: '',
       isBad: fails('noCompaction'),
-      about: t(
-        'Each write keeps the value that it replaces. Compacting forgets these old values, and makes room for new ones.',
-      ),
+      about: t('Every write keeps the previous value. Compaction discards these old values to make room for new ones.'),
     },
     freeBytes.length > 0 && {
       name: t('Free disk'),
       value: size(Math.min(...freeBytes)),
       limit: '',
       isBad: fails('diskLow', 'diskFull', 'diskWasFull', 'repairNoSpace'),
-      about: t('A member needs room for a second copy of its database. On a full disk, writes are refused.'),
+      about: t('A member needs space for a second copy of its database. Writes are rejected when the disk is full.'),
       command: 'df -h',
     },
     memory.length > 0 && {
@@ -168,14 +169,14 @@ function resourceChecks({ members, now }: ClusterState, fails: Fails): readonly 
       value: `${percent(Math.max(...memory))} %`,
       limit: percent(thresholds.memoryShare),
       isBad: fails('memoryHigh', 'heapHigh'),
-      about: t('Of the limit of its container or service, or else of its machine.'),
+      about: t('Share of the container or service memory limit, or of host memory if there is no limit.'),
     },
     Number.isFinite(leftSeconds) && {
       name: t('Certificates valid for'),
       value: leftSeconds < 0 ? t('expired') : duration(leftSeconds),
       limit: '',
       isBad: fails('certificateExpired', 'certificateExpires'),
-      about: t('The first certificate or authority to expire. This fails {time} before.', {
+      about: t('Time until the first certificate or CA expires. The check fails {time} before that.', {
         time: duration(thresholds.certificateSeconds),
       }),
     },
@@ -194,7 +195,7 @@ function backupChecks(state: ClusterState, fails: Fails): readonly Check[] {
       value: ago(ages.backupSeconds),
       limit: '',
       isBad: fails('backupLate', 'backupNeverWorked', 'backupFailing'),
-      about: t('All changes up to then are in the backup. This fails after {time}.', {
+      about: t('The backup contains all changes up to that time. The check fails after {time}.', {
         time: duration(thresholds.backupSeconds),
       }),
     },
@@ -203,7 +204,7 @@ function backupChecks(state: ClusterState, fails: Fails): readonly Check[] {
       value: ago(ages.verifiedSeconds),
       limit: '',
       isBad: fails('backupUnverified'),
-      about: t('A member restores the backup on a schedule, and compares its hash.'),
+      about: t('A member periodically restores the backup and compares its hash.'),
     },
   ];
 }

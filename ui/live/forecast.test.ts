@@ -1,4 +1,4 @@
-// Proves: a forecast follows steady growth, and stays silent where the figures do not support one.
+// Proves: a forecast follows steady growth, and stays silent where the metrics do not support one.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forecastOf } from './forecast';

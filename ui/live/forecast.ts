@@ -1,4 +1,4 @@
-/** When the space runs out, if it goes on as it did: a straight line through the sizes of the last day. */
+/** Estimates when the quota will be reached, by linear regression over the sizes of the last day. */
 import type { Row } from '../../src/http/ui-api/views';
 
 /** A shorter time says nothing: the size also moves with compactions. */

@@ -1,4 +1,4 @@
-/** The first page: a sentence and a number; what to do; the picture of one write; the recorder. */
+/** The overview page: the verdict, the remedy, the timeline of a write and the charts. */
 import { useState } from 'preact/hooks';
 import { canManage } from '../api/access';
 import { cluster, leader } from '../api/cluster';
@@ -59,7 +59,7 @@ function Headline({ severity, title, text, keyMetric: [name, amount, unit, about
   );
 }
 
-/** The layout stands at once, and its figures follow. */
+/** The layout stands at once, and its metrics follow. */
 function Waiting() {
   return (
     <header class="verdict" data-severity="waiting">
@@ -76,15 +76,15 @@ function WhatToDo({ severity, remedy }: { severity: Verdict['severity']; remedy:
   if (remedy === undefined)
     return (
       <div class="remedy" data-severity={severity}>
-        <h3>{t('Nothing.')}</h3>
-        <p class="quiet">{t('Everything that should be looked at is on this page.')}</p>
+        <h3>{t('No action needed.')}</h3>
+        <p class="quiet">{t('Any problems will appear on this page.')}</p>
       </div>
     );
   return (
     <div class="remedy" data-severity={severity}>
       <h3>{remedy.title}</h3>
       <Steps steps={remedy.steps} />
-      {remedy.page !== undefined && canManage.value && <a href={linkTo(remedy.page)}>{t('Do it here')}</a>}
+      {remedy.page !== undefined && canManage.value && <a href={linkTo(remedy.page)}>{t('Fix in the dashboard')}</a>}
       {remedy.after !== undefined && <p class="quiet">{remedy.after}</p>}
     </div>
   );
@@ -108,7 +108,7 @@ function Steps({ steps }: { steps: readonly Step[] }) {
   );
 }
 
-/** Their titles change with their figures, so they are told apart by their place. */
+/** Their titles change with their metrics, so they are told apart by their place. */
 function Notes({ notes, isOpen }: { notes: readonly Note[]; isOpen: boolean }) {
   return (
     <>
@@ -133,21 +133,21 @@ function Checks({ found, isUnhealthy }: { found: readonly Check[]; isUnhealthy: 
         <h2>{t('Checks')}</h2>
         <span class="quiet grow">
           {bad.length === 0
-            ? t('all {n} pass', { n: found.length })
-            : t('{bad} of {n} fail', { bad: bad.length, n: found.length })}
+            ? t('all {n} passing', { n: found.length })
+            : t('{bad} of {n} failing', { bad: bad.length, n: found.length })}
         </span>
         {isUnhealthy ? (
           <button type="button" class="plain" onClick={() => setAll(!all)}>
-            {all ? t('Only those that fail') : t('Show all')}
+            {all ? t('Show failing only') : t('Show all')}
           </button>
         ) : (
-          <span class="quiet">{t('now and limit')}</span>
+          <span class="quiet">{t('value and limit')}</span>
         )}
       </div>
       {shown.map(({ name, value, limit, isBad, about, command }) => (
         <details key={name} data-bad={isBad}>
           <summary>
-            <span class="sign" role="img" aria-label={isBad ? t('fails') : t('passes')}>
+            <span class="sign" role="img" aria-label={isBad ? t('failing') : t('passing')}>
               {isBad ? '■' : '✓'}
             </span>
             <span>{name}</span>

@@ -1,4 +1,4 @@
-/** The last ten minutes: channels over one clock and one cursor. While the cursor holds a moment, all figures are of it. */
+/** The metric charts. They share a time axis and a cursor, and the readouts show the values at the cursor. */
 import { signal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { Row } from '../../src/http/ui-api/views';
@@ -29,7 +29,7 @@ export function MetricCharts() {
     return () => clearInterval(timer);
   }, [shown]);
   return (
-    <section class="recorder" aria-label={t('The last figures')}>
+    <section class="recorder" aria-label={t('Recent metrics')}>
       <LeaderLatency />
       <Requests kind="writes" />
       <Requests kind="reads" />
@@ -49,7 +49,7 @@ function LeaderLatency() {
     <div class="channel tall">
       <h3>
         {t('Leader latency')}
-        <small>{t('until a quorum has it on disk')}</small>
+        <small>{t('until persisted by a quorum')}</small>
       </h3>
       <Chart name={t('Leader latency')} lines={lines} least={2} isNamed print={inMs} />
       <div class="readout">
@@ -60,7 +60,7 @@ function LeaderLatency() {
   );
 }
 
-/** Which of the three figures is drawn. */
+/** Which of the three metrics is drawn. */
 const drawn = { writes: signal(0), reads: signal(0) } as const;
 
 function Requests({ kind }: { kind: 'writes' | 'reads' }) {
@@ -107,7 +107,7 @@ function Disks() {
     <div class="channel split">
       <h3>
         {t('Disk sync')}
-        <small>{t('p99 of each member')}</small>
+        <small>{t('p99 per member')}</small>
       </h3>
       <div>
         {members.map(({ id, name }, at) => (
@@ -151,7 +151,7 @@ function Readout({ name, value, tone, onChoose }: ReadoutProps) {
       type="button"
       data-tone={tone}
       aria-pressed={tone !== undefined}
-      title={t('Draw {name}', { name })}
+      title={t('Plot {name}', { name })}
       onClick={onChoose}
     >
       {inside}

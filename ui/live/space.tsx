@@ -36,12 +36,11 @@ export function Space() {
 }
 
 function forecastText(forecast: Forecast | undefined, freeBytes: number): string {
-  const free =
-    freeBytes > 1 << 20 ? ` ${t('{size} of it are free and will be used again.', { size: size(freeBytes) })}` : '';
-  if (forecast === undefined) return t('Ten minutes are needed to say how fast it grows.') + free;
-  if (forecast.fullInSeconds === undefined) return t('It does not grow.') + free;
+  const free = freeBytes > 1 << 20 ? ` ${t('{size} is free and will be reused.', { size: size(freeBytes) })}` : '';
+  if (forecast === undefined) return t('A growth estimate needs ten minutes of data.') + free;
+  if (forecast.fullInSeconds === undefined) return t('The database is not growing.') + free;
   return (
-    t('Grows by {size} a day, going by the last {time}.', {
+    t('Growing by {size} per day, based on the last {time}.', {
       size: size(forecast.bytesPerDay),
       time: duration(forecast.measuredSeconds),
     }) + free

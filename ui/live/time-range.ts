@@ -1,4 +1,4 @@
-/** The figures of the last hour or day, while somebody looks at them. They have as many rows as the last ten minutes. */
+/** The metrics of the last hour or day, loaded on demand. They have as many points as those of the last ten minutes. */
 import { signal } from '@preact/signals';
 import type { Cluster, longPeriods, MetricName, Row, Series } from '../../src/http/ui-api/views';
 import { fetchJson } from '../api/api';

@@ -41,7 +41,7 @@ export const minutesOf = (id: string): Row => timeSeries.get(id)?.minutes ?? [];
 
 /**
  * When a revision was written, to the second. Only a member that led at that time knows: others may have caught up with
- * it later. For older ones, the minute is known. Undefined if that is longer ago than the figures go back.
+ * it later. For older ones, the minute is known. Undefined if that is longer ago than the metrics go back.
  */
 export function timeOf(revision: number): number | undefined {
   for (const { rows, last } of timeSeries.values()) {

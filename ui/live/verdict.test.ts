@@ -54,7 +54,7 @@ const hashed = (...hashes: number[]) => ({
 
 /** The verdict on the page of m1. */
 function assess(members: readonly Member[], rest: Partial<Cluster> = {}, leaderlessSeconds = 0) {
-  // Time moves on far enough that the figures of earlier tests are gone.
+  // Time moves on far enough that the metrics of earlier tests are gone.
   const last = newestSecond.value + 2 * secondsShown;
   newestSecond.value = last;
   for (const { id, view } of members) if (view !== null) record(id, { ...view, seconds: { ...view.seconds, last } });
@@ -76,65 +76,65 @@ const commandsOf = ({ remedy }: Verdict) => remedy?.steps.flatMap(({ command }) 
 
 test('a healthy cluster says how many voters may fail', () => {
   const { severity, title, remedy } = assess(three);
-  deepEqual([severity, title, remedy], ['ok', 'Healthy. m1 leads.', undefined]);
+  deepEqual([severity, title, remedy], ['ok', 'Healthy. m1 is the leader.', undefined]);
   match(assess([up(1)]).text, /only member/);
   match(assess([up(1), up(2), learner(up(3))]).text, /If one fails, writes stop/);
-  match(assess(three).text, /Any one of them may fail/);
-  match(assess([...three, up(4), up(5)]).text, /Any 2 of them may fail/);
+  match(assess(three).text, /tolerates one failure/);
+  match(assess([...three, up(4), up(5)]).text, /tolerates 2 failures/);
 });
 
 test('the leader is that of the highest term', () => {
   const later = { leader: '2', term: 3 };
-  equal(assess([up(1), up(2, later), up(3, later)]).title, 'Healthy. m2 leads.');
+  equal(assess([up(1), up(2, later), up(3, later)]).title, 'Healthy. m2 is the leader.');
   equal(assess([up(1), up(2, { leader: null, term: 3 }), up(3)]).short, 'no leader');
 });
 
 test('a silent member is named, with how many more may fail', () => {
   const found = assess([up(1), up(2), silent(3)]);
-  deepEqual([found.severity, found.title, found.remedy?.title], ['warn', 'm3 does not answer.', 'Start m3']);
-  match(found.text, /no spare/);
+  deepEqual([found.severity, found.title, found.remedy?.title], ['warn', 'No response from m3.', 'Start m3']);
+  match(found.text, /one more failure will stop them/);
   ok(commandsOf(found).includes('curl http://m3:2380/version'));
-  match(assess([...three, up(4), silent(5)]).text, /1 more may fail/);
-  match(assess([...three, learner(silent(4))]).text, /1 more may fail/);
+  match(assess([...three, up(4), silent(5)]).text, /1 more can fail/);
+  match(assess([...three, learner(silent(4))]).text, /1 more can fail/);
 });
 
 test('learners do not count towards a quorum', () => {
   const found = assess([leaderless(1), silent(2), silent(3), learner(leaderless(4))]);
-  deepEqual([found.short, found.text], ['no quorum', '1 of 3 members answer, and 2 are needed.']);
+  deepEqual([found.short, found.text], ['no quorum', 'Members responding: 1 of 3. A quorum needs 2.']);
   equal(found.remedy?.title, 'Start m2, m3');
 });
 
 test('an election is waited for, but not for ever', () => {
   const members = [1, 2, 3].map(leaderless);
   equal(assess(members, {}, 2).remedy?.title, 'Wait 10 s');
-  equal(assess(members, {}, 10).remedy?.title, 'Let the members reach each other');
+  equal(assess(members, {}, 10).remedy?.title, 'Restore connectivity between the members');
 });
 
 test('a member that reaches no other is cut off, unless it hears a leader', () => {
   for (const own of [up(1), leaderless(1)])
-    equal(assess([own, silent(2), silent(3)]).title, 'm1 reaches no other member.');
+    equal(assess([own, silent(2), silent(3)]).title, 'm1 cannot reach any other member.');
   equal(assess([up(1, { leader: '2' }), silent(2), silent(3)]).severity, 'warn');
 });
 
 test('the only voter is not cut off when its learners are silent', () => {
   const found = assess([up(1), learner(silent(2)), learner(silent(3))]);
   equal(found.severity, 'warn');
-  match(found.text, /Reads and writes go on/);
+  match(found.text, /Reads and writes continue/);
 });
 
 test('the member whose data differ from those of a majority is replaced', () => {
   const found = assess(three, hashed(5, 6, 5));
-  equal(found.title, 'm2 has other data than the rest.');
+  equal(found.title, 'Data on m2 differs from the rest of the cluster.');
   deepEqual(commandsOf(found).slice(1, 3), [
     'quoratectl member remove 2',
     'quoratectl member add m2 --peer-urls=http://m2:2380',
   ]);
-  equal(assess(three, { alarms: [{ member: '3', alarm: 'CORRUPT' }] }).remedy?.title, 'Replace m3 by a fresh member');
+  equal(assess(three, { alarms: [{ member: '3', alarm: 'CORRUPT' }] }).remedy?.title, 'Replace m3 with a new member');
 });
 
 test('without a majority of equal hashes, no member is blamed', () => {
   for (const found of [assess(three, hashed(4, 5, 6)), assess([...three, up(4)], hashed(5, 5, 6, 6))])
-    equal(found.remedy?.title, 'Find the member that is right');
+    equal(found.remedy?.title, 'Find the member with the correct data');
 });
 
 test('the hash of a member that has left does not count', () => {
@@ -154,7 +154,7 @@ test('four fifths of the quota are nearly full', () => {
 
 test('each member is measured against its own quota', () => {
   const members = [up(1, { sizeBytes: 960, quotaBytes: 8000 }), up(2, { sizeBytes: 950 }), up(3)];
-  const used = ['Space used', '950', 'B', 'of the quota of 1,000 B'];
+  const used = ['Space used', '950', 'B', 'of a 1,000 B quota'];
   deepEqual(assess(members).keyMetric, used);
   deepEqual(assess(members, { alarms: [{ member: '2', alarm: 'NOSPACE' }] }).keyMetric, used);
 });
@@ -176,12 +176,12 @@ test('a disk is slow after two slow seconds, and a slow leader hands over to a v
 
 test('writes wait for a slow disk if there is no quorum without it', () => {
   for (const members of [[up(1, slow)], [up(1), up(2, slow)], [up(1, slow), learner(up(2))]])
-    equal(assess(members).text, 'Each write waits for it.');
+    equal(assess(members).text, 'Every write has to wait for it.');
   for (const members of [
     [up(1), up(2, slow), up(3)],
     [up(1), learner(up(2, slow))],
   ])
-    match(assess(members).text, /^Writes go on/);
+    match(assess(members).text, /^Writes are not slowed/);
 });
 
 test('a follower is behind if it lacks more than 5,000 entries or needs a snapshot', () => {
@@ -210,20 +210,23 @@ test('of several troubles, that which costs clients most is shown', () => {
   ];
   deepEqual(
     verdicts.map(({ short }) => short),
-    ['corrupt', 'data differ', 'no leader', 'no space', 'm3 silent', 'm2: slow disk', 'm2 behind'],
+    ['corrupt', 'data mismatch', 'no leader', 'no space', 'm3 unreachable', 'm2: slow disk', 'm2 behind'],
   );
 });
 
 test('findings that are not the verdict are noted below it, and minor ones leave the cluster healthy', () => {
   const unused = { sizeBytes: 1e9, inUseBytes: 1e8, quotaBytes: null };
   const calm = assess([up(1, unused), up(2), up(3)]);
-  deepEqual([calm.severity, calm.notes.map(({ title }) => title)], ['ok', ['858 MiB of the file of m1 are empty.']]);
+  deepEqual(
+    [calm.severity, calm.notes.map(({ title }) => title)],
+    ['ok', ['The database of m1 has 858 MiB of reclaimable space.']],
+  );
   const tight = { vitals: { residentBytes: 950 << 20, memoryLimitBytes: 1 << 30 } };
   deepEqual(assess([up(1, tight), up(2), up(3)]).keyMetric, ['Memory', '950', 'MiB', 'of 1.0 GiB']);
   const found = assess([up(1, tight), up(2), up(3), silent(4), silent(5)]);
   deepEqual(
     [found.title, ...found.notes.map(({ title }) => title)],
-    ['m4, m5 does not answer.', 'm1 is nearly out of memory.'],
+    ['No response from m4, m5.', 'm1 is nearly out of memory.'],
   );
 });
 

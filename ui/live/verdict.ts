@@ -103,27 +103,26 @@ function healthy({ cluster, leader, latency }: Facts): Verdict {
   return {
     severity: 'ok',
     short: t('healthy'),
-    title: t('Healthy. {name} leads.', { name: leader === undefined ? '' : nameOf(leader) }),
-    text: leader?.view === null ? t('All members answer.') : spareText(count, spare),
+    title: t('Healthy. {name} is the leader.', { name: leader === undefined ? '' : nameOf(leader) }),
+    text: leader?.view === null ? t('All members are responding.') : spareText(count, spare),
     keyMetric: [
       t('Leader latency'),
       ms(latency?.p50 ?? null),
       latency === undefined ? '' : 'ms',
       leader?.view === null
-        ? t('{name} runs etcd, which does not tell', { name: nameOf(leader) })
+        ? t('{name} runs etcd, which does not report it', { name: nameOf(leader) })
         : latency === undefined
-          ? t('nothing was written in the last 10 min')
+          ? t('no writes in the last 10 min')
           : latency.ageSeconds > 2
-            ? t('the last write, {ago} ago', { ago: duration(latency.ageSeconds) })
-            : t('99 of 100 writes within {ms} ms', { ms: ms(latency.p99) }),
+            ? t('last write, {ago} ago', { ago: duration(latency.ageSeconds) })
+            : t('99% of writes within {ms} ms', { ms: ms(latency.p99) }),
     ],
   };
 }
 
 function spareText(count: number, spare: number): string {
-  if (count === 1) return t('It is the only member. While it is down, nothing can be read or written.');
+  if (count === 1) return t('This is the only member. Reads and writes stop whenever it is down.');
   if (spare === 0) return t('Both members have every write. If one fails, writes stop.');
-  if (spare === 1)
-    return t('All {n} members have every write. Any one of them may fail, and nothing stops.', { n: count });
-  return t('All {n} members have every write. Any {spare} of them may fail, and nothing stops.', { n: count, spare });
+  if (spare === 1) return t('All {n} members have every write. The cluster tolerates one failure.', { n: count });
+  return t('All {n} members have every write. The cluster tolerates {spare} failures.', { n: count, spare });
 }

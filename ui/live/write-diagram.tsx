@@ -1,6 +1,6 @@
 /**
- * One write, drawn in time: members are lanes, slanted lines are messages, bars are disks, and the upright line is the
- * moment when a quorum has it. The write crosses the picture because a mask uncovers it from left to right.
+ * The timeline of a write: members are lanes, arrows are messages, bars are disk syncs, and the vertical line is the
+ * commit. A mask reveals it from left to right as an animation.
  */
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { cluster, leader } from '../api/cluster';
@@ -8,7 +8,7 @@ import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
 import { type Lane, type Timeline, timelineOf } from './write-timeline';
 
-/** These two are also in `base.css`, since the recorder has the same columns. */
+/** These two are also in `base.css`, because the charts have the same columns. */
 const namesWidth = 144;
 const readoutWidth = 152;
 const pitch = 70;
@@ -26,7 +26,7 @@ export function WriteDiagram() {
     if (box.current !== null) watcher.observe(box.current);
     return () => watcher.disconnect();
   }, []);
-  // While a write crosses the picture, the picture stays as it is. The figures beside it change each second.
+  // While a write crosses the picture, the picture stays as it is. The metrics beside it change each second.
   const [isExplained, setIsExplained] = useState(false);
   const now = cluster.value === undefined ? undefined : timelineOf(cluster.value, leader.value);
   const [drawn, setDrawn] = useState<Timeline | undefined>(undefined);
@@ -38,10 +38,10 @@ export function WriteDiagram() {
   return (
     <section>
       <div class="head">
-        <h2>{t('One write, drawn in time')}</h2>
+        <h2>{t('Timeline of a write')}</h2>
         <span class="quiet grow">{aboutOf(now)}</span>
         <button type="button" class="plain" aria-expanded={isExplained} onClick={() => setIsExplained(!isExplained)}>
-          {isExplained ? t('Hide the explanation') : t('Explain')}
+          {isExplained ? t('Hide explanation') : t('Explain')}
         </button>
       </div>
       <div class="picture" ref={box}>
@@ -66,14 +66,16 @@ export function WriteDiagram() {
       </div>
       {isExplained && (
         <ol class="steps">
-          <li>{t('A write reaches the leader, which writes it to its disk and sends it to the others.')}</li>
-          <li>{t('They write it to theirs, and answer.')}</li>
+          <li>{t('The leader receives a write, saves it to disk and sends it to the followers.')}</li>
+          <li>{t('Each follower saves it to disk and acknowledges it.')}</li>
           <li>
-            {t('Once a majority has it on disk, it is committed: it cannot be lost, and the client gets its answer.')}
+            {t(
+              'Once a majority has it on disk, the write is committed: it cannot be lost, and the client gets its response.',
+            )}
           </li>
           <li>
             {t(
-              'The distance of the upright line from the left is leader latency. A long bar is a slow disk, a flat line a slow network.',
+              'The vertical line marks the leader latency. A long bar means a slow disk, and a shallow arrow means a slow network.',
             )}
           </li>
         </ol>
@@ -85,12 +87,10 @@ export function WriteDiagram() {
 const yOf = (lane: number): number => firstLane + lane * pitch;
 
 function aboutOf({ committedMs, ageSeconds, leaderAt, isMeasured }: Timeline): string {
-  if (leaderAt < 0) return t('Without a leader, nothing can be written.');
-  if (!isMeasured) return t('the leader runs etcd, which reports no times');
-  if (committedMs === undefined) return t('nothing has been written in the last 10 min');
-  return ageSeconds > 2
-    ? t('the last one, {ago} ago', { ago: duration(ageSeconds) })
-    : t('the median of the last second');
+  if (leaderAt < 0) return t('The cluster cannot accept writes without a leader.');
+  if (!isMeasured) return t('the leader runs etcd, which does not report timings');
+  if (committedMs === undefined) return t('no writes in the last 10 min');
+  return ageSeconds > 2 ? t('last write, {ago} ago', { ago: duration(ageSeconds) }) : t('median over the last second');
 }
 
 interface DrawingProps {
@@ -228,7 +228,7 @@ function Committed({ x, height, width, text }: { x: number; height: number; widt
 const committedText = (committedMs: number, quorum: number, all: number): string =>
   all === 1
     ? t('committed after {ms} ms', { ms: ms(committedMs) })
-    : t('committed after {ms} ms: {quorum} of {all} have it', { ms: ms(committedMs), quorum, all });
+    : t('committed after {ms} ms: on {quorum} of {all} members', { ms: ms(committedMs), quorum, all });
 
 function tickText(at: number, stepMs: number, isLast: boolean): string {
   const digits = Math.max(0, -Math.floor(Math.log10(stepMs) + 1e-9));

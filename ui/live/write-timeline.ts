@@ -1,6 +1,7 @@
 /**
- * The picture of one write: when it was where, in milliseconds since the leader took it. All times are medians that
- * members measured. Only the way of a message is worked out: it is half of what an answer took beyond the follower's disk.
+ * The data of the write diagram, in milliseconds since the leader received the write. All times are medians that
+ * members measured, except the network delay: that is estimated as half of a follower's response time minus its disk
+ * sync.
  *
  *     leader    |██ disk ███|         ↑ answer
  *                ↘ message           ↗
@@ -74,7 +75,7 @@ function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): 
   const { id, name, isLearner, state, view } = member;
   const shared = { id, name: name || id.slice(0, 8), bar: undefined, answeredMs: undefined };
   const disk = lastOf(id, 'syncP50')?.value;
-  if (state === 'silent') return { ...shared, role: t('unknown'), as: 'gone', readout: [t('No answer'), ''] };
+  if (state === 'silent') return { ...shared, role: t('unknown'), as: 'gone', readout: [t('Not responding'), ''] };
   if (id === leader?.id) {
     if (view === null) return { ...shared, role: t('leader'), as: 'leader', readout: [t('Runs etcd'), ''] };
     const bar = hasWrite && disk !== undefined ? { fromMs: 0, toMs: disk, text: onDisk(disk) } : undefined;
@@ -95,7 +96,7 @@ function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): 
     as: isSlow ? 'slow' : 'follower',
     readout: [
       positionText(progress, leader),
-      progress?.answerP50 == null ? '' : t('answers in {ms}', { ms: withMs(progress.answerP50) }),
+      progress?.answerP50 == null ? '' : t('responds in {ms}', { ms: withMs(progress.answerP50) }),
     ],
     ...roundTripOf(progress, disk),
   };
@@ -114,22 +115,22 @@ const onDisk = (disk: number): string => t('on disk in {ms} ms', { ms: ms(disk) 
 
 function positionText(progress: Follower | undefined, leader: Member | undefined): string {
   if (progress === undefined || leader?.view == null) return '';
-  if (progress.state === 'snapshot') return t('Receives a snapshot');
+  if (progress.state === 'snapshot') return t('Receiving a snapshot');
   if (progress.match === null) return '';
   const behind = leader.view.committed - progress.match;
-  // Writes are always under way. Only what lasts is worth a figure.
+  // Writes are always under way. Only what lasts is worth showing.
   return behind <= 200 ? t('Up to date') : t('{n} behind', { n: whole(behind) });
 }
 
-/** As far as the figures go back. */
+/** As far as the metrics go back. */
 function leadsSince(id: string): string {
   const row = rowOf(id, 'leads');
   const at = row.lastIndexOf(0);
   const known = row.filter((value) => value !== null).length;
   const seconds = at < 0 ? known : row.length - 1 - at;
   return at < 0 && known >= row.length - 1
-    ? t('leads for over 10 min')
-    : t('leads for {time}', { time: duration(seconds) });
+    ? t('leader for over 10 min')
+    : t('leader for {time}', { time: duration(seconds) });
 }
 
 /** 1, 2 or 5 times a power of ten. */

@@ -12,7 +12,7 @@ const hashBytes = 32;
 
 export const backup = (): Confirmation => ({
   title: t('Download a snapshot?'),
-  consequence: t('It holds all values, and the hashes of all passwords. Keep it as safe as the cluster.'),
+  consequence: t('It contains all values and all password hashes. Protect it as you protect the cluster.'),
   command: 'quoratectl snapshot save backup.db',
   label: t('Download snapshot'),
   run: (_, running) => save(running),
@@ -29,7 +29,8 @@ async function save({ stopped, setProgress }: Operation): Promise<string> {
     left = Number(part.remaining_bytes ?? 0);
     setProgress(`${size(bytes)} / ${size(bytes + left)}`);
   }
-  if (left > 0 || bytes % sectorBytes !== hashBytes) throw new Error(t('The snapshot broke off. No file was saved.'));
+  if (left > 0 || bytes % sectorBytes !== hashBytes)
+    throw new Error(t('The download was interrupted. No file was saved.'));
   download(parts, 'backup.db');
-  return t('The snapshot has {size}. Your browser saves it as backup.db.', { size: size(bytes) });
+  return t('Downloaded {size} as backup.db.', { size: size(bytes) });
 }

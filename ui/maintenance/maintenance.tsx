@@ -1,4 +1,4 @@
-/** The database of each member to scale, and what frees its space. */
+/** The maintenance page: database sizes, compaction, defragmentation, alarms and snapshots. */
 import type { View } from '../../src/http/ui-api/views';
 import { canManage, isRoot } from '../api/access';
 import { fetchJson } from '../api/api';
@@ -31,7 +31,7 @@ export function Maintenance() {
     <div class="page">
       <header>
         <h1>{t('Maintenance')}</h1>
-        <span class="quiet">{t('The database of each member, against the quota')}</span>
+        <span class="quiet">{t('Database size and quota of each member')}</span>
       </header>
       <ul class="files">
         {members.map((member) => (
@@ -42,7 +42,7 @@ export function Maintenance() {
         ))}
       </ul>
       {cluster.value !== undefined && !isRoot.value && (
-        <p class="quiet">{t('Only users with the role root may do these things.')}</p>
+        <p class="quiet">{t('These operations require the root role.')}</p>
       )}
       <ul class="operations">
         {[...unfinishedMove(), ...actions()].map(({ label, about, command, confirmation: action, onlyReads }) => (
@@ -68,10 +68,10 @@ function unfinishedMove(): Action[] {
   const version = cluster.value?.members.find(({ view }) => view?.keptVersion !== undefined)?.view?.keptVersion;
   if (version === undefined) return [];
   const about = t(
-    'The cluster keeps version {version}, so its members can still go back to that etcd. Finalizing ends that.',
+    'The cluster version is held at {version}, so members can still be rolled back to that etcd release. Finalizing removes that option.',
     { version },
   );
-  return [{ label: t('Finalize the move from etcd'), about, command: 'quoratectl migrate finalize' }];
+  return [{ label: t('Finalize the migration from etcd'), about, command: 'quoratectl migrate finalize' }];
 }
 
 function File({ sizeBytes, inUseBytes, quotaBytes }: View) {
@@ -85,7 +85,7 @@ function File({ sizeBytes, inUseBytes, quotaBytes }: View) {
         <div class="hole" style={{ width: share(free) }} />
       </div>
       <span>
-        {t('{size} used, {free} free in the file', { size: size(inUseBytes), free: size(free) })}
+        {t('{size} in use, {free} reclaimable', { size: size(inUseBytes), free: size(free) })}
         {quotaBytes !== null && `, ${t('quota')} ${size(quotaBytes)}`}
       </span>
     </>
@@ -98,32 +98,30 @@ function actions(): readonly Action[] {
   const alarms = cluster.value?.alarms ?? [];
   return [
     {
-      label: t('Forget old history'),
-      about: t(
-        'Each write keeps the value that it replaces. Compacting forgets these old values, and makes room for new ones.',
-      ),
+      label: t('Compact the key history'),
+      about: t('Every write keeps the previous value. Compaction discards these old values to make room for new ones.'),
       command: `quoratectl compaction ${revision}`,
       confirmation: {
-        title: t('Forget the history before revision {n}?', { n: whole(revision) }),
+        title: t('Compact the history before revision {n}?', { n: whole(revision) }),
         consequence: t(
-          'Values as they are now stay. Nobody can go back to an older one afterwards, and watchers that are further behind must start anew.',
+          'Current values are not affected. Older values can no longer be read, and watchers that are behind this revision must restart.',
         ),
         command: `quoratectl compaction ${revision}`,
-        label: t('Forget history'),
+        label: t('Compact history'),
         isDanger: true,
         run: () => fetchJson('v3/kv/compaction', { revision: String(revision) }),
       },
     },
     {
-      label: t('Give space back to the disk'),
+      label: t('Reclaim disk space'),
       about: t(
-        'Free space in the file is used again anyway. This makes the file smaller. Do one member after the other.',
+        'Free space in the database is reused automatically. Defragmentation returns it to the file system. Defragment one member at a time.',
       ),
       command: 'quoratectl defrag --cluster',
       confirmation: {
-        title: t('Give back the free space of {name}?', { name }),
+        title: t('Defragment {name}?', { name }),
         consequence: t(
-          'Nothing is lost. It takes a while and keeps the disk busy. The other members have this button on their own pages.',
+          'No data is lost, but it takes a while and loads the disk. To defragment another member, open its dashboard.',
         ),
         command: 'quoratectl defrag',
         label: t('Defragment {name}', { name }),
@@ -132,14 +130,16 @@ function actions(): readonly Action[] {
     },
     {
       label: t('Disarm alarms'),
-      about: alarms.length === 0 ? t('There is no alarm.') : alarms.map(({ alarm }) => alarm).join(', '),
+      about: alarms.length === 0 ? t('No active alarms.') : alarms.map(({ alarm }) => alarm).join(', '),
       command: 'quoratectl alarm disarm',
       confirmation:
         alarms.length === 0
           ? undefined
           : {
               title: t('Disarm all alarms?'),
-              consequence: t('Writes are taken again. If the cause is still there, the alarm comes back.'),
+              consequence: t(
+                'The cluster will accept writes again. If the cause has not been fixed, the alarm will be raised again.',
+              ),
               command: 'quoratectl alarm disarm',
               label: t('Disarm alarms'),
               run: () =>
@@ -152,7 +152,7 @@ function actions(): readonly Action[] {
     },
     {
       label: t('Back up'),
-      about: t('All keys, leases and users in one file, as of one moment. The cluster goes on serving.'),
+      about: t('Saves a point-in-time copy of all keys, leases and users to one file. The cluster stays available.'),
       command: 'quoratectl snapshot save backup.db',
       confirmation: backup(),
       onlyReads: true,

@@ -1,4 +1,4 @@
-/** A column for each member, so that a difference is seen; and what can be done with it. */
+/** The members page: one column per member for easy comparison, and membership actions. */
 import { useState } from 'preact/hooks';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
@@ -29,7 +29,7 @@ function facts(): readonly Fact[] {
   return [
     [t('Role'), (member) => roleOf(member)],
     [t('Behind the leader'), behind],
-    [t('Answers in'), (member) => withMs(followerOf(member)?.answerP50 ?? null)],
+    [t('Response time'), (member) => withMs(followerOf(member)?.answerP50 ?? null)],
     [t('Disk sync, p99'), ({ id, view }) => withMs(view === null ? null : (lastOf(id, 'syncP99')?.value ?? null))],
     [t('Database'), ({ view }) => (view === null ? '–' : size(view.sizeBytes))],
     ['CPU', ({ view }) => (view?.cpuCores == null ? '–' : `${whole(view.cpuCores * 100)} %`)],
@@ -40,9 +40,9 @@ function facts(): readonly Fact[] {
         view?.vitals?.diskSizeBytes ? partOf(view.vitals.diskAvailableBytes, view.vitals.diskSizeBytes) : '–',
     ],
     [t('Watchers'), ({ view }) => (view === null ? '–' : whole(view.watchers))],
-    [t('Program'), ({ view, state }) => view?.program ?? (state === 'withoutMetrics' ? 'etcd' : '–')],
-    [t('For clients'), ({ clientUrls }) => clientUrls.join(' ') || '–', true],
-    [t('For members'), ({ peerUrls }) => peerUrls.join(' '), true],
+    [t('Version'), ({ view, state }) => view?.program ?? (state === 'withoutMetrics' ? 'etcd' : '–')],
+    [t('Client URLs'), ({ clientUrls }) => clientUrls.join(' ') || '–', true],
+    [t('Peer URLs'), ({ peerUrls }) => peerUrls.join(' '), true],
     ['ID', ({ id }) => id, true],
   ];
 }
@@ -54,8 +54,8 @@ function partOf(bytes: number | undefined, allBytes = 0): string {
 
 function roleOf(member: Member): string {
   const { id, isLearner } = member;
-  if ((member.repair ?? member.view?.repair) !== undefined) return t('repairs its data');
-  if (isSilent(member)) return t('no answer');
+  if ((member.repair ?? member.view?.repair) !== undefined) return t('repairing');
+  if (isSilent(member)) return t('not responding');
   if (id === leader.value?.id) return t('leader');
   return isLearner ? t('learner') : t('follower');
 }
@@ -72,8 +72,8 @@ export function Members() {
         <h1>{t('Members')}</h1>
         <span class="quiet">
           {up < quorum
-            ? t('{quorum} of {n} make a quorum, but only {up} can be reached from here.', counts)
-            : t('{quorum} of {n} make a quorum, so {spare} may fail now.', counts)}
+            ? t('A quorum is {quorum} of {n}, but only {up} can be reached from this member.', counts)
+            : t('A quorum is {quorum} of {n}, so {spare} can fail right now.', counts)}
         </span>
       </header>
       <div class="scroll">
@@ -120,7 +120,7 @@ export function Members() {
       </div>
       {canManage.value && leader.value !== undefined && leader.value.id !== cluster.value?.seenFrom && (
         <p class="quiet">
-          {t('Only the leader can hand over the lead. Do that on its page:')}{' '}
+          {t('Only the leader can transfer leadership. Open its dashboard:')}{' '}
           <MemberLink member={leader.value} hash="#/members" />
         </p>
       )}
@@ -138,23 +138,23 @@ function actionsFor(member: Member): readonly Confirmation[] {
   const found: Confirmation[] = [];
   if (isLearner)
     found.push({
-      title: t('Let {name} vote?', { name }),
-      consequence: t('It counts for the quorum from then on. This is refused until it has caught up.'),
+      title: t('Promote {name} to a voting member?', { name }),
+      consequence: t('It will count toward the quorum. Promotion is rejected until the learner has caught up.'),
       command: `quoratectl member promote ${id}`,
-      label: t('Let {name} vote', { name }),
+      label: t('Promote {name}', { name }),
       run: () => fetchJson('v3/cluster/member/promote', { ID: decimalOf(id) }),
     });
   if (!isLearner && !leads && isFromLeader && !isSilent(member))
     found.push({
-      title: t('Hand the lead to {name}?', { name }),
-      consequence: t('Writes pause for a moment. No data moves, and it can be handed back.'),
+      title: t('Transfer leadership to {name}?', { name }),
+      consequence: t('Writes pause briefly. No data is moved, and you can transfer leadership back.'),
       command: `quoratectl move-leader ${id}`,
-      label: t('Let {name} lead', { name }),
+      label: t('Make {name} the leader', { name }),
       run: () => fetchJson('v3/maintenance/transfer-leadership', { targetID: decimalOf(id) }),
     });
   found.push({
     title: t('Remove {name} from the cluster?', { name }),
-    consequence: `${afterRemoval(member)} ${t('{name} ends by itself, and its data cannot be used again.', { name })}`,
+    consequence: `${afterRemoval(member)} ${t('{name} will shut down, and its data directory cannot be reused.', { name })}`,
     command: `quoratectl member remove ${id}`,
     label: t('Remove {name}', { name }),
     isDanger: true,
@@ -165,14 +165,13 @@ function actionsFor(member: Member): readonly Confirmation[] {
 
 /** How many may fail afterwards, worked out from the members that answer now. */
 function afterRemoval({ id, isLearner }: Member): string {
-  if (isLearner) return t('It has no vote, so as many members as before may fail.');
+  if (isLearner) return t('It is a learner, so fault tolerance is not affected.');
   const rest = votersAmong(cluster.value?.members ?? []).filter((each) => each.id !== id);
   const spare = rest.filter((member) => !isSilent(member)).length - quorumOf(rest.length);
-  if (rest.length === 0) return t('It is the last one. The cluster ends.');
-  if (spare < 0) return t('Too few of the others answer. Writes stop at once.');
-  if (spare === 0)
-    return t('{n} members stay, and all that answer are then needed: if one fails, writes stop.', { n: rest.length });
-  return t('{n} members stay, and {spare} of them may fail.', { n: rest.length, spare });
+  if (rest.length === 0) return t('This is the last voting member. Removing it destroys the cluster.');
+  if (spare < 0) return t('Too few of the other members are responding. Writes will stop immediately.');
+  if (spare === 0) return t('Voting members left: {n}. One more failure will stop writes.', { n: rest.length });
+  return t('Voting members left: {n}, of which {spare} can fail.', { n: rest.length, spare });
 }
 
 function Adding() {
@@ -191,7 +190,7 @@ function Adding() {
   return (
     <section class="adding">
       <h2>{t('Add a member')}</h2>
-      <p class="quiet">{t('It begins as a learner: it gets all data, and has no vote until you give it one.')}</p>
+      <p class="quiet">{t('It joins as a learner: it receives all data, but does not vote until you promote it.')}</p>
       <form class="filters" onSubmit={submit}>
         <input
           type="text"
@@ -206,7 +205,7 @@ function Adding() {
           required
           class="mono"
           size={30}
-          aria-label={t('Its URL for members')}
+          aria-label={t('Peer URL')}
           value={url}
           onInput={(event) => setUrl(event.currentTarget.value)}
         />
@@ -220,7 +219,7 @@ function Adding() {
       )}
       {added !== '' && (
         <>
-          <p role="status">{t('Added. Now start it, on its machine:')}</p>
+          <p role="status">{t('Member added. Start it on its host:')}</p>
           <Command text={added} />
         </>
       )}

@@ -15,12 +15,10 @@ export function Slow() {
     <div class="page">
       <header>
         <h1>{t('Slow requests')}</h1>
-        <span class="quiet">{t('The last ones that took longer than 100 ms, newest first')}</span>
+        <span class="quiet">{t('Recent requests that took longer than 100 ms, newest first')}</span>
       </header>
       {refusal !== '' && <Refusal reason={refusal} />}
-      {refusal === '' && rows.length === 0 && (
-        <p class="empty">{t('No request has taken that long since the members started.')}</p>
-      )}
+      {refusal === '' && rows.length === 0 && <p class="empty">{t('No slow requests since the members started.')}</p>}
       {rows.length > 0 && (
         <div class="scroll">
           <table class="sheet slow">
@@ -29,8 +27,8 @@ export function Slow() {
                 <th scope="col">{t('Time')}</th>
                 <th scope="col">{t('Member')}</th>
                 <th scope="col">{t('Request')}</th>
-                <th scope="col">{t('took')}</th>
-                <th scope="col">{t('What it waited for')}</th>
+                <th scope="col">{t('Duration')}</th>
+                <th scope="col">{t('Waited for')}</th>
               </tr>
             </thead>
             <tbody>
@@ -57,9 +55,7 @@ export function Slow() {
 
 export const Refusal = ({ reason }: { reason: string }) => (
   <div class="empty">
-    <p>
-      {reason.includes('permission denied') ? t('Only users with the role root may see this.') : t('It was refused.')}
-    </p>
+    <p>{reason.includes('permission denied') ? t('Viewing this requires the root role.') : t('The request failed.')}</p>
     <code>{reason}</code>
   </div>
 );
@@ -72,7 +68,7 @@ const aboutOf = ({ details }: SlowRequest): string => {
 
 /** etcd's names for the parts of a request. */
 const reasons = (): Readonly<Record<string, string>> => ({
-  'process raft request': t('a quorum and its disks'),
+  'process raft request': t('replication'),
   'apply the request': t('the store'),
   'agreement among raft nodes before linearized reading': t('the leader'),
 });

@@ -1,4 +1,4 @@
-/** Every change of users and roles: what is asked, what it costs, and the request. */
+/** The confirmation dialogs and requests for changes to users and roles. */
 
 import { equalBytes } from '../../src/base/bytes';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
@@ -27,7 +27,7 @@ export const userForms = {
   add: (): Form => ({
     button: t('Add user'),
     title: t('Add a user'),
-    consequence: t('It may do nothing until it has a role.'),
+    consequence: t('A user has no permissions until it is granted a role.'),
     command: (form) => `quoratectl user add ${quoted(textIn(form, 'name'))}`,
     label: t('Add user'),
     fields: [
@@ -39,8 +39,8 @@ export const userForms = {
 
   roles: (roles: Accounts['roles'], user: string, granted: readonly string[]): Form => ({
     button: t('Roles'),
-    title: t('The roles of {name}', { name: user }),
-    consequence: t('Its clients can do more, or less, from the next request on.'),
+    title: t('Roles of {name}', { name: user }),
+    consequence: t('The change applies to the next request from this user.'),
     command(form) {
       const role = textIn(form, 'role');
       return `quoratectl user ${granted.includes(role) ? 'revoke' : 'grant'}-role ${quoted(user)} ${quoted(role)}`;
@@ -53,7 +53,7 @@ export const userForms = {
         // Choosing a role that the user has takes it away.
         options: [...new Set([...roles.map(({ name }) => name), 'root'])].map((name) => [
           name,
-          granted.includes(name) ? t('take {name} away', { name }) : t('give {name}', { name }),
+          granted.includes(name) ? t('revoke {name}', { name }) : t('grant {name}', { name }),
         ]),
       },
     ],
@@ -67,8 +67,8 @@ export const userForms = {
 
   password: (name: string): Form => ({
     button: t('Password'),
-    title: t('A new password for {name}', { name }),
-    consequence: t('All its clients must log in again.'),
+    title: t('Change the password of {name}', { name }),
+    consequence: t('All clients of this user must log in again.'),
     command: `quoratectl user passwd ${quoted(name)}`,
     label: t('Change password'),
     fields: [{ name: 'password', label: t('New password'), isSecret: true }],
@@ -77,8 +77,8 @@ export const userForms = {
 
   remove: (name: string): Form => ({
     button: t('Delete'),
-    title: t('Delete the user {name}?', { name }),
-    consequence: t('Its clients are refused at once. Keys stay as they are.'),
+    title: t('Delete user {name}?', { name }),
+    consequence: t('Clients of this user lose access immediately. No keys are deleted.'),
     command: `quoratectl user delete ${quoted(name)}`,
     label: t('Delete {name}', { name }),
     isDanger: true,
@@ -90,7 +90,7 @@ export const roleForms = {
   add: (): Form => ({
     button: t('Add role'),
     title: t('Add a role'),
-    consequence: t('It allows nothing until it has a permission.'),
+    consequence: t('A role allows nothing until it is granted a permission.'),
     command: (form) => `quoratectl role add ${quoted(textIn(form, 'name'))}`,
     label: t('Add role'),
     fields: [{ name: 'name', label: t('Name') }],
@@ -98,18 +98,16 @@ export const roleForms = {
   }),
 
   grant: (name: string): Form => ({
-    button: t('Allow'),
-    title: t('What may {name} do?', { name }),
-    consequence: t(
-      'All users with this role can do it from then on. A key that ends with * stands for all that begin so.',
-    ),
+    button: t('Grant'),
+    title: t('Grant a permission to {name}', { name }),
+    consequence: t('It applies to all users with this role. End the key with * to match a prefix.'),
     command: (form) =>
       `quoratectl role grant-permission ${quoted(name)} ${textIn(form, 'type').toLowerCase()} ${rangeWords(typedRange(textIn(form, 'range')))}`,
-    label: t('Allow it'),
+    label: t('Grant permission'),
     fields: [
       {
         name: 'type',
-        label: t('Read or write'),
+        label: t('Access'),
         options: [
           ['READ', t('read')],
           ['WRITE', t('write')],
@@ -126,19 +124,19 @@ export const roleForms = {
   }),
 
   revoke: (role: string, permission: Permission): Form => ({
-    button: t('Forbid'),
-    title: t('Forbid {range}?', { range: shownRange(permission) }),
-    consequence: t('Users with the role {role} lose these keys, unless another role allows them.', { role }),
+    button: t('Revoke'),
+    title: t('Revoke access to {range}?', { range: shownRange(permission) }),
+    consequence: t('Users with the role {role} lose access to these keys, unless another role grants it.', { role }),
     command: `quoratectl role revoke-permission ${quoted(role)} ${rangeWords(permission)}`,
-    label: t('Forbid it'),
+    label: t('Revoke permission'),
     isDanger: true,
     run: () => fetchJson('v3/auth/role/revoke', { role, ...wireRange(permission) }),
   }),
 
   remove: (role: string): Form => ({
     button: t('Delete'),
-    title: t('Delete the role {role}?', { role }),
-    consequence: t('Users who have it lose what it allows.'),
+    title: t('Delete role {role}?', { role }),
+    consequence: t('Users with this role lose its permissions.'),
     command: `quoratectl role delete ${quoted(role)}`,
     label: t('Delete {name}', { name: role }),
     isDanger: true,
@@ -150,20 +148,20 @@ export const switchForm = ({ isEnabled }: Accounts): Form =>
   isEnabled
     ? {
         button: '',
-        title: t('Let everybody in?'),
-        consequence: t('Everybody who reaches a member may then do everything. Users and roles are kept.'),
+        title: t('Disable authentication?'),
+        consequence: t('Anyone who can reach a member will have full access. Users and roles are kept.'),
         command: 'quoratectl auth disable',
-        label: t('Turn users off'),
+        label: t('Disable authentication'),
         isDanger: true,
         run: () => fetchJson('v3/auth/disable', {}),
       }
     : {
         button: '',
-        title: t('Make everybody log in?'),
+        title: t('Enable authentication?'),
         consequence: t(
-          'Clients without a user are refused at once. There must be a user root with the role root, whose password you know.',
+          'Clients without credentials are rejected immediately. You need a user root with the root role, and its password.',
         ),
         command: 'quoratectl auth enable',
-        label: t('Turn users on'),
+        label: t('Enable authentication'),
         run: () => fetchJson('v3/auth/enable', {}),
       };

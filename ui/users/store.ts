@@ -1,4 +1,4 @@
-/** Users and roles, as far as the user of this page may see them, and the question which keys they open. */
+/** Loads users and roles, and computes which keys they can access. */
 
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';

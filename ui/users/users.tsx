@@ -1,4 +1,4 @@
-/** Who may do what: the question first, then users and roles. */
+/** The page of users and roles, with an access check. */
 
 import { useEffect, useState } from 'preact/hooks';
 import { canManage } from '../api/access';
@@ -20,13 +20,13 @@ export function Users() {
         {found !== undefined && (
           <span class="quiet grow">
             {found.isEnabled
-              ? t('Everybody must log in.')
-              : t('Auth is off: everybody who reaches a member may do everything.')}
+              ? t('Authentication is enabled.')
+              : t('Authentication is disabled: anyone who can reach a member has full access.')}
           </span>
         )}
         {found !== undefined && canManage.value && (
           <button type="button" onClick={() => open(switchForm(found))}>
-            {found.isEnabled ? t('Turn users off…') : t('Turn users on…')}
+            {found.isEnabled ? t('Disable authentication…') : t('Enable authentication…')}
           </button>
         )}
       </header>
@@ -48,7 +48,7 @@ function Refusal() {
   const name = cluster.value?.access.user ?? '';
   return (
     <div class="empty">
-      <p>{t('Only the role root may see users and roles.')}</p>
+      <p>{t('Viewing users and roles requires the root role.')}</p>
       <code>{refusal.value}</code>
       {name !== '' && <Command text={`quoratectl user get ${quoted(name)}`} />}
     </div>
@@ -64,7 +64,7 @@ function AccessCheck({ found }: { found: Accounts }) {
   return (
     <section class="ask">
       <div class="question">
-        <span>{t('May')}</span>
+        <span>{t('Can')}</span>
         <select aria-label={t('User')} value={name} onChange={(event) => setName(event.currentTarget.value)}>
           {found.users.map((each) => (
             <option key={each.name} value={each.name}>
@@ -73,7 +73,7 @@ function AccessCheck({ found }: { found: Accounts }) {
           ))}
         </select>
         <select
-          aria-label={t('Read or write')}
+          aria-label={t('Access')}
           value={access}
           onChange={(event) => setAccess(event.currentTarget.value === 'WRITE' ? 'WRITE' : 'READ')}
         >
@@ -125,7 +125,7 @@ function UserList({ users, roles: all }: Accounts) {
           ))}
         </tbody>
       </table>
-      {users.length === 0 && <p class="quiet">{t('There are no users. The first one must be root.')}</p>}
+      {users.length === 0 && <p class="quiet">{t('There are no users. Create the user root first.')}</p>}
     </section>
   );
 }
@@ -143,7 +143,7 @@ function RoleList({ roles }: Accounts) {
             <tr key={name}>
               <th scope="row">{name}</th>
               <td>
-                {name === 'root' && t('everything')}
+                {name === 'root' && t('full access')}
                 {permissions.map((each) => (
                   <div class="permission" key={`${each.type}${shownRange(each)}`}>
                     {{ READ: t('read'), WRITE: t('write'), READWRITE: t('read and write') }[each.type]}{' '}

@@ -1,4 +1,4 @@
-/** A watch: one request whose answer never ends. It goes on from where it was if the connection is lost. */
+/** A watch over a streaming request. It resumes from its last revision if the connection is lost. */
 
 import { signal } from '@preact/signals';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';

@@ -1,4 +1,4 @@
-/** What changes, as it changes. */
+/** The page that shows key changes as they happen. */
 import { signal } from '@preact/signals';
 import { useEffect, useState } from 'preact/hooks';
 import { equalBytes } from '../../src/base/bytes';
@@ -47,20 +47,18 @@ export function Watch() {
       <header>
         <h1>{t('Watch')}</h1>
         <span class="quiet">
-          {paused.value === undefined
-            ? t('Newest first.')
-            : t('Paused. {n} newer changes wait.', { n: whole(waiting) })}
+          {paused.value === undefined ? t('Newest first.') : t('Paused. New changes: {n}.', { n: whole(waiting) })}
         </span>
       </header>
       <div class="filters">
         <button type="button" class="main" onClick={toggle}>
-          {paused.value === undefined ? t('Pause') : t('Go on')} <kbd>Space</kbd>
+          {paused.value === undefined ? t('Pause') : t('Resume')} <kbd>Space</kbd>
         </button>
         <input
           type="search"
           spellcheck={false}
-          placeholder={t('Beginning of a key')}
-          aria-label={t('Beginning of a key')}
+          placeholder={t('Key prefix')}
+          aria-label={t('Key prefix')}
           value={prefix}
           onChange={(event) => setPrefix(event.currentTarget.value)}
         />
@@ -82,8 +80,8 @@ export function Watch() {
           {shown.length === 0 && refusal.value === '' && (
             <p class="empty quiet">
               {prefix === ''
-                ? t('Nothing has changed yet. The page goes on listening.')
-                : t('Nothing has changed under {prefix}. The page goes on listening.', { prefix })}
+                ? t('No changes yet. Still watching.')
+                : t('No changes under {prefix} yet. Still watching.', { prefix })}
             </p>
           )}
           {shown.map((change) => (
@@ -103,9 +101,9 @@ export function Watch() {
         </div>
         <div class="beside">
           <Busiest found={changes.value} />
-          <h2>{t('The change')}</h2>
+          <h2>{t('Details')}</h2>
           {chosen === undefined ? (
-            <p class="quiet">{t('Choose one to see the value before and after.')}</p>
+            <p class="quiet">{t('Select a change to compare the old and new values.')}</p>
           ) : (
             <Detail change={chosen} />
           )}
@@ -132,9 +130,9 @@ function Refusal({ text, onFrom }: { text: string; onFrom: (revision: string) =>
     );
   return (
     <div class="empty">
-      <p>{t('Changes before revision {n} were forgotten by compaction.', { n: whole(Number(oldest)) })}</p>
+      <p>{t('Changes before revision {n} have been compacted.', { n: whole(Number(oldest)) })}</p>
       <button type="button" onClick={() => onFrom(oldest)}>
-        {t('From the oldest that is kept')}
+        {t('Start at the oldest revision')}
       </button>
     </div>
   );
@@ -158,7 +156,7 @@ function Busiest({ found }: { found: readonly Change[] }) {
   const top = most[0]?.[1] ?? 1;
   return (
     <section>
-      <h2>{t('Changes a second')}</h2>
+      <h2>{t('Changes per second')}</h2>
       <ul class="bars">
         {most.map(([folder, count]) => (
           <li key={folder}>
@@ -183,11 +181,11 @@ function Detail({ change: { key, kind, value, before, revision } }: { change: Ch
       <p class="quiet">{t('revision {n}', { n: whole(revision) })}</p>
       {isSecret && <RevealButton name={key} />}
       {isSame ? (
-        <p class="quiet">{t('put again, unchanged')}</p>
+        <p class="quiet">{t('rewritten with the same value')}</p>
       ) : (
         <FieldChanges changes={changesOf(key, before, fresh)} />
       )}
-      <a href={linkTo('keys', key)}>{t('Open its history')}</a>
+      <a href={linkTo('keys', key)}>{t('View history')}</a>
     </div>
   );
 }

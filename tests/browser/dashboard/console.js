@@ -20,7 +20,7 @@ export const commands = {
     await type(opened.page, 'member list -w table', 'IS LEARNER');
     await type(opened.page, 'endpoint status -w table', 'RAFT APPLIED INDEX');
     await type(opened.page, 'endpoint health', 'is healthy');
-    await type(opened.page, 'endpoint hashkv --endpoints 127.0.0.1:1', 'this page only reaches');
+    await type(opened.page, 'endpoint hashkv --endpoints 127.0.0.1:1', 'the console can only connect to');
     await type(opened.page, 'alarm list', '$ quoratectl alarm list');
     await type(opened.page, 'role add typist', 'Role typist created');
     await type(opened.page, 'role grant-permission typist read typed', 'Role typist updated');
@@ -35,7 +35,7 @@ export const commands = {
     const shown = await openPage(given.browser, 'about:blank');
     await shown.page.route('**/ui/settings.json', (route) => route.fulfill({ json: { canChange: false } }));
     await shown.page.goto(`${given.lone.url}/ui/#/console`);
-    await type(shown.page, 'put a b', 'this page may only show');
+    await type(shown.page, 'put a b', 'the dashboard is read-only');
     await closePage(shown.page);
   },
 
@@ -43,10 +43,14 @@ export const commands = {
     const { root } = given;
     const opened = await visit(given, 'root', '#/console');
     const { page } = opened;
-    await type(page, `# two\nETCDCTL_API=3 etcdctl put "p/"1 \\\n 'a\nb'\nput\nput p/2 x`, 'after it were not run');
+    await type(
+      page,
+      `# two\nETCDCTL_API=3 etcdctl put "p/"1 \\\n 'a\nb'\nput\nput p/2 x`,
+      'remaining commands were not run',
+    );
     await type(page, 'put p/2 x | jq', '| needs a shell');
-    await type(page, 'put p/2 "x', 'A " is not closed');
-    await type(page, '--endpoints=127.0.0.1:1 put p/2 x', 'this page only reaches');
+    await type(page, 'put p/2 "x', 'Unclosed "');
+    await type(page, '--endpoints=127.0.0.1:1 put p/2 x', 'the console can only connect to');
     await type(page, '--user nobody:wrong put p/2 x', '--user cannot be used');
     // The two seconds in which a deletion can be interrupted last until it is.
     await page.evaluate(() => {

@@ -18,10 +18,10 @@ export const edits = {
     await editor.fill('["mine"]');
     await given.root.put(limitsKey, limits(1));
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByText(/^Somebody was quicker/).waitFor();
+    await page.getByText(/^Someone else saved first/).waitFor();
     equal(await given.root.get(limitsKey), limits(1));
     equal(await editor.inputValue(), '["mine"]', 'typed text is never lost');
-    await page.getByRole('button', { name: /^Save over revision/ }).click();
+    await page.getByRole('button', { name: /^Overwrite revision/ }).click();
     await page.getByRole('button', { name: 'Edit' }).waitFor();
     equal(await given.root.get(limitsKey), '["mine"]');
     await end(opened);
@@ -32,13 +32,13 @@ export const edits = {
     await editor.fill((await editor.inputValue()).replace('8000', '1').replace('false', 'true'));
     await given.root.put(limitsKey, limits(9000).replace('2500', '2'));
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByText(/^Somebody was quicker/).waitFor();
+    await page.getByText(/^Someone else saved first/).waitFor();
     const joined = (daily) => ({ daily, single: 2, currencies: ['EUR', 'USD'], paused: true });
     deepEqual(JSON.parse(await editor.inputValue()), joined(1));
     await picture(page, given.shots, 'joined');
     await page.getByRole('button', { name: 'theirs: 9000' }).click();
     deepEqual(JSON.parse(await editor.inputValue()), joined(9000));
-    await page.getByRole('button', { name: /^Save over revision/ }).click();
+    await page.getByRole('button', { name: /^Overwrite revision/ }).click();
     await page.getByRole('button', { name: 'Edit' }).waitFor();
     equal(await given.root.get(limitsKey), JSON.stringify(joined(9000)));
     await end(opened);
@@ -49,13 +49,13 @@ export const edits = {
     await editor.fill('["mine"]');
     await given.root.put(limitsKey, limits(1));
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByRole('button', { name: 'Go on from their value' }).click();
-    await page.locator('.theirs', { hasText: /What you had typed.*mine/ }).waitFor();
+    await page.getByRole('button', { name: 'Edit their value' }).click();
+    await page.locator('.theirs', { hasText: /Your version.*mine/ }).waitFor();
     await editor.fill((await editor.inputValue()).replace('false', 'true'));
     // They go back to the value that was there at first.
     await given.root.put(limitsKey, limits(8000));
-    await page.getByRole('button', { name: /^Save over revision/ }).click();
-    await page.getByText(/^Somebody was quicker/).waitFor();
+    await page.getByRole('button', { name: /^Overwrite revision/ }).click();
+    await page.getByText(/^Someone else saved first/).waitFor();
     deepEqual(JSON.parse(await editor.inputValue()), { ...JSON.parse(limits(8000)), paused: true });
     await page.getByRole('button', { name: 'Cancel' }).click();
     await end(opened);
@@ -72,7 +72,7 @@ export const edits = {
     for (const name of ['taken/a', 'taken/b']) {
       await page.getByLabel('New key').fill(name);
       await page.getByRole('button', { name: 'Create key' }).click();
-      await page.getByText('This key exists already. Nothing was saved.').waitFor();
+      await page.getByText('This key already exists. Your value was not saved.').waitFor();
       equal(await given.root.get(name), 'theirs');
     }
     await page.getByLabel('New key').fill('taken/c');
@@ -89,7 +89,7 @@ export const edits = {
     await page.getByRole('button', { name: 'Delete…' }).click();
     await given.root.put(limitsKey, limits(1));
     await page.getByRole('button', { name: 'Delete key' }).click();
-    await page.getByText('Somebody has changed it meanwhile. Nothing was deleted.').waitFor();
+    await page.getByText('The key was modified by someone else. It was not deleted.').waitFor();
     equal(await given.root.get(limitsKey), limits(1));
     await page.getByRole('button', { name: 'Cancel' }).click();
     await page.locator('.history li').first().getByText('daily: 8000 → 1').waitFor();
@@ -97,7 +97,7 @@ export const edits = {
     await page.getByRole('textbox', { name: 'Value' }).fill(limits(2));
     await given.root.remove(limitsKey);
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByText(/^Somebody has deleted this key meanwhile/).waitFor();
+    await page.getByText(/^Someone else deleted this key/).waitFor();
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByRole('button', { name: 'Edit' }).waitFor();
     equal(await given.root.get(limitsKey), limits(2));
@@ -114,7 +114,7 @@ export const edits = {
     await page.route('**/quorate/cluster?*', (route) =>
       route.fulfill({ status: 401, body: 'etcdserver: invalid auth token\n' }),
     );
-    await page.getByRole('heading', { name: 'The login has ended.' }).waitFor();
+    await page.getByRole('heading', { name: 'Your session has expired.' }).waitFor();
     await page.unroute('**/quorate/cluster?*');
     await logIn(page, 'root');
     equal(await editor.inputValue(), '{"kept": true}');
@@ -130,7 +130,7 @@ export const edits = {
   async 'a broken value is not saved'(given) {
     const { opened, page, editor } = await editLimits(given);
     await editor.fill('{"mine": tru}');
-    await page.getByText(/^Not JSON:/).waitFor();
+    await page.getByText(/^Invalid JSON:/).waitFor();
     equal(await page.getByRole('button', { name: 'Save' }).isDisabled(), true);
     await page.getByRole('button', { name: 'Cancel' }).click();
     await end(opened);
@@ -144,7 +144,7 @@ export const edits = {
     await page.getByRole('textbox', { name: 'Value' }).fill('mine\nb\nc\n');
     await given.root.put('hosts', 'a\r\nb\r\ntheirs\r\n');
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByRole('button', { name: /^Save over revision/ }).click();
+    await page.getByRole('button', { name: /^Overwrite revision/ }).click();
     await page.getByRole('button', { name: 'Edit' }).waitFor();
     equal(await given.root.get('hosts'), 'mine\r\nb\r\ntheirs\r\n');
     await end(opened);
@@ -155,7 +155,7 @@ export const edits = {
     const opened = await visit(given, 'root', '#/keys/-x');
     await opened.page.getByText(/^quoratectl .* get -- -x$/).waitFor();
     await opened.page.goto(`${given.cluster.url}/ui/#/keys/nul%5Cx00x`);
-    await opened.page.getByText('No shell can pass on a key with a zero byte.').waitFor();
+    await opened.page.getByText('A key that contains a NUL byte cannot be passed on a command line.').waitFor();
     for (const key of ['-x', 'nul\0x']) await given.root.remove(key);
     await end(opened);
   },
@@ -168,7 +168,7 @@ export const edits = {
     const opened = await visit(given, 'root', '#/keys/raw');
     const { page } = opened;
     await page.getByRole('button', { name: 'created' }).nth(1).click();
-    await confirm(page, page.getByRole('button', { name: 'Put this value back…' }));
+    await confirm(page, page.getByRole('button', { name: 'Restore this value…' }));
     equal((await root.ask('kv/range', { key: base64('raw') })).kvs[0].value, '/wAB');
     await end(opened);
   },

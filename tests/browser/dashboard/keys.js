@@ -33,7 +33,7 @@ export const keys = {
     await picture(page, given.shots, 'keys');
     await page.keyboard.press('Control+k');
     await page.getByRole('combobox').fill('config/pay');
-    await page.getByRole('option', { name: 'keys that begin so' }).click();
+    await page.getByRole('option', { name: 'keys with this prefix' }).click();
     await page.getByRole('treeitem', { name: 'config/payments/' }).waitFor();
     equal(await page.getByRole('searchbox').inputValue(), 'config/pay');
     await page.getByRole('searchbox').fill('');
@@ -60,7 +60,7 @@ export const keys = {
     equal(await page.getByRole('button', { name: 'Edit' }).count(), 0, 'the past cannot be changed');
     await page.getByRole('button', { name: 'Back to now' }).click();
     await page.getByRole('region', { name: 'Value' }).getByText('new').waitFor();
-    await page.getByRole('button', { name: 'pattern' }).click();
+    await page.getByRole('button', { name: 'regex' }).click();
     await search.fill('(un');
     await page.getByText(/the pattern is not understood/).waitFor();
     await search.fill('^lo.t$');
@@ -84,7 +84,7 @@ export const keys = {
     await page.getByRole('treeitem', { name: 'config/' }).waitFor();
     equal(await page.getByRole('treeitem').count(), 1);
     await page.goto(`${given.cluster.url}/ui/#/keys/other%2Fsecret`);
-    await page.getByText('You may not read this.').waitFor();
+    await page.getByText('You do not have permission to read this.').waitFor();
     await page.goto(`${given.cluster.url}/ui/${limitsHash}`);
     await page.getByRole('button', { name: 'Edit' }).click();
     await page.getByRole('button', { name: 'Save' }).click();

@@ -11,8 +11,8 @@ export const pages = {
     await putLimits(given);
     const opened = await visit(given, 'root', '');
     const { page } = opened;
-    await page.getByRole('heading', { name: /^Healthy\. m[123] leads\.$/ }).waitFor();
-    await page.getByRole('img', { name: /^committed after [\d.]+ ms: 2 of 3 have it\./ }).waitFor();
+    await page.getByRole('heading', { name: /^Healthy\. m[123] is the leader\.$/ }).waitFor();
+    await page.getByRole('img', { name: /^committed after [\d.]+ ms: on 2 of 3 members\./ }).waitFor();
     equal(await page.locator('.lane').count(), 3);
     await page.locator('.checks details').nth(9).waitFor();
     await page.locator('.checks').getByText('Old revisions').waitFor();
@@ -70,9 +70,9 @@ export const pages = {
     await end(opened);
     await given.root.ask('auth/user/add', { name: 'eve', password: 'eve' });
     const other = await visit(given, 'eve', '#/configuration');
-    await other.page.getByText('Only users with the role root may see this.').waitFor();
+    await other.page.getByText('Viewing this requires the root role.').waitFor();
     await other.page.goto(`${given.cluster.url}/ui/#/slow`);
-    await other.page.getByText('Only users with the role root may see this.').waitFor();
+    await other.page.getByText('Viewing this requires the root role.').waitFor();
     await end(other);
   },
 
@@ -82,8 +82,8 @@ export const pages = {
     await confirm(page, page.getByRole('button', { name: 'Add user…' }), { Name: 'bob', Password: 'bob' });
     await confirm(page, page.getByRole('button', { name: 'Add role…' }), { Name: 'jobs' });
     const row = (name) => page.getByRole('row').filter({ has: page.getByRole('rowheader', { name, exact: true }) });
-    await confirm(page, row('jobs').getByRole('button', { name: /Allow…/ }), {
-      'Read or write': 'READWRITE',
+    await confirm(page, row('jobs').getByRole('button', { name: /Grant…/ }), {
+      Access: 'READWRITE',
       Key: 'jobs/*',
     });
     await confirm(page, row('bob').getByRole('button', { name: /Roles…/ }), { Role: 'jobs' });
@@ -102,12 +102,12 @@ export const pages = {
     const { root } = given;
     const opened = await visit(given, 'root', '#/watch');
     const { page } = opened;
-    await page.getByText('The page goes on listening.').waitFor();
+    await page.getByText('Still watching.').waitFor();
     // The watch begins a little after the page is there, so it may miss the first changes.
     const change = page.getByRole('button', { name: 'jobs/2' });
     while ((await change.count()) === 0) await root.put('jobs/2', String(Date.now()));
     await change.first().click();
-    await page.getByRole('link', { name: 'Open its history' }).waitFor();
+    await page.getByRole('link', { name: 'View history' }).waitFor();
     for (const name of ['first', 'second']) {
       const { ID } = await root.ask('lease/grant', { TTL: '600' });
       const key = `locks/nightly/${BigInt(ID).toString(16)}`;
@@ -139,9 +139,9 @@ export const pages = {
     const { page } = opened;
     await page.locator('.checks').waitFor();
     await rejects(fill(), /database space exceeded/);
-    await told(page, 'Out of space. Writes are refused.', 'Do it here');
-    await page.getByRole('link', { name: 'Do it here' }).click();
-    await confirm(page, page.getByRole('button', { name: 'Forget history…' }));
+    await told(page, 'Out of space. Writes are rejected.', 'Fix in the dashboard');
+    await page.getByRole('link', { name: 'Fix in the dashboard' }).click();
+    await confirm(page, page.getByRole('button', { name: 'Compact history…' }));
     await confirm(page, page.getByRole('button', { name: /^Defragment/ }));
     await confirm(page, page.getByRole('button', { name: 'Disarm alarms…' }));
     await page.goto(`${lone.url}/ui/#/live`);
@@ -190,12 +190,12 @@ export const pages = {
   async 'a lost leader is replaced before the eyes of the operator'(given) {
     const opened = await visit(given, 'root', '');
     const { page } = opened;
-    const title = await page.getByRole('heading', { name: /^Healthy\. m[123] leads\.$/ }).textContent();
+    const title = await page.getByRole('heading', { name: /^Healthy\. m[123] is the leader\.$/ }).textContent();
     const [old] = /m\d/.exec(title);
     const gone = old === 'm1' ? 'm3' : old;
     given.cluster.say(`kill ${gone}`);
-    await page.getByRole('heading', { name: `${gone} does not answer.` }).waitFor();
-    await page.getByText('But there is no spare: if one more fails, they stop.').waitFor();
+    await page.getByRole('heading', { name: `No response from ${gone}.` }).waitFor();
+    await page.getByText('one more failure will stop them.').waitFor();
     await picture(page, given.shots, 'trouble');
     given.cluster.say(`restart ${gone}`);
     await page.getByRole('heading', { name: /^Healthy/ }).waitFor();

@@ -46,7 +46,7 @@ async function round({ browser, troubled, shots, keyCount }, user, colorScheme) 
     await use({ ...given, look });
   }
   await etcd.close();
-  await (user === undefined ? turnUsersOn(operator) : operator.do('Turn users off…', 'auth disable'));
+  await (user === undefined ? turnUsersOn(operator) : operator.do('Disable authentication…', 'auth disable'));
   await end(opened);
 }
 
@@ -67,8 +67,8 @@ const uses = {
     await operator.press(`${header.revision} PUT config/mail/retry`);
     await operator.press(/^Pause/);
     await client.put('config/mail/retry', '{"service":"mail","retry":6}');
-    await operator.sees('Paused. 1 newer changes wait.');
-    await operator.press('Go on');
+    await operator.sees('Paused. New changes: 1.');
+    await operator.press('Resume');
     await operator.sees('"retry":6');
     await look();
   },
@@ -82,7 +82,7 @@ const uses = {
     const mail = queue(etcd, 'queues/mail');
     for (const to of ['ada', 'bob', 'eve']) await mail.add(to);
     const item = await mail.take({ ttlSeconds: 3600 });
-    await operator.sees(/^\d items wait$/);
+    await operator.sees(/^\d items waiting$/);
     await page.locator('.queue b', { hasText: /^backup-7f9c (.* ago|revision .*)$/ }).waitFor();
     await look();
     await item.done();
@@ -90,13 +90,13 @@ const uses = {
     await page.locator('.queue b', { hasText: 'backup-02de' }).waitFor();
     const leases = page.getByRole('row').filter({ has: page.getByRole('link', { name: 'elections/backup/' }) });
     await leases.nth(1).waitFor({ state: 'detached' });
-    await operator.do(leases.getByRole('button', { name: 'End…' }), 'lease revoke');
+    await operator.do(leases.getByRole('button', { name: 'Revoke…' }), 'lease revoke');
     await leases.waitFor({ state: 'detached' });
   },
 
   async Maintenance({ operator, page, look }) {
     await look();
-    await operator.do('Forget history…', ' compaction ');
+    await operator.do('Compact history…', ' compaction ');
     await operator.do(/^Defragment/, ' defrag');
     await operator.ask('Download snapshot…', 'snapshot save');
     const [download] = await Promise.all([page.waitForEvent('download'), operator.submit()]);
@@ -108,18 +108,18 @@ const uses = {
   async Members({ operator, page, troubled, leader, look }) {
     const peerPort = await freePort();
     await operator.type(page.getByLabel('Name'), 'm4');
-    await operator.type(page.getByLabel('Its URL for members'), `http://127.0.0.1:${peerPort}`);
+    await operator.type(page.getByLabel('Peer URL'), `http://127.0.0.1:${peerPort}`);
     await operator.sees(' member add m4 --learner');
     const start = page.getByText('--initial-cluster=');
     await operator.insist(() => operator.press('Add as learner'), start);
     const added = await troubled.join('m4', peerPort, (await start.textContent()).split('--initial-cluster=')[1]);
-    await operator.do('Let m4 vote…', 'member promote');
-    await operator.sees('m4 got a vote.');
+    await operator.do('Promote m4…', 'member promote');
+    await operator.sees('m4 was promoted.');
     await look();
     await operator.do('Remove m4…', 'member remove');
     await added.stop('SIGKILL');
     const next = (leader + 1) % 3;
-    await operator.do(`Let m${next + 1} lead…`, 'move-leader');
+    await operator.do(`Make m${next + 1} the leader…`, 'move-leader');
     await page.getByRole('link', { name: `m${next + 1}`, exact: true }).waitFor();
   },
 
@@ -147,8 +147,8 @@ const uses = {
   async 'Users and roles'({ operator, page, look }) {
     await operator.do('Add user…', 'user add ada', { Name: 'ada', Password: 'ada' });
     await operator.do('Add role…', 'role add app', { Name: 'app' });
-    await operator.do('Allow… app', 'app readwrite --prefix config/', {
-      'Read or write': 'READWRITE',
+    await operator.do('Grant… app', 'app readwrite --prefix config/', {
+      Access: 'READWRITE',
       Key: 'config/*',
     });
     await operator.do('Roles… ada', 'grant-role ada app', { Role: 'app' });
@@ -157,7 +157,7 @@ const uses = {
     await operator.sees('The role app allows it.');
     await look();
     await operator.do('Password… ada', 'user passwd ada', { 'New password': 'new' });
-    await operator.do('Forbid… config/', 'revoke-permission app --prefix config/');
+    await operator.do('Revoke… config/', 'revoke-permission app --prefix config/');
     await operator.sees('No role of ada allows it.');
     await operator.do('Delete… app', 'role delete app');
     await operator.do('Delete… ada', 'user delete ada');
@@ -192,20 +192,20 @@ async function writeKey({ operator, page, client }) {
 
 async function restoreKey({ operator, page, client }) {
   await operator.press(page.getByRole('button', { name: 'daily: 5000 → 8000' }).first());
-  await operator.do('Put this value back…', ' put');
+  await operator.do('Restore this value…', ' put');
   equal(await client.get(limitsKey), limits(8000));
   await operator.do('TTL…', 'lease grant 7200', { 'Seconds from now': '7200' });
-  await operator.sees('ends in 2 h');
+  await operator.sees('expires in 2 h');
   await operator.do('TTL…', `--ignore-value ${limitsKey}`);
   await operator.sees('no lease');
   await operator.do('Delete…', ' del');
   equal(await client.get(limitsKey), undefined);
-  await operator.do('Put its last value back…', ' put');
+  await operator.do('Restore last value…', ' put');
   equal(await client.get(limitsKey), limits(8000));
 }
 
 async function carryKeys({ operator, page, client }) {
-  await operator.ask('Export…', 'export config/ >', { 'Beginning of the keys': 'config/' });
+  await operator.ask('Export…', 'export config/ >', { 'Key prefix': 'config/' });
   const [download] = await Promise.all([page.waitForEvent('download'), operator.submit()]);
   await operator.dialog.waitFor({ state: 'detached' });
   await client.remove(limitsKey);
@@ -214,7 +214,7 @@ async function carryKeys({ operator, page, client }) {
   await operator.reach(page.getByLabel('File'));
   await page.getByLabel('File').setInputFiles(await download.path());
   await operator.submit();
-  await operator.sees('1 of 41 keys were put. 40 existed already.');
+  await operator.sees('Imported 1 of 41 keys. 40 already existed.');
   await operator.press('Close');
   await page.locator('button:focus', { hasText: 'Import…' }).waitFor();
 }
@@ -222,7 +222,7 @@ async function carryKeys({ operator, page, client }) {
 async function turnUsersOn(operator) {
   await operator.do('Add user…', 'user add root', { Name: 'root', Password: 'root' });
   await operator.do('Roles… root', 'grant-role root root');
-  await operator.do('Turn users on…', 'auth enable');
+  await operator.do('Enable authentication…', 'auth enable');
   await logIn(operator);
 }
 

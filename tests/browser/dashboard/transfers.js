@@ -30,7 +30,7 @@ export const transfers = {
     await page.getByRole('button', { name: 'Import…' }).click();
     await page.getByLabel('File').setInputFiles(path);
     await page.getByRole('button', { name: 'Import', exact: true }).click();
-    await page.getByText('1 of 2 keys were put.').waitFor();
+    await page.getByText('Imported 1 of 2 keys.').waitFor();
     equal((await root.ask('kv/range', { key: base64('carried/bytes') })).kvs[0].value, '/wA=');
     equal(await root.get('carried/text'), 'kept');
     await end(opened);
@@ -61,10 +61,10 @@ export const transfers = {
     await putting(1000);
     await page.getByRole('button', { name: 'Stop' }).click();
     goOn();
-    await page.getByText('Stopped. 127 of 1,000 keys were put.').waitFor();
+    await page.getByText('Stopped. Imported 127 of 1,000 keys.').waitFor();
     await page.getByRole('button', { name: 'Close' }).click();
     await putting(300);
-    await page.getByText('173 of 300 keys were put.').waitFor();
+    await page.getByText('Imported 173 of 300 keys.').waitFor();
     equal(sent, 4, 'one transaction of 127 keys, then three');
     await end(opened);
   },
@@ -94,11 +94,11 @@ export const transfers = {
       });
     const timedOut = { status: 503, json: { message: 'etcdserver: request timed out' } };
     await page.route('**/v3/kv/txn', (route) => route.fulfill(timedOut), { times: 1 });
-    await importing(Buffer.from(`\ufeff${ofEtcdctl('in/a', 'in/b')}\r\n`, 'utf16le'), '2 of 2 keys were put.');
+    await importing(Buffer.from(`\ufeff${ofEtcdctl('in/a', 'in/b')}\r\n`, 'utf16le'), 'Imported 2 of 2 keys.');
     equal(await root.get('in/b'), 'é');
     await importing(
       Buffer.from(ofEtcdctl('in/b', 'in/c', 'out/d', 'in/e')),
-      'out/d: etcdserver: permission denied. 1 of 4 keys were put. 1 existed already.',
+      'out/d: etcdserver: permission denied. Imported 1 of 4 keys. 1 already existed.',
     );
     await importing(Buffer.from('{"key":"in/f","value":"café"}', 'latin1'), 'The file is not UTF-8.');
     await end(opened);

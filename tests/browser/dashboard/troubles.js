@@ -35,7 +35,7 @@ export const troubles = {
     const page = await pageOf(given, other);
     const name = `m${leader + 1}`;
     await troubled.kill(leader);
-    await told(page, `${name} does not answer.`, `Start ${name}`);
+    await told(page, `No response from ${name}.`, `Start ${name}`);
     await page.goto(`${troubled.urls[other]}/ui/#/members`);
     await page.getByRole('columnheader', { name }).waitFor();
     const column = await page.getByRole('columnheader').allTextContents();
@@ -56,8 +56,8 @@ export const troubles = {
     troubled.cutOff(leader);
     const name = `m${leader + 1}`;
     await Promise.all([
-      told(own, `${name} reaches no other member.`, 'Open its page:'),
-      told(others, `${name} does not answer.`, `Start ${name}`),
+      told(own, `${name} cannot reach any other member.`, 'Open its dashboard:'),
+      told(others, `No response from ${name}.`, `Start ${name}`),
     ]);
     equal(await own.getByRole('link', { name: `m${other + 1}` }).getAttribute('href'), `${troubled.urls[other]}/ui/`);
     troubled.heal();
@@ -90,7 +90,7 @@ export const troubles = {
       const hashes = Object.fromEntries(found.members.map(({ id, name }) => [id, name === 'm2' ? 1 : 2]));
       await route.fulfill({ response, json: { ...found, compared: { revision: 7, hashes } } });
     });
-    await told(page, 'm2 has other data than the rest.', 'Replace m2 by a fresh member');
+    await told(page, 'Data on m2 differs from the rest of the cluster.', 'Replace m2 with a new member');
     await closePage(page);
   },
 
@@ -112,7 +112,7 @@ export const troubles = {
       await route.fulfill({ response, json: found });
     });
     await page.reload();
-    await told(page, /^Out of space in \d+ min\.$/, 'Free the space of old history');
+    await told(page, /^Out of space in \d+ min\.$/, 'Reclaim space from old revisions');
     await closePage(page);
   },
 };

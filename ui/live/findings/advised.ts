@@ -37,12 +37,12 @@ interface Headline {
 }
 
 const freeDisk = {
-  todo: 'Make room on the disk of {name}',
+  todo: 'Free up disk space on {name}',
   keyMetric: ['Free disk', 'freeBytes', 'of {diskBytes}'],
 } as const;
 const memory = { short: 'low memory', todo: 'Give {name} more memory' } as const;
-const failingBackup = { short: 'backup fails', todo: 'Find out why backups fail' } as const;
-const repair = { short: '{name}: repair', todo: 'Let {name} finish its repair' } as const;
+const failingBackup = { short: 'backup failing', todo: 'Find out why backups are failing' } as const;
+const repair = { short: '{name}: repairing', todo: 'Wait for {name} to finish its repair' } as const;
 
 /** Those that are urgent enough to be the verdict. */
 const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
@@ -55,7 +55,7 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
     keyMetric: ['Expired for', 'agoSeconds'],
   },
   certificateExpires: {
-    short: 'certificate expires',
+    short: 'certificate expiring',
     todo: 'Replace the certificate',
     keyMetric: ['Valid for', 'leftSeconds'],
   },
@@ -63,21 +63,25 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   repairWaiting: { ...repair, keyMetric: ['Received', 'receivedBytes'] },
   repairReceiving: { ...repair, keyMetric: ['Received', 'receivedBytes', 'of about {totalBytes}'] },
   repairLoading: { ...repair, keyMetric: ['Received', 'receivedBytes'] },
-  repairCatchingUp: { ...repair, keyMetric: ['Writes to catch up', 'n'] },
-  damaged: { short: '{name}: damage', todo: 'Check the disk of {name}', keyMetric: ['Damaged files', 'n'] },
+  repairCatchingUp: { ...repair, keyMetric: ['Writes behind', 'n'] },
+  damaged: { short: '{name}: damaged files', todo: 'Check the disk of {name}', keyMetric: ['Damaged files', 'n'] },
   memoryHigh: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },
   heapHigh: { ...memory, keyMetric: ['Heap', 'usedBytes', 'of {limitBytes}'] },
   descriptorsHigh: {
-    short: 'too many files',
-    todo: 'Let {name} open more files',
+    short: 'too many open files',
+    todo: 'Raise the open file limit of {name}',
     keyMetric: ['Open files', 'n', 'of {limit}'],
   },
-  backupNeverWorked: { ...failingBackup, keyMetric: ['Without a backup', 'agoSeconds'] },
+  backupNeverWorked: { ...failingBackup, keyMetric: ['Time without a backup', 'agoSeconds'] },
   backupFailing: { ...failingBackup, keyMetric: ['Last good backup', 'agoSeconds'] },
-  backupLate: { short: 'no backup', todo: 'Find out why backups fail', keyMetric: ['Without a backup', 'agoSeconds'] },
+  backupLate: {
+    short: 'no backup',
+    todo: 'Find out why backups are failing',
+    keyMetric: ['Time without a backup', 'agoSeconds'],
+  },
   backupUnverified: {
     short: 'backup unverified',
-    todo: 'Find out why backups fail',
+    todo: 'Find out why backups are failing',
     keyMetric: ['Not verified for', 'agoSeconds'],
   },
 };

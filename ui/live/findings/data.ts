@@ -1,4 +1,4 @@
-/** Members whose data differ: the worst there is, because clients read different values. */
+/** Data mismatches between members. They are the most serious findings, because clients read different values. */
 import { type MemberState, namesOf } from '../../../src/diagnosis/state';
 import { t } from '../../app/texts';
 import { whole } from '../../components/format';
@@ -12,8 +12,11 @@ export const corrupt: FindingPresenter<'corrupt'> = ({ member }) => {
   return {
     severity: 'bad',
     short: t('corrupt'),
-    title: name === '' ? t('The members have different data.') : t('{name} has other data than the rest.', { name }),
-    text: t('The cluster refuses writes until the members agree again.'),
+    title:
+      name === ''
+        ? t('The members have different data.')
+        : t('Data on {name} differs from the rest of the cluster.', { name }),
+    text: t('The cluster rejects writes until the data is consistent again.'),
     keyMetric: [t('Alarm'), 'CORRUPT', '', name],
     remedy: replaceRemedy(member),
   };
@@ -24,10 +27,12 @@ export const dataMismatch: FindingPresenter<'otherData' | 'splitData'> = (findin
   const names = namesOf(wrong);
   return {
     severity: 'bad',
-    short: t('data differ'),
+    short: t('data mismatch'),
     title:
-      names === '' ? t('The members have different data.') : t('{name} has other data than the rest.', { name: names }),
-    text: t('Clients get different values from different members, and nothing stops them.'),
+      names === ''
+        ? t('The members have different data.')
+        : t('Data on {name} differs from the rest of the cluster.', { name: names }),
+    text: t('Clients can read different values from different members, and no alarm prevents it.'),
     keyMetric: [t('Data compared at revision'), whole(cluster.compared?.revision ?? 0), '', t('hashes differ')],
     remedy: replaceRemedy(wrong[0]),
   };
@@ -36,25 +41,28 @@ export const dataMismatch: FindingPresenter<'otherData' | 'splitData'> = (findin
 function replaceRemedy(member: MemberState | undefined): Remedy {
   if (member === undefined)
     return {
-      title: t('Find the member that is right'),
+      title: t('Find the member with the correct data'),
       steps: [
-        { text: t('No majority agrees. Save the data of each member:'), command: 'quoratectl snapshot save NAME.db' },
-        { text: t('See which of them differ:'), command: compareCommand },
-        { text: t('Then replace the others by fresh members, one after the other.') },
+        {
+          text: t('There is no majority. Save a snapshot of each member:'),
+          command: 'quoratectl snapshot save NAME.db',
+        },
+        { text: t('Compare their hashes:'), command: compareCommand },
+        { text: t('Then replace the other members, one at a time.') },
       ],
     };
   const { name } = member;
   return {
-    title: t('Replace {name} by a fresh member', { name }),
+    title: t('Replace {name} with a new member', { name }),
     page: 'members',
     steps: [
-      { text: t('See for yourself:'), command: compareCommand },
-      { text: t('Remove it.'), command: `quoratectl member remove ${member.id}` },
+      { text: t('Confirm the mismatch:'), command: compareCommand },
+      { text: t('Remove the member.'), command: `quoratectl member remove ${member.id}` },
       {
         text: t('Delete its data directory, add it again, and start it as an existing member.'),
         command: `quoratectl member add ${quoted(name)} --peer-urls=${quoted(member.peerUrls.join(','))}`,
       },
-      { text: t('When it has caught up, serve again.'), command: 'quoratectl alarm disarm' },
+      { text: t('When it has caught up, disarm the alarm.'), command: 'quoratectl alarm disarm' },
     ],
   };
 }

@@ -1,4 +1,4 @@
-/** How the page says what the rules of `src/diagnosis/` have found, and what to do about it. */
+/** The types with which the dashboard presents the findings of `src/diagnosis/` and their remedies. */
 
 import type { Detailed, Details } from '../../../src/diagnosis/finding';
 import type { MemberState } from '../../../src/diagnosis/state';
@@ -33,7 +33,7 @@ export interface Verdict {
   readonly remedy?: Remedy;
 }
 
-/** What the verdict is judged by. */
+/** What the verdict is based on. */
 export interface Facts {
   readonly cluster: Cluster;
   readonly leader: Member | undefined;
@@ -64,6 +64,6 @@ type Reachable = Pick<MemberState, 'peerUrls'> | undefined;
 export const reachabilityCommand = (member: Reachable): string =>
   `curl ${quoted(`${member?.peerUrls[0] ?? ''}/version`)}`;
 export const startSteps = (member: Reachable): readonly Step[] => [
-  { text: t('See whether it runs, on its machine:'), command: 'systemctl status quorate' },
-  { text: t('If it does, the others must reach it. From one of them:'), command: reachabilityCommand(member) },
+  { text: t('On its host, check that it is running:'), command: 'systemctl status quorate' },
+  { text: t('If it is, check from another member that it is reachable:'), command: reachabilityCommand(member) },
 ];

@@ -22,19 +22,19 @@ function cutOff({ members, seenFrom }: Cluster): Verdict | undefined {
   const name = nameOf(own);
   return {
     severity: 'bad',
-    short: t('cut off'),
-    title: t('{name} reaches no other member.', { name }),
-    text: t('It takes no writes. If the others reach each other, they go on without it.'),
+    short: t('isolated'),
+    title: t('{name} cannot reach any other member.', { name }),
+    text: t('It cannot accept writes. If the other members can reach each other, they continue without it.'),
     keyMetric: membersUp(members),
     remedy: {
-      title: t('Look at the cluster from another member'),
+      title: t('Check the cluster from another member'),
       steps: [
-        { text: t('Open its page:'), pagesOf: others },
+        { text: t('Open its dashboard:'), pagesOf: others },
         {
-          text: t('It opens? Then mend the network of {name}. From its machine:', { name }),
+          text: t('If it loads, fix the network of {name}. Test from its host:', { name }),
           command: reachabilityCommand(others[0]),
         },
-        { text: t('None opens? Then they are down. Start them.'), command: 'systemctl start quorate' },
+        { text: t('If none loads, the other members are down. Start them.'), command: 'systemctl start quorate' },
       ],
     },
   };
@@ -58,8 +58,8 @@ export const noQuorum: FindingPresenter<'noQuorum'> = ({ up, voters, needed }, f
     cutOff(cluster) ?? {
       severity: 'bad',
       short: t('no quorum'),
-      title: t('No quorum. Writes wait.'),
-      text: t('{up} of {all} members answer, and {needed} are needed.', { up, all: voters, needed }),
+      title: t('No quorum. Writes are blocked.'),
+      text: t('Members responding: {up} of {all}. A quorum needs {needed}.', { up, all: voters, needed }),
       keyMetric: membersUp(cluster.members),
       remedy: {
         title: t('Start {names}', { names: listed(silent) }),
@@ -67,7 +67,7 @@ export const noQuorum: FindingPresenter<'noQuorum'> = ({ up, voters, needed }, f
           ...startSteps(silent[0]),
           {
             text: t(
-              'Once {needed} members hear each other, a leader stands within 2 s. Nothing that was answered is lost.',
+              'Once {needed} members can reach each other, they elect a leader within 2 s. No acknowledged write is lost.',
               { needed },
             ),
           },
@@ -84,25 +84,30 @@ export const noLeader: FindingPresenter<'noLeader'> = ({ members }, facts) => {
     return {
       severity: 'warn',
       short: t('no leader'),
-      title: t('{names} knows no leader.', { names: namesOf(members) }),
-      text: t('Writes go on at the other members.'),
+      title: t('No leader is known to {names}.', { names: namesOf(members) }),
+      text: t('The other members still accept writes.'),
       keyMetric: membersUp(cluster.members),
       remedy: {
-        title: t('Let the members reach each other'),
-        steps: [{ text: t('It must reach the leader. From its machine:'), command: reachabilityCommand(leader) }],
+        title: t('Restore connectivity between the members'),
+        steps: [
+          { text: t('From its host, check that it can reach the leader:'), command: reachabilityCommand(leader) },
+        ],
       },
     };
   return {
     severity: 'bad',
     short: t('no leader'),
-    title: t('No leader. Writes wait.'),
-    text: t('The members are electing a new one, which takes 1 to 2 s.'),
-    keyMetric: [t('Without a leader'), leaderlessSeconds.toFixed(0), 's', t('usual: 1 to 2 s')],
+    title: t('No leader. Writes are blocked.'),
+    text: t('An election is in progress. It usually takes 1 to 2 s.'),
+    keyMetric: [t('Time without a leader'), leaderlessSeconds.toFixed(0), 's', t('typically 1 to 2 s')],
     remedy: {
-      title: leaderlessSeconds < 10 ? t('Wait 10 s') : t('Let the members reach each other'),
+      title: leaderlessSeconds < 10 ? t('Wait 10 s') : t('Restore connectivity between the members'),
       steps: [
-        { text: t('Elections end by themselves. Writes that wait are then carried out.') },
-        { text: t('Still none? Each member must reach the others:'), command: reachabilityCommand(cluster.members[0]) },
+        { text: t('The election needs no action. Pending writes complete when it ends.') },
+        {
+          text: t('If there is still no leader, check that each member can reach the others:'),
+          command: reachabilityCommand(cluster.members[0]),
+        },
       ],
     },
   };
@@ -118,18 +123,21 @@ export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (_, fac
   const spare = voters.filter((member) => !isSilent(member)).length - quorumOf(voters.length);
   return {
     severity: 'warn',
-    short: t('{names} silent', { names: listed(silent) }),
-    title: t('{names} does not answer.', { names: listed(silent) }),
+    short: t('{names} unreachable', { names: listed(silent) }),
+    title: t('No response from {names}.', { names: listed(silent) }),
     text:
       spare > 0
-        ? t('Reads and writes go on. {n} more may fail.', { n: spare })
-        : t('Reads and writes go on. But there is no spare: if one more fails, they stop.'),
+        ? t('Reads and writes continue. {n} more can fail.', { n: spare })
+        : t('Reads and writes continue, but one more failure will stop them.'),
     keyMetric: membersUp(cluster.members),
     remedy: {
       title: t('Start {names}', { names: listed(silent) }),
       steps: [
         ...startSteps(first),
-        { text: t('Its disk is lost? Replace it by a fresh member:'), command: `quoratectl member remove ${first.id}` },
+        {
+          text: t('If its disk is lost, replace it with a new member:'),
+          command: `quoratectl member remove ${first.id}`,
+        },
       ],
     },
   };

@@ -10,10 +10,13 @@ export const noSpace: FindingPresenter<'noSpace'> = ({ revision }, { cluster }) 
   return {
     severity: 'bad',
     short: t('no space'),
-    title: t('Out of space. Writes are refused.'),
-    text: t('Reads go on, and keys can be deleted. Old history can be freed.'),
+    title: t('Out of space. Writes are rejected.'),
+    text: t('Reads and deletes still work. Compacting the history frees space.'),
     keyMetric: spaceUsed(fullest?.sizeBytes ?? 0, fullest?.quotaBytes ?? 0),
-    remedy: freeing(revision, { text: t('Take writes again.'), command: 'quoratectl alarm disarm' }),
+    remedy: freeing(revision, {
+      text: t('Disarm the alarm to accept writes again.'),
+      command: 'quoratectl alarm disarm',
+    }),
   };
 };
 
@@ -21,7 +24,7 @@ export const nearlyFull: FindingPresenter<'nearlyFull'> = ({ sizeBytes, quotaByt
   severity: 'warn',
   short: t('nearly full'),
   title: t('Nearly out of space.'),
-  text: t('At the quota, all writes are refused.'),
+  text: t('Once the quota is reached, all writes are rejected.'),
   keyMetric: spaceUsed(sizeBytes, quotaBytes),
   remedy: freeing(revision),
 });
@@ -32,7 +35,7 @@ export const filling: FindingPresenter<'filling'> = ({ seconds, sizeBytes, quota
     severity: 'warn',
     short: t('full in {time}', { time }),
     title: t('Out of space in {time}.', { time }),
-    text: t('That is if it goes on as in the last 30 s. At the quota, all writes are refused.'),
+    text: t('The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.'),
     keyMetric: spaceUsed(sizeBytes, quotaBytes),
     remedy: freeing(revision),
   };
@@ -41,16 +44,16 @@ export const filling: FindingPresenter<'filling'> = ({ seconds, sizeBytes, quota
 const spaceUsed = (sizeBytes: number, quotaBytes: number): Verdict['keyMetric'] => [
   t('Space used'),
   ...sizeParts(sizeBytes),
-  t('of the quota of {quota}', { quota: size(quotaBytes) }),
+  t('of a {quota} quota', { quota: size(quotaBytes) }),
 ];
 
 const freeing = (revision: number, ...afterwards: readonly Step[]): Remedy => ({
-  title: t('Free the space of old history'),
+  title: t('Reclaim space from old revisions'),
   page: 'maintenance',
   steps: [
-    { text: t('Forget the history before now.'), command: `quoratectl compaction ${revision}` },
-    { text: t('Give the room back, one member after the other.'), command: 'quoratectl defrag --cluster' },
+    { text: t('Compact up to the current revision.'), command: `quoratectl compaction ${revision}` },
+    { text: t('Defragment the members, one at a time.'), command: 'quoratectl defrag --cluster' },
     ...afterwards,
   ],
-  after: t('So that it does not come back, start members with --auto-compaction-retention=1h.'),
+  after: t('To prevent a recurrence, start the members with --auto-compaction-retention=1h.'),
 });

@@ -1,4 +1,4 @@
-/** Members that are too slow to stand in for another. */
+/** Members that are too slow to take over from a failed one. */
 
 import { namesOf } from '../../../src/diagnosis/state';
 import type { Follower, Member } from '../../../src/http/ui-api/views';
@@ -21,22 +21,22 @@ export const slowDisk: FindingPresenter<'slowDisk'> = ({ members }, { cluster, l
     short: t('{name}: slow disk', { name }),
     title: t('The disk of {name} is slow.', { name }),
     text: isNeededForQuorum
-      ? t('Each write waits for it.')
-      : t('Writes go on as fast as the disks of the others. If one of them fails, each write waits for this one.'),
+      ? t('Every write has to wait for it.')
+      : t('Writes are not slowed yet. If another member fails, every write may have to wait for this disk.'),
     keyMetric: [t('Disk sync'), ms(member.syncMs ?? null), 'ms', t('should be below 10 ms')],
     remedy: {
-      title: t('Give {name} a disk that keeps up', { name }),
+      title: t('Give {name} a faster disk', { name }),
       steps: [
-        { text: t('See what else uses its disk, on its machine:'), command: 'iostat -x 1' },
+        { text: t('On its host, check what else is using the disk:'), command: 'iostat -x 1' },
         ...(leads && other !== undefined
           ? [
               {
-                text: t('Until then, let another member lead:'),
+                text: t('In the meantime, transfer leadership:'),
                 command: `quoratectl move-leader ${other.id} --endpoints=${quoted(member.endpoint)}`,
               },
             ]
           : []),
-        { text: t('Members need a disk of their own, an SSD. Network disks have slow moments.') },
+        { text: t('Give each member a dedicated SSD. Network storage has latency spikes.') },
       ],
     },
   };
@@ -48,19 +48,19 @@ export const lagging: FindingPresenter<'lagging'> = ({ member: { id, name } }, {
     severity: 'warn',
     short: t('{name} behind', { name }),
     title: t('{name} is far behind.', { name }),
-    text: t('Writes go on at full speed, but they have one copy fewer.'),
+    text: t('Writes continue at full speed, but with one replica fewer.'),
     keyMetric: [t('{name} is behind by', { name }), behindOf(last, leader), '', t('writes')],
     remedy: {
-      title: t('Give {name} a disk and a network that keep up', { name }),
+      title: t('Check the disk and network of {name}', { name }),
       steps: [
         {
           text:
             last?.answerP50 == null
-              ? t('See what else uses its disk:')
-              : t('It takes {ms} ms to answer. See what else uses its disk:', { ms: ms(last.answerP50) }),
+              ? t('Check what else is using its disk:')
+              : t('It takes {ms} ms to respond. Check what else is using its disk:', { ms: ms(last.answerP50) }),
           command: 'iostat -x 1',
         },
-        { text: t('Until it has caught up, do not stop another member.') },
+        { text: t('Do not stop another member until it has caught up.') },
       ],
     },
   };

@@ -2,7 +2,7 @@ import { anyOf } from '../base/any-of.js';
 import { isClientClosed } from './errors.js';
 
 /**
- * An async generator that its reader can leave at any time. A plain one that waits for something would go on waiting.
+ * An async generator that can be cancelled at any time. A plain generator cannot be closed while it awaits something.
  *
  *     const left = new AbortController();
  *     return new AbortableIterator(left, generate(left.signal));
@@ -53,7 +53,7 @@ export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, 
 
   /** A generator that stands between two items cleans up by itself. One that has not begun would not. */
   #leave(): void {
-    if (this.#waiting > 0 || !this.#hasBegun) this.#left.abort(new Error('the reader has left'));
+    if (this.#waiting > 0 || !this.#hasBegun) this.#left.abort(new Error('the iterator was closed'));
   }
 
   [Symbol.asyncIterator](): this {

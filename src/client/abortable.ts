@@ -1,11 +1,12 @@
-/** Waiting for a write that cannot be called off. */
+/** Abandons the wait for a write that cannot be cancelled. */
 import { listenForAbort } from './listen-for-abort.js';
 
 /**
- * Settles like `work`, or rejects at once with the reason of the signal. Then `work` goes on, and `undo` gets its result.
+ * Settles like `work`, or rejects immediately with the signal's reason. In that case `work` continues, and `undo`
+ * receives its result.
  *
- * Cancelling a write does not keep the cluster from applying it, even after later ones. So a write can only be undone
- * after its answer has come.
+ * The cluster may still apply a cancelled write, even after later writes. A write can therefore be undone only after
+ * its response has arrived.
  */
 export function abortable<Result>(
   work: Promise<Result>,

@@ -7,27 +7,27 @@ import type { CallHeaders } from './channel/headers.js';
 import type { EtcdError } from './errors.js';
 
 export interface CallOptions {
-  /** Aborting it ends the call at once. The call then rejects with the signal's reason. */
+  /** Cancels the call, which then rejects immediately with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Default: that of the client. 0 means no limit. */
+  /** The timeout of this call. 0 means no timeout. Default: the client's `requestTimeoutMs`. */
   readonly timeoutMs?: number | undefined;
-  /** The call goes to this endpoint, whatever its state, and not to any other. Default: the channel chooses. */
+  /** Sends the call to this endpoint only, regardless of its health. Default: the client chooses. */
   readonly endpoint?: string | undefined;
   /**
-   * Whether a member that knows no leader refuses the call or ends the stream, so that another member is asked. Default:
-   * true, except for what a member answers by itself, such as serializable reads and its status.
+   * Whether a member without a leader rejects the call or ends the stream, so that the client tries another member.
+   * Default: true, except for calls that a member serves locally, such as serializable reads and status.
    */
   readonly requireLeader?: boolean | undefined;
-  /** The call is made with this token, and not as the user of the client. Empty: with none. */
+  /** Uses this token instead of the client's credentials. An empty string sends no token. */
   readonly token?: string | undefined;
-  /** Sent with the call, in addition to those of the client. */
+  /** Headers to send in addition to the client's. */
   readonly headers?: CallHeaders | undefined;
 }
 
 export interface Caller {
   /**
-   * Rejects with `EtcdError`. Failed attempts are repeated until the time limit, if the call changes nothing or has
-   * certainly not been applied.
+   * Makes a unary call, and rejects with `EtcdError` on failure. It is retried until the timeout if it is read-only or
+   * is known not to have been applied.
    */
   call<Request, Response>(
     method: Method<Request, Response>,
@@ -36,9 +36,9 @@ export interface Caller {
   ): Promise<Response>;
 
   /**
-   * Opens a stream to one member. It ends when the connection does, and is not opened again: only the caller knows from
-   * where to go on. If it ends with `unavailable`, the next one may succeed, and goes to another member if necessary.
-   * That is also how a stream ends whose token has expired: the next one has a new token.
+   * Opens a stream to one member. The stream ends with its connection and is not reopened, because only the caller
+   * knows where to resume. After an `unavailable` error, a new stream may succeed, on another member if necessary. A
+   * stream whose token expires ends with the same error, and the next stream gets a new token.
    */
   open<Request, Response>(
     method: Method<Request, Response>,

@@ -1,4 +1,4 @@
-/** Keys and values of one kind. The whole of etcd is one, and so is each namespace. */
+/** A typed view of keys and values. The root client and each namespace are collections too. */
 import { kvService } from '../gen/api.js';
 import { abortableGenerator } from './abortable-iterator.js';
 import type { CallOptions } from './caller.js';
@@ -34,7 +34,7 @@ import { type Limits, sharedLimit } from './time-limit.js';
 import { follow, type Step } from './watch/follow.js';
 import { Watch, type WatchOptions } from './watch/watch.js';
 
-/** `Written` is what `put` takes, and `Read` is what `get` returns. */
+/** `Written` is the type that `put` accepts, and `Read` is the type that `get` returns. */
 export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   protected readonly parts: ClientParts;
   protected readonly space: Space<Written, Read>;
@@ -44,14 +44,14 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     this.space = space;
   }
 
-  /** Returns the key with its value, or undefined if there is no such key. */
+  /** Returns the key-value pair, or undefined if the key does not exist. */
   async get(key: Key, options: ReadOptions & CallOptions = {}): Promise<Pair<Read> | undefined> {
     const { pairs } = await this.list(key, options);
     return pairs[0];
   }
 
   /**
-   * Returns a range in one answer, sorted and filtered as you like. `range` suits those that may be large.
+   * Returns a range in a single response, optionally sorted and filtered. Use `range` for ranges that may be large.
    *
    *     const { pairs, revision } = await etcd.list({ prefix: 'jobs/' }, { sortBy: 'createRevision', limit: 10 });
    */
@@ -62,8 +62,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Yields the pairs of a range of any size, in the order of their keys and as they were at one revision. Only a small
-   * part of them is in memory.
+   * Iterates over a range of any size, in key order and at a single revision. Pairs are fetched in pages, so memory use
+   * stays low.
    *
    *     for await (const { key, value } of etcd.range({ prefix: 'config/' })) ...
    */
@@ -81,7 +81,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Writes a value, whether the key exists or not.
+   * Writes a value, creating the key if necessary.
    *
    *     await etcd.put('sessions/ada', token, { ttlSeconds: 60 });
    */
@@ -95,8 +95,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Attaches a key to another lease, or with undefined to none, and keeps its value. Rejects with `keyNotFound` if there is
-   * no such key.
+   * Attaches a key to another lease without changing its value. Pass undefined to detach it. Rejects with `keyNotFound`
+   * if the key does not exist.
    *
    *     await etcd.attach('services/web/1', await etcd.lease(10));
    */
@@ -110,7 +110,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     return putResult(this.space, response, response.header?.revision ?? 0);
   }
 
-  /** Deletes a key or a range. It is no error if there is nothing to delete. */
+  /** Deletes a key or a range. Deleting a key that does not exist is not an error. */
   async delete(keys: Keys, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult<Read>> {
     const request = deleteRequest(this.space.span(keys), options);
     const response = await this.parts.caller.call(kvService.deleteRange, request, options);
@@ -118,8 +118,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Changes a value depending on what it is. If somebody else changes it at the same time, `change` is called again with
-   * the new value. The key keeps its lease. If `change` returns undefined, nothing is written.
+   * Atomically updates a value. If another client changes it concurrently, `change` is called again with the new value.
+   * The key keeps its lease. If `change` returns undefined, nothing is written.
    *
    *     await etcd.update('visits', (old) => String(Number(old?.text() ?? 0) + 1));
    */
@@ -143,7 +143,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     }
   }
 
-  /** Names a key or a range for a transaction: `etcd.at('config/colour').version.equals(0)`. */
+  /** Returns a reference to a key or range for use in transactions: `etcd.at('config/colour').version.equals(0)`. */
   at(key: Key): KeyRef<Written, Read>;
   at(range: KeyRange): RangeRef<Written, Read>;
   at(keys: Keys): KeyRef<Written, Read> | RangeRef<Written, Read> {
@@ -151,8 +151,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Reports the changes of a key or a range from now on, or from a given revision. It goes on by itself when members
-   * restart, and neither misses nor repeats a change.
+   * Watches a key or a range, from now or from a given revision. The watch resumes automatically when members restart,
+   * and never misses or repeats a change.
    *
    *     for await (const { type, key, pair } of etcd.watch({ prefix: 'config/' }, { signal })) ...
    */
@@ -161,11 +161,11 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Yields all that exists, and then all that changes, for as long as you read. After `reset`, a put follows for each
-   * existing pair; after `current`, the changes. If the changes were compacted before they could be read, or the
-   * cluster was restored from a backup, all begins again with `reset`. `mirror` keeps the result in a map.
+   * Yields the current contents of a range, followed by its changes. The sequence is `reset`, a put for each existing
+   * pair, `current`, and then the changes. It starts over with `reset` if changes were compacted before they were read,
+   * or if the cluster was restored from a backup. `mirror` collects the result in a map.
    *
-   * `timeoutMs` limits only the time until the first `current`.
+   * `timeoutMs` applies only until the first `current`.
    */
   follow(keys: Keys, limits: Limits = {}): AsyncIterableIterator<Step<Read>, undefined> {
     return this.#follow(keys, limits, () => {});
@@ -183,13 +183,13 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Keeps a copy of a range in memory: a read-only `Map` that is always up to date.
+   * Keeps an in-memory copy of a range: a read-only `Map` that updates automatically.
    *
    *     using config = etcd.mirror({ prefix: 'config/' });
    *     await config.ready;
    *     config.get('config/colour')?.text();
    *
-   * `signal` ends the mirror. `timeoutMs` limits only the wait for `ready`.
+   * `signal` closes the mirror. `timeoutMs` applies only to the wait for `ready`.
    */
   mirror(keys: Keys, limits: Limits = {}): Mirror<Read> {
     const lastError = () => this.parts.monitor.lastError;

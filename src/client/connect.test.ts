@@ -74,7 +74,7 @@ test('a client may wait without a limit, but not for a time that is no number', 
   const forever = Number.POSITIVE_INFINITY;
   const longTimeouts = { dialTimeoutMs: forever, requestTimeoutMs: forever, syncIntervalMs: forever };
   await using client = connect(member.clientUrl, longTimeouts);
-  await client.put('patient', '', { timeoutMs: 60_000 });
+  await client.put('long-wait', '', { timeoutMs: 60_000 });
   throws(() => connect(member.clientUrl, { dialTimeoutMs: Number.NaN }), /^TypeError: dialTimeoutMs must be a number/);
 });
 

@@ -7,7 +7,7 @@ import { Etcd, type EtcdOptions } from './etcd.js';
 import { logEvents, loggerOf } from './log.js';
 import { checkConnectOptions } from './mistyped-options.js';
 
-/** Where the cluster is: URLs of some members, or a domain whose SRV records name them. */
+/** The URLs of one or more members, or a domain whose SRV records list them. */
 export type Endpoints = string | readonly string[] | Required<Pick<ChannelOptions, 'srv'>>;
 
 export interface ConnectOptions
@@ -17,22 +17,22 @@ export interface ConnectOptions
     >,
     EtcdOptions {
   /**
-   * The user as whom all calls are made. The client logs in by itself, also when its token has expired. A function is
-   * called before each login, so the password or the token can change while the client runs.
+   * The credentials for all calls. The client logs in automatically, and again when its token expires. A function is
+   * evaluated before each login, so the password or token can be rotated at run time.
    */
   readonly auth?: AuthCredentials | (() => AuthCredentials | Promise<AuthCredentials>) | undefined;
 }
 
 /**
- * Opens a client for a cluster. Name as many of its members as you like, in a list or separated by commas. The first call
- * connects to one of them, and when that fails, the next is used.
+ * Creates a client. Pass any number of endpoints, as an array or separated by commas. The first call connects to one of
+ * them, and the client fails over to the others.
  *
  *     await using etcd = connect('https://a:2379,https://b:2379', { auth: { user, password }, tls: { ca: 'ca.crt' } });
  *
- * With `{ srv: 'example.org' }`, DNS tells where the members are.
+ * With `{ srv: 'example.org' }`, the endpoints are discovered through DNS.
  *
- * An idle client does not keep the process running, but open watches and leases do. Throws if an endpoint or a
- * certificate is invalid, or if `auth` lacks something.
+ * An idle client does not keep the process alive, but open watches and leases do. Throws if an endpoint or certificate
+ * is invalid, or if `auth` is incomplete.
  */
 export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   checkConnectOptions(options);

@@ -45,7 +45,7 @@ const timeoutMs = 180_000;
 const readBytes = 65_536;
 
 const tooLate = 'context deadline exceeded';
-const closedEarly = 'the server has closed the connection before it answered';
+const closedEarly = 'the server closed the connection before responding';
 const perhapsTls = '; it may require TLS: try https://';
 /** The server's alert can be lost, and some servers send none. */
 const perhapsCertificate = '; it may not accept our certificate';

@@ -44,7 +44,7 @@ export class DeferredStream<Request, Response> implements Stream<Request> {
     if (cause instanceof EtcdError) this.#events.ended(cause);
     else
       this.#events.ended(
-        new EtcdError(grpcCode.failedPrecondition, `an interceptor has failed: ${faultText(cause)}`, { cause }),
+        new EtcdError(grpcCode.failedPrecondition, `an interceptor failed: ${faultText(cause)}`, { cause }),
       );
   }
 

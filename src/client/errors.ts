@@ -25,24 +25,24 @@ export interface ErrorContext extends ErrorOptions {
 }
 
 /**
- * What the client itself knows of a failure:
+ * Failures that the client itself detects:
  *
- * - `outcomeUnknown`: the call should have changed something, and nobody knows whether it has. Every other error of a
- *   single call means that it has not.
- * - `unreachable`: no endpoint has accepted a connection in time, so nothing was sent.
+ * - `outcomeUnknown`: a write may or may not have been applied. Any other error from a single call means that it was
+ *   not.
+ * - `unreachable`: no endpoint accepted a connection in time, so nothing was sent.
  * - `clientClosed`: the client was closed before or during the call.
- * - `historyReset`: the cluster was restored from a backup, or replaced by another one.
+ * - `historyReset`: the cluster was restored from a backup or replaced.
  */
 export type ClientErrorName = 'outcomeUnknown' | 'unreachable' | 'clientClosed' | 'historyReset';
 
 /**
- * A call that failed, with gRPC's code and etcd's text. The message adds where that was.
+ * A failed call, with the gRPC status code and etcd's error text. The message also names the method, key and endpoint.
  *
  *     if (cause instanceof EtcdError && cause.is('leaseNotFound')) ...
  */
 export class EtcdError extends Error {
   override readonly name = 'EtcdError';
-  /** The name of the error, unless etcd has none for it. */
+  /** The name of the error, or undefined if it is not one of etcd's known errors. */
   readonly error: ErrorName | undefined;
   readonly method: string | undefined;
   readonly endpoint: string | undefined;
@@ -50,7 +50,7 @@ export class EtcdError extends Error {
 
   constructor(
     readonly code: GrpcCode,
-    /** Exactly what etcd has answered. */
+    /** The error text, exactly as etcd returned it. */
     readonly text: string,
     context: ErrorContext = {},
   ) {
@@ -61,15 +61,15 @@ export class EtcdError extends Error {
     this.#context = context;
   }
 
-  /** `EtcdError.of('compacted')` is the error as the cluster reports it. */
+  /** Creates an error as the cluster would report it: `EtcdError.of('compacted')`. */
   static of(name: ErrorName, context?: ErrorContext): EtcdError {
     return new EtcdError(errors[name].code, errors[name].text, context);
   }
 
   /**
-   * Whether this is one of the errors that are named:
+   * Whether this is one of the given errors:
    *
-   *     if (cause instanceof EtcdError && cause.is('outcomeUnknown')) await lookWhatHasHappened();
+   *     if (cause instanceof EtcdError && cause.is('outcomeUnknown')) await checkOutcome();
    */
   is(...wanted: readonly (ErrorName | ClientErrorName)[]): boolean {
     return wanted.some((name) => name === this.error || this.#isClientError(name));
@@ -82,7 +82,7 @@ export class EtcdError extends Error {
     return name === 'clientClosed' && this.text === closedText;
   }
 
-  /** The same error with the present stack, and with more of what the client was doing. */
+  /** Returns a copy of the error with the current stack trace and additional context. */
   here(context: ErrorContext): EtcdError {
     // The error of a time limit gets its cause later.
     const cause = this.cause === undefined ? {} : { cause: this.cause };
@@ -98,7 +98,7 @@ const closedText = 'the client is closed';
 export const clientClosed = (context?: ErrorContext): EtcdError =>
   new EtcdError(grpcCode.canceled, closedText, context);
 
-/** Whether a call has failed because its client is closed. Repeating it is useless. */
+/** Whether a call failed because its client is closed. Retrying such a call cannot succeed. */
 export const isClientClosed = (cause: unknown): boolean => cause instanceof EtcdError && cause.is('clientClosed');
 
 const unreachableText = 'no endpoint can be reached';
@@ -109,7 +109,7 @@ export const unreachable = (faults: string, context: ErrorContext): EtcdError =>
 
 /** A function among the options has thrown. It may succeed the next time. */
 export const callbackFailed = (option: string, cause: unknown): EtcdError =>
-  new EtcdError(grpcCode.unavailable, `the ${option} callback has failed: ${faultText(cause)}`, { cause });
+  new EtcdError(grpcCode.unavailable, `the ${option} callback failed: ${faultText(cause)}`, { cause });
 
 /** Long keys are cut in messages. */
 const keyLengthMax = 100;

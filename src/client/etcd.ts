@@ -24,16 +24,17 @@ export interface ClosableCaller extends Caller {
 
 export interface EtcdOptions {
   /**
-   * Every key of this client begins with these characters, and the program does not see them: keys, watches, locks and
-   * the rest, as with `etcd.namespace(...)`. Only `auth` names whole keys.
+   * A prefix that is transparently added to every key, including those of watches and locks, as with
+   * `etcd.namespace(...)`. Only `auth` uses full keys.
    */
   readonly namespace?: Key | undefined;
   /**
-   * Reads never show an older state than what this client has seen before. Without it, those with `serializable` can, when
-   * the next member answers. With it, they need a leader in such a moment. Default: false.
+   * Guarantees monotonic reads: a read never returns older state than this client has already seen. Without it,
+   * `serializable` reads can go back in time after a failover. With it, they need a leader in that case. Default:
+   * false.
    */
   readonly ordered?: boolean | undefined;
-  /** Functions that wrap each call and stream, to add headers, to measure or to log. */
+  /** Functions that wrap every call and stream, for example to add headers, metrics or logging. */
   readonly interceptors?: readonly Interceptor[] | undefined;
 }
 
@@ -53,24 +54,24 @@ export class Etcd extends Namespace implements AsyncDisposable {
     this.#channel = channel;
   }
 
-  /** The members of the cluster. */
+  /** Manages cluster membership. */
   get cluster(): Cluster {
     return new Cluster(this.parts.caller);
   }
 
-  /** The state of single members, backups and alarms. */
+  /** Member status, snapshots and alarms. */
   get maintenance(): Maintenance {
     return new Maintenance(this.parts.caller);
   }
 
-  /** Users, roles, and what they may do. */
+  /** Manages users, roles and permissions. */
   get auth(): Auth {
     return new Auth(this.parts.caller);
   }
 
   /**
-   * Forgets the history before `revision`. The state at this revision stays readable. With `physical`, the answer comes
-   * when the space is free for new data.
+   * Compacts the history before `revision`. The state at that revision remains readable. With `physical`, the call
+   * resolves only when the space can be reused.
    */
   async compact(revision: number, options: { readonly physical?: boolean } & CallOptions = {}): Promise<void> {
     await this.parts.caller.call(
@@ -81,10 +82,10 @@ export class Etcd extends Namespace implements AsyncDisposable {
   }
 
   /**
-   * Ends all watches and calls, and closes the connections. Leases, and the locks that depend on them, are not revoked:
-   * they end after their time. Release them before, so that others need not wait.
+   * Ends all watches and calls, and closes the connections. Leases and the locks that depend on them are not revoked,
+   * and expire after their TTL. Release them first so that other clients do not have to wait.
    *
-   * If a wait for a lock was just given up, this waits up to a second until its key is deleted.
+   * If a wait for a lock was just cancelled, this waits up to a second for its key to be deleted.
    */
   async close(): Promise<void> {
     const { watches, keeper } = this.parts;

@@ -1,4 +1,4 @@
-/** Items that arrive by themselves, for a reader who asks for one after the other. */
+/** A queue that turns pushed items into an async iterator. */
 
 interface Reader<Item> {
   resolve(item: Item | undefined): void;

@@ -3,16 +3,16 @@ import { grpcCode } from '../wire/grpc/service.js';
 import { EtcdError, historyResetText } from './errors.js';
 
 /**
- * The cluster was restored from a backup, or replaced by another one. Revisions from before mean nothing now, so read
- * again what you need. `is('historyReset')` is true.
+ * The cluster was restored from a backup or replaced. Earlier revisions are no longer valid, so read your data again.
+ * `is('historyReset')` returns true.
  */
 export class HistoryResetError extends EtcdError {
   constructor(
-    /** How the client has noticed it. */
+    /** How the client detected the reset. */
     readonly detail: string,
-    /** The highest revision that the client had seen before. */
+    /** The highest revision that the client saw before the reset. */
     readonly previousRevision: number,
-    /** The revision of the cluster now. 0 if it is not known yet. */
+    /** The current revision of the cluster, or 0 if it is not known yet. */
     readonly revision: number,
   ) {
     super(grpcCode.aborted, `${historyResetText}: ${detail}`);

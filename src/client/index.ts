@@ -1,5 +1,5 @@
 /**
- * The client for etcd.
+ * The etcd client.
  *
  *     import { connect } from 'quorate/client';
  *

@@ -51,8 +51,8 @@ test('a login has the headers of the callback, whose failure is an error of call
   await rejects(client.get('key'), EtcdError);
   deepEqual([seen[0]?.[':path'], seen[0]?.a], ['/etcdserverpb.Auth/Authenticate', '1']);
   await using broken = connect(url, { headers: () => JSON.parse('{') });
-  await rejects(broken.get('key'), /the headers callback has failed/);
-  await rejects(broken.watch('key', { revision: 1, timeoutMs: 200 }).ready, /the headers callback has failed/);
+  await rejects(broken.get('key'), /the headers callback failed/);
+  await rejects(broken.watch('key', { revision: 1, timeoutMs: 200 }).ready, /the headers callback failed/);
 });
 
 test('headers that gRPC does not allow are refused', async () => {

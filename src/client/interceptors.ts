@@ -11,30 +11,33 @@ import { keyOf } from './call-sites.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from './caller.js';
 import { DeferredStream } from './deferred-stream.js';
 
-/** A call on its way to the cluster. */
+/** An outgoing call. */
 export interface CallRequest {
-  /** `etcdserverpb.KV` */
+  /** The gRPC service, such as `etcdserverpb.KV`. */
   readonly service: string;
-  /** `Put` */
+  /** The gRPC method, such as `Put`. */
   readonly method: string;
-  /** True for a stream, such as the one that all watches share. It has no `message`, and `next` resolves at its end. */
+  /**
+   * True for a stream, such as the one that all watches share. A stream has no `message`, and `next` resolves when it
+   * ends.
+   */
   readonly stream: boolean;
-  /** The key that the call is about, with its namespace: the start of a range, or the first key of a transaction. */
+  /** The key of the call, including its namespace: the start of a range, or the first key of a transaction. */
   readonly key: string | undefined;
-  /** The request as etcd's API defines it. It may contain values and passwords. */
+  /** The request message of etcd's API. It may contain values and passwords. */
   readonly message: object | undefined;
-  /** Add to these to send headers. */
+  /** Add entries to send extra headers. */
   readonly headers: Record<string, string>;
   readonly signal: AbortSignal | undefined;
 }
 
 export interface CallResponse {
-  /** The response as etcd's API defines it. Undefined for a stream. */
+  /** The response message of etcd's API. Undefined for a stream. */
   readonly message: object | undefined;
 }
 
 /**
- * Wraps each call, with all its attempts. The first interceptor in the list is the outermost.
+ * Wraps a call, including its retries. The first interceptor in the list is the outermost.
  *
  *     const tenant: Interceptor = (next) => (request) => {
  *       request.headers['x-tenant'] = 'acme';
@@ -45,7 +48,10 @@ export type Interceptor = (
   next: (request: CallRequest) => Promise<CallResponse>,
 ) => (request: CallRequest) => Promise<CallResponse>;
 
-/** What subscribers of the tracing channel `quorate:client:call` get. In `start`, they can add to `headers`. */
+/**
+ * The message that is published on the tracing channel `quorate:client:call`. Subscribers can add to `headers` in
+ * `start`.
+ */
 export interface CallTrace extends CallRequest {
   result?: CallResponse;
   error?: unknown;

@@ -2,7 +2,7 @@
 import { type Fields, type Logger, silentLogger } from '../base/logger.js';
 import type { Monitor } from './channel/monitor.js';
 
-/** `console`, or a logger of pino, Bunyan or winston. */
+/** `console`, or a pino, Bunyan or winston logger. */
 export interface ClientLogger {
   debug(message: string, fields?: Fields): void;
   info(message: string, fields?: Fields): void;
@@ -19,7 +19,7 @@ const failuresMax = 100;
 export function loggerOf(log: ClientLogger | undefined): Logger {
   if (log === undefined) return silentLogger;
   if (levels.some((level) => typeof log?.[level] !== 'function'))
-    throw new TypeError('log must have the methods debug, info, warn and error, as console has');
+    throw new TypeError('log must have debug, info, warn and error methods, like console');
   // pino and Bunyan take the fields first, and ignore them after the message.
   const hasFieldsFirst = 'bindings' in log || 'addSerializers' in log;
   const writerOf = (level: (typeof levels)[number]) => {

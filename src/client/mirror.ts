@@ -18,26 +18,26 @@ export type StepSource<Value> = (begun: (watch: Watch<Value>) => void) => AsyncI
 
 export interface MirrorEvents<Value> {
   /**
-   * A key has changed, after the map has. The mirror goes on if a listener throws. As with a promise that nobody handles,
-   * that ends a process without a listener for `unhandledRejection` or `uncaughtException`.
+   * A key changed, and the map has been updated. If a listener throws, the mirror continues, but the error ends the
+   * process unless there is an `unhandledRejection` or `uncaughtException` handler.
    */
   change: [change: Change<Value>];
-  /** The mirror has ended, for example because the user may no longer read the keys. */
+  /** The mirror failed, for example because the user lost read permission. */
   error: [cause: unknown];
-  /** The mirror has ended because somebody wanted it: with `close`, with `signal`, or by closing the client. */
+  /** The mirror was closed by `close`, by its `signal`, or by closing the client. */
   close: [];
 }
 
 /**
- * The pairs of a range as a read-only `Map` from keys to pairs. It follows the cluster by itself, over restarts,
- * compactions and restores. While the cluster cannot be reached, it stays as it was.
+ * A read-only `Map` from the keys of a range to their pairs. It stays in sync across restarts, compactions and
+ * restores. While the cluster is unreachable, it keeps its last contents.
  *
  *     using config = etcd.mirror({ prefix: 'config/' });
  *     await config.ready;
  *     config.get('config/colour')?.text();
  *     config.on('change', ({ key, pair }) => ...);
  *
- * Keys that are not UTF-8 may look the same as text. Then only one of them is in the map.
+ * Distinct keys that are not valid UTF-8 may decode to the same string. The map then contains only one of them.
  */
 export class Mirror<Value = Uint8Array>
   extends EventEmitter<MirrorEvents<Value>>
@@ -48,7 +48,7 @@ export class Mirror<Value = Uint8Array>
   readonly #signal: AbortSignal | undefined;
   /** Why the client cannot work at the moment. */
   readonly #lastError: (() => unknown) | undefined;
-  /** Resolves when the mirror is complete for the first time. */
+  /** Resolves when the initial load is complete. */
   readonly ready: Promise<void>;
   /** That of the last listing, or of the last change. */
   #revision = 0;
@@ -73,8 +73,8 @@ export class Mirror<Value = Uint8Array>
   }
 
   /**
-   * The map is as the keys were at this revision. It never shows a part of a transaction. After a restore, this is 0 until
-   * the keys have been read again.
+   * The revision that the map reflects. The map never shows a partial transaction. After a restore, this is 0 until the
+   * keys have been reloaded.
    */
   get revision(): number {
     if (this.#watch?.wasReset === true) return 0;
@@ -206,12 +206,12 @@ export class Mirror<Value = Uint8Array>
   }
 
   /**
-   * Resolves when the map has all changes up to a revision, so that you can read what you have written:
+   * Resolves when the map includes all changes up to a revision, so that you can read your own writes:
    *
    *     const { revision } = await etcd.put('config/colour', 'green');
    *     await config.reached(revision);
    *
-   * The revision need not have changed a key of this mirror. Rejects when the mirror ends.
+   * The revision does not have to affect a key in this mirror. Rejects if the mirror ends.
    */
   async reached(revision: number, limits: Limits = {}): Promise<void> {
     if (this.revision >= revision) return;
@@ -252,7 +252,7 @@ export class Mirror<Value = Uint8Array>
     return this.#isClosed || this.#signal?.aborted === true ? closed : clientClosed({ cause: closed });
   }
 
-  /** Stops following. The map stays as it is. */
+  /** Stops updating. The map keeps its contents. */
   close(): void {
     this.#isClosed = true;
     void this.#steps.return?.();

@@ -1,4 +1,4 @@
-/** A part of the key space with all that one can do in it. */
+/** A key prefix with the full API: reads, writes, watches, leases, locks and elections. */
 import type { CallOptions } from './caller.js';
 import type { ClientEvents, ClientListener, ConnectionState } from './channel/monitor.js';
 import { Collection } from './collection.js';
@@ -14,14 +14,14 @@ import { Lock } from './lock/lock.js';
 import { type LockOptions, WaitQueue } from './lock/wait-queue.js';
 
 export class Namespace extends Collection {
-  /** The keys that begin with `prefix`, by the rest of their names: `etcd.namespace('app/').get('x')` reads `app/x`. */
+  /** Returns a view that adds `prefix` to every key: `etcd.namespace('app/').get('x')` reads `app/x`. */
   namespace(prefix: Key): Namespace {
     return new Namespace(this.parts, this.space.inner(prefix, this.space.codec));
   }
 
   /**
-   * The keys that begin with `prefix`, by the rest of their names, with values of one type. They are stored as JSON. A
-   * schema (Zod, Valibot, ArkType or any other Standard Schema) checks them when they are written and when they are read.
+   * Returns a typed view of the keys under `prefix`, whose values are stored as JSON. A schema (Zod, Valibot, ArkType
+   * or any other Standard Schema) validates values on both writes and reads.
    *
    *     const users = etcd.collection('users/', z.object({ name: z.string() }));
    *     await users.put('ada', { name: 'Ada' });
@@ -31,14 +31,14 @@ export class Namespace extends Collection {
     return new Collection(this.parts, this.space.inner(prefix, jsonCodec(schema)));
   }
 
-  /** Begins a transaction: `etcd.txn().if(...).then(...).else(...).commit()`. */
+  /** Starts a transaction: `etcd.txn().if(...).then(...).else(...).commit()`. */
   txn(): Txn {
     return new Txn(this.parts.caller, [], [], []);
   }
 
   /**
-   * Runs code that reads and writes keys as if nobody else did. If somebody has interfered, it is run again, so it should
-   * do nothing but read, think and write.
+   * Runs a callback in software transactional memory: its reads and writes take effect atomically. The callback is run
+   * again after a conflict, so it should have no other side effects.
    *
    *     const accounts = etcd.collection<number>('accounts/');
    *     await etcd.stm(async (stm) => {
@@ -50,14 +50,14 @@ export class Namespace extends Collection {
     return runStm(() => this.txn(), change, options);
   }
 
-  /** Leases by their ids. `lease` grants one and keeps it alive. */
+  /** Manages leases by ID. To grant a lease and keep it alive, use `lease`. */
   get leases(): Leases {
     return new Leases(this.parts, this.space);
   }
 
   /**
-   * Grants a lease and keeps it alive until it is revoked or this process ends. The keys that are put with it are deleted
-   * at most `ttlSeconds` later.
+   * Grants a lease and keeps it alive until it is revoked or this process exits. Attached keys are deleted at most
+   * `ttlSeconds` after that.
    *
    *     await using lease = await etcd.lease(10);
    *     await etcd.put('services/web/1', address, { lease });
@@ -67,24 +67,24 @@ export class Namespace extends Collection {
   }
 
   /**
-   * Waits for a lock that one process in the whole cluster holds at a time.
+   * Acquires a cluster-wide exclusive lock, waiting if necessary.
    *
    *     await using lock = await etcd.lock('jobs/42', { signal });
    *
-   * The locks `jobs` and `jobs/42` are independent, but a Go program that locks `jobs` waits for both. Any other key
-   * directly below `jobs/` that has a lease counts as a holder of `jobs`. While the cluster cannot be reached, this waits.
+   * The locks `jobs` and `jobs/42` are independent, but a Go client that locks `jobs` waits for both. Any other leased
+   * key directly under `jobs/` counts as a holder of `jobs`. The call keeps waiting while the cluster is unreachable.
    */
   async lock(name: string, options: LockOptions = {}): Promise<Lock> {
     return new Lock(await new WaitQueue(this, name).wait('', options));
   }
 
-  /** Takes a lock if nobody holds it or waits for it. Otherwise resolves to undefined at once. */
+  /** Acquires a lock if it has no holder and no waiters. Otherwise resolves to undefined immediately. */
   async tryLock(name: string, options: LockOptions = {}): Promise<Lock | undefined> {
     const acquired = await new WaitQueue(this, name).tryAcquire('', options);
     return acquired && new Lock(acquired);
   }
 
-  /** Names an election, to take part in it or to watch it. */
+  /** Returns the election with this name, to campaign in or to observe. */
   election(name: string): Election {
     return new Election(this, name);
   }
@@ -94,13 +94,16 @@ export class Namespace extends Collection {
     return this.parts.monitor.state;
   }
 
-  /** Why the client cannot connect or log in, or is repeating a call. Undefined once the cluster has answered again. */
+  /**
+   * The error that is preventing the client from connecting or logging in, or is causing a retry. It is cleared when
+   * the cluster responds again.
+   */
   get lastError(): EtcdError | undefined {
     return this.parts.monitor.lastError;
   }
 
   /**
-   * Listens for one of the `ClientEvents`. All namespaces of a client share them.
+   * Adds a listener for one of the `ClientEvents`. All namespaces of a client share its events.
    *
    *     etcd.on('disconnect', ({ endpoint, reason }) => console.warn(endpoint, reason));
    */
@@ -109,7 +112,7 @@ export class Namespace extends Collection {
     return this;
   }
 
-  /** Listens for the next event with this name. */
+  /** Adds a one-time listener. */
   once<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): this {
     this.parts.monitor.once(name, listener);
     return this;
@@ -121,7 +124,7 @@ export class Namespace extends Collection {
     return this;
   }
 
-  /** The same as `off`, under the name that `once` and `on` of `node:events` call. */
+  /** An alias of `off`, which `once` and `on` from `node:events` require. */
   removeListener<Name extends keyof ClientEvents>(name: Name, listener: ClientListener<Name>): this {
     return this.off(name, listener);
   }

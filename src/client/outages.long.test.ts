@@ -66,10 +66,10 @@ test('a release that has failed can be repeated', async (t) => {
   }
 });
 
-test('with a forgotten authority, every wait names the certificate, and a callback can supply it', async (t) => {
+test('with a missing CA, every wait names the certificate, and a callback can supply it', async (t) => {
   const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') };
-  const authority = selfSigned({ commonName: 'authority', isCa: true, ...validity });
-  const { cert, key } = authority.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...validity });
+  const ca = selfSigned({ commonName: 'ca', isCa: true, ...validity });
+  const { cert, key } = ca.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...validity });
   const secure = await startMember({ listenClientUrls: 'https://127.0.0.1:0', tls: { cert, key } });
   t.after(() => secure.close());
   let tls = () => ({});
@@ -89,8 +89,8 @@ test('with a forgotten authority, every wait names the certificate, and a callba
   ];
   await Promise.all(waits.map((wait, i) => rejects(wait, /deadline exceeded.*certificate/, `wait ${i}`)));
   tls = () => JSON.parse('{');
-  while (!/the tls callback has failed/.test(String(client.lastError))) await next(client, 'connectError');
-  tls = () => ({ ca: authority.cert });
+  while (!/the tls callback failed/.test(String(client.lastError))) await next(client, 'connectError');
+  tls = () => ({ ca: ca.cert });
   await longTimeouts.ready;
 });
 

@@ -1,4 +1,4 @@
-/** Trying again what may succeed later, for as long as somebody wants it. Single calls are repeated in `channel/`. */
+/** Retries operations that fail with transient errors. Single calls are retried in `channel/`. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { grpcCode } from '../wire/grpc/service.js';
 import { abortable } from './abortable.js';
@@ -41,9 +41,9 @@ export function isTransient(cause: unknown): boolean {
 }
 
 /**
- * Repeats a call until it succeeds, or fails with an error that will not pass. Rejects with the reason of the signal when
- * that is aborted. After `timeoutMs` it rejects with `contextDeadlineExceeded`, whose message and `cause` name the last
- * failure. Pass the signal that `call` gets to the client, so that the limits also end an attempt.
+ * Retries a call until it succeeds or fails with a permanent error. Rejects with the signal's reason on abort. After
+ * `timeoutMs`, it rejects with `contextDeadlineExceeded`, whose message and `cause` describe the last failure. Pass the
+ * signal that `call` receives to the client, so that the limits also cancel an attempt in progress.
  *
  *     const pair = await retry((signal) => etcd.get('config/colour', { signal }), { timeoutMs: 60_000 });
  */

@@ -9,9 +9,9 @@ test('a time limit aborts with the error of a call that is late', async () => {
   const signal = signalOf({ timeoutMs: 1 });
   ok(signal);
   // The timer itself does not keep the process running.
-  const patience = setInterval(() => {}, 1_000);
+  const keepAlive = setInterval(() => {}, 1_000);
   if (!signal.aborted) await once(signal, 'abort');
-  clearInterval(patience);
+  clearInterval(keepAlive);
   ok(signal.reason instanceof EtcdError && signal.reason.is('contextDeadlineExceeded'));
 });
 

@@ -1,20 +1,20 @@
-/** Time limits of things that take more than one call. */
+/** Timeouts for operations that span several calls. */
 import { anyOf } from '../base/any-of.js';
 import { checkMilliseconds } from '../base/option-checks.js';
 import { timerMsMax } from '../base/timer-limit.js';
 import { EtcdError } from './errors.js';
 
 export interface Limits {
-  /** Aborting it ends the wait at once, with the signal's reason. */
+  /** Cancels the wait, which then rejects immediately with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Default: no limit. */
+  /** Default: no timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
 /** The errors of time limits that have run out, until somebody has said why. */
 const unexplained = new WeakSet<object>();
 
-/** A signal that aborts when the caller's does, or with `contextDeadlineExceeded` when the time is over. */
+/** Returns a signal that aborts with the caller's signal, or with `contextDeadlineExceeded` after the timeout. */
 export function signalOf({ signal, timeoutMs = 0 }: Limits): AbortSignal | undefined {
   if (timeoutMs === 0 || timeoutMs > timerMsMax) return signal;
   checkMilliseconds('timeoutMs', timeoutMs);

@@ -76,8 +76,8 @@ export class TraceExporter {
     clearInterval(this.#timer);
     this.#enough = 1;
     this.#send();
-    const patience = new Promise((resolve) => setTimeout(resolve, closeTimeoutMs).unref());
-    await Promise.race([this.#sending, patience]);
+    const timeout = new Promise((resolve) => setTimeout(resolve, closeTimeoutMs).unref());
+    await Promise.race([this.#sending, timeout]);
     this.#client?.close();
   }
 

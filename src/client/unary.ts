@@ -55,7 +55,7 @@ export class UnaryClient implements Disposable {
   ) {}
 
   /**
-   * Connects to a URL such as `http://127.0.0.1:2379`. For `https`, `tls` holds the trusted authorities and our own
+   * Connects to a URL such as `http://127.0.0.1:2379`. For `https`, `tls` holds the trusted CAs and our own
    * certificate.
    */
   static async dial(url: string, tls: ConnectionOptions = {}, limits: DialLimits = {}): Promise<UnaryClient> {

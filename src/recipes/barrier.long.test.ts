@@ -25,8 +25,8 @@ test('a wait can be aborted', async () => {
   await gate.hold();
   const controller = new AbortController();
   const waiting = gate.wait({ signal: controller.signal });
-  controller.abort(new Error('no patience'));
-  await rejects(waiting, /no patience/);
+  controller.abort(new Error('gave up'));
+  await rejects(waiting, /gave up/);
   await gate.release();
 });
 

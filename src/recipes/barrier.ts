@@ -1,4 +1,4 @@
-/** Barriers: everybody waits while somebody holds one up. */
+/** Barriers: clients wait for as long as one of them holds the barrier. */
 import {
   type CallOptions,
   type Lease,
@@ -14,22 +14,22 @@ import { RestoreListener } from './restore-listener.js';
 
 export interface Barrier {
   /**
-   * Puts the barrier up, so that others wait. It is no error if it is up already. With a lease, it falls by itself when
-   * this process dies.
+   * Holds the barrier, so that other clients wait. Holding it twice is not an error. With a lease, it is released
+   * automatically if this process dies.
    */
   hold(options?: { readonly lease?: Lease } & CallOptions): Promise<void>;
-  /** Lets everybody through who waits. */
+  /** Releases the barrier, so that all waiters proceed. */
   release(options?: CallOptions): Promise<void>;
-  /** Resolves when the barrier is down: at once if nobody holds it up. */
+  /** Resolves when the barrier is released, or immediately if it is not held. */
   wait(limits?: Limits): Promise<void>;
 }
 
 /**
- * Names a barrier. Everybody waits while it is up:
+ * Returns the barrier with this name. Clients wait for as long as it is held:
  *
  *     await barrier(etcd, 'migration').wait();
  *
- * Go programs that use `recipe.NewBarrier` with the same name wait for the same barrier.
+ * It is compatible with Go clients that use `recipe.NewBarrier` with the same name.
  */
 export function barrier(etcd: Namespace, name: string): Barrier {
   checkedName(name, 'the name of a barrier');

@@ -1,4 +1,4 @@
-/** Double barriers: a group begins together, and ends together. */
+/** Double barriers: a group starts together and finishes together. */
 import { randomUUID } from 'node:crypto';
 import { anyOf } from '../base/any-of.js';
 import {
@@ -20,16 +20,16 @@ import { checkedName, childOf } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
 export interface DoubleBarrier {
-  /** Resolves when `size` have entered. Rejects with `BarrierFullError` if so many have entered before. */
+  /** Resolves when `size` participants have entered. Rejects with `BarrierFullError` if the barrier is already full. */
   enter(options?: LockOptions): Promise<BarrierEntry>;
 }
 
-/** More have come than the barrier is for. */
+/** More participants tried to enter than the barrier allows. */
 export class BarrierFullError extends Error {
   override readonly name = 'BarrierFull';
 }
 
-/** Somebody who has begun together with the others. Whoever dies, or releases its place, has left. */
+/** A participant that has entered the barrier. A participant that dies or releases its entry counts as having left. */
 export class BarrierEntry extends LockHandle {
   readonly #group: Group;
   readonly #restore: RestoreListener;
@@ -40,7 +40,10 @@ export class BarrierEntry extends LockHandle {
     this.#restore = new RestoreListener(group.etcd);
   }
 
-  /** Resolves when all have left. Rejects with `HistoryResetError` if the cluster was restored since the group began. */
+  /**
+   * Resolves when all participants have left. Rejects with `HistoryResetError` if the cluster was restored after they
+   * entered.
+   */
   async leave(limits: Limits = {}): Promise<void> {
     const restored = this.#restore.signal;
     restored.throwIfAborted();
@@ -133,13 +136,13 @@ class Group {
 }
 
 /**
- * Names a barrier for a group of `size`, who begin together and end together:
+ * Returns a double barrier, which lets `size` participants start together and finish together:
  *
  *     const entered = await doubleBarrier(etcd, 'benchmark', 3).enter();
  *     await measure();
  *     await entered.leave();
  *
- * Go programs that use `recipe.NewDoubleBarrier` with the same name and size belong to the group.
+ * It is compatible with Go clients that use `recipe.NewDoubleBarrier` with the same name and size.
  */
 export function doubleBarrier(etcd: Namespace, name: string, size: number): DoubleBarrier {
   checkedName(name, 'the name of a double barrier');

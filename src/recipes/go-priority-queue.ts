@@ -10,16 +10,16 @@ import { takeFirst } from './go-queue.js';
 import { checkedName, numbered } from './names.js';
 
 export interface GoPriorityQueue {
-  /** Items with a smaller priority, from 0 to 65,535, come first. */
+  /** Adds an item. Priorities range from 0 to 65,535, and lower numbers come first. */
   add(value: string | Uint8Array, priority: number, limits?: Limits): Promise<void>;
-  /** Removes the first item, and waits if there is none. */
+  /** Removes and returns the first item, waiting if the queue is empty. */
   take(options?: LockOptions): Promise<Pair>;
 }
 
 const priorityMax = 65_535;
 
 /**
- * Names a priority queue that Go programs use with `recipe.NewPriorityQueue`.
+ * Returns a priority queue that is compatible with Go's `recipe.NewPriorityQueue`.
  *
  *     await goPriorityQueue(etcd, 'jobs').add('42.png', 5);
  */

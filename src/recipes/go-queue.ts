@@ -20,11 +20,11 @@ import { withErrorContext } from './error-context.js';
 import { checkedName, childOf, firstOwn } from './names.js';
 
 export interface GoQueue {
-  /** If the connection breaks meanwhile, the item may be added twice, but it is not lost. */
+  /** Adds an item. If the connection fails during the call, the item may be added twice, but it is never lost. */
   add(value: string | Uint8Array, limits?: Limits): Promise<void>;
   /**
-   * Removes the first item, and waits if there is none. If this rejects because the connection has broken, an item may be
-   * lost.
+   * Removes and returns the first item, waiting if the queue is empty. If the call rejects because the connection
+   * failed, an item may be lost.
    */
   take(options?: LockOptions): Promise<Pair>;
 }
@@ -33,7 +33,7 @@ export interface GoQueue {
 const choiceMax = 32;
 
 /**
- * Names a queue that Go programs use with `recipe.NewQueue`. Its order is that of the clocks of those who add.
+ * Returns a queue that is compatible with Go's `recipe.NewQueue`. Items are ordered by the clocks of their producers.
  *
  *     await goQueue(etcd, 'jobs').add('42.png');
  */

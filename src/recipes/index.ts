@@ -1,12 +1,12 @@
 /**
- * Recipes: what programs need that work together, made of keys, leases and watches.
+ * Distributed coordination primitives, built on keys, leases and watches.
  *
  *     import { connect } from 'quorate/client';
  *     import { semaphore } from 'quorate/recipes';
  *
  *     await using permit = await semaphore(connect('http://127.0.0.1:2379'), 'crawlers', 5).acquire();
  *
- * Each recipe is a function of a client, or a namespace of one, and a name.
+ * Each recipe takes a client or namespace, and a name. Clients that use the same name share one instance.
  */
 /// <reference lib="esnext.disposable" preserve="true" />
 export { type Barrier, barrier } from './barrier.js';

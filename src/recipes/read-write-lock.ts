@@ -1,22 +1,22 @@
-/** Locks that many readers hold together, or one writer alone. */
+/** Read-write locks: many readers, or one writer. */
 import { randomUUID } from 'node:crypto';
 import { LockHandle, type LockOptions, type Namespace, WaitQueue } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
 import { checkedName, childOf } from './names.js';
 
 export interface ReadWriteLock {
-  /** Resolves when no writer holds the lock or has come earlier. */
+  /** Acquires a read lock. Resolves when no writer holds the lock or is waiting ahead of this reader. */
   read(options?: LockOptions): Promise<LockHandle>;
-  /** Resolves when all that came earlier have left. */
+  /** Acquires the write lock. Resolves when all earlier readers and writers have left. */
   write(options?: LockOptions): Promise<LockHandle>;
 }
 
 /**
- * Names a lock for readers and writers. They get it in the order in which they came, so neither can starve the others.
+ * Returns the read-write lock with this name. It is granted in request order, so neither readers nor writers starve.
  *
  *     await using reading = await readWriteLock(etcd, 'catalogue').read();
  *
- * Go programs that use `recipe.NewRWMutex` with the same name share the lock.
+ * It is compatible with Go clients that use `recipe.NewRWMutex` with the same name.
  */
 export function readWriteLock(etcd: Namespace, name: string): ReadWriteLock {
   checkedName(name, 'the name of a read-write lock');

@@ -32,17 +32,17 @@ test('up to its size, everybody comes in, and the others in their order', async 
   equal(await etcd.count({ prefix: 'crawlers/' }), 0);
 });
 
-test('hundreds of turns never exceed the size, though some lose patience', async () => {
+test('hundreds of turns never exceed the size, though some give up', async () => {
   const lease = await etcd.lease(60);
   const seats = semaphore(etcd, 'seats', 3);
   let holders = 0;
   let most = 0;
   const work = async (worker: number) => {
     for (let turn = 0; turn < 15; turn++) {
-      const patience = new AbortController();
-      const acquired = seats.acquire({ lease, signal: patience.signal });
+      const cancel = new AbortController();
+      const acquired = seats.acquire({ lease, signal: cancel.signal });
       if ((worker + turn) % 5 === 0) {
-        setImmediate(() => patience.abort(new Error('no patience')));
+        setImmediate(() => cancel.abort(new Error('gave up')));
         const permit = await acquired.catch(() => undefined);
         await permit?.release();
         continue;

@@ -21,12 +21,15 @@ import { withErrorContext } from './error-context.js';
 import { checkedName, childOf } from './names.js';
 
 export interface Semaphore {
-  /** Resolves when fewer than `size` others hold the semaphore, in the order in which they came. */
+  /**
+   * Acquires a permit. Resolves when the semaphore has fewer than `size` other holders. Permits are granted in request
+   * order.
+   */
   acquire(options?: LockOptions): Promise<LockHandle>;
 }
 
 /**
- * Names a semaphore that up to `size` holders have at a time. All programs must give the same size.
+ * Returns a semaphore that allows up to `size` concurrent holders. All clients must use the same size.
  *
  *     await using permit = await semaphore(etcd, 'crawlers', 5).acquire();
  */

@@ -1,4 +1,4 @@
-/** Users, roles, and what they may do. */
+/** Manages users, roles and permissions. */
 
 import { type Bytes, equalBytes, noBytes, text } from '../../base/bytes.js';
 import { rangeEndOfPrefix } from '../../base/range-ends.js';
@@ -34,7 +34,7 @@ export class Auth {
     this.#caller = caller;
   }
 
-  /** From now on, each call needs a user. There must be a user `root` with the role `root`. */
+  /** Enables authentication: every call then requires a user. The user `root` must exist and have the `root` role. */
   async enable(options?: CallOptions): Promise<void> {
     await this.#caller.call(authService.authEnable, {}, options);
   }
@@ -47,7 +47,7 @@ export class Auth {
     return (await this.#caller.call(authService.authStatus, {}, options)).enabled;
   }
 
-  /** Without a password, the user can only log in with a certificate. */
+  /** Adds a user. A user without a password can log in only with a certificate. */
   async addUser(name: string, password?: string, options?: CallOptions): Promise<void> {
     const noPassword = password === undefined;
     await this.#caller.call(authService.userAdd, { name, password, options: { noPassword } }, options);
@@ -98,7 +98,7 @@ export class Auth {
   }
 
   /**
-   * Lets a role read or write some keys.
+   * Grants a role read or write access to a key or range.
    *
    *     await etcd.auth.grantPermission('deployer', 'readwrite', { prefix: 'deploy/' });
    */
@@ -107,7 +107,7 @@ export class Auth {
     await this.#caller.call(authService.roleGrantPermission, { name: role, perm }, options);
   }
 
-  /** `keys` must be the same as in the grant. */
+  /** Revokes a permission. `keys` must match the grant exactly. */
   async revokePermission(role: string, keys: Keys, options?: CallOptions): Promise<void> {
     await this.#caller.call(authService.roleRevokePermission, { role, ...spanOf(keys, noBytes) }, options);
   }

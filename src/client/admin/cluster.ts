@@ -1,4 +1,4 @@
-/** The members of the cluster. */
+/** Manages cluster membership. */
 import { clusterService, type Member as MemberMessage } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
 import { checkMemberOptions } from '../mistyped-options.js';
@@ -24,13 +24,13 @@ export class Cluster {
     this.#caller = caller;
   }
 
-  /** With `serializable`, one member answers from what it knows, also without a leader. */
+  /** Lists the members. With `serializable`, one member responds from its local state, even without a leader. */
   async members({ serializable = false, ...options }: { serializable?: boolean } & CallOptions = {}) {
     const { members } = await this.#caller.call(clusterService.memberList, { linearizable: !serializable }, options);
     return members.map(memberOf);
   }
 
-  /** Adds a member, which must then be started. It is wise to add it as a learner and to promote it later. */
+  /** Adds a member, which you must then start. It is safest to add it as a learner and promote it later. */
   async add(
     peerUrls: readonly string[],
     options: { readonly isLearner?: boolean } & CallOptions = {},
@@ -45,12 +45,12 @@ export class Cluster {
     await this.#caller.call(clusterService.memberRemove, { ID: id }, options);
   }
 
-  /** Changes the URLs at which the other members reach this one. */
+  /** Changes the peer URLs of a member. */
   async update(id: bigint, peerUrls: readonly string[], options?: CallOptions): Promise<void> {
     await this.#caller.call(clusterService.memberUpdate, { ID: id, peerURLs: peerUrls }, options);
   }
 
-  /** Makes a learner a voter. Rejects with `learnerNotReady` until it has caught up. */
+  /** Promotes a learner to a voting member. Rejects with `learnerNotReady` until it has caught up. */
   async promote(id: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.call(clusterService.memberPromote, { ID: id }, options);
   }

@@ -1,4 +1,4 @@
-/** What operators do with the members themselves. */
+/** Maintenance operations: status, snapshots, defragmentation, alarms and downgrades. */
 import {
   AlarmRequestAlarmAction,
   AlarmType,
@@ -10,22 +10,23 @@ import { revisionOf } from '../kv/requests.js';
 import { printable } from '../printable.js';
 import { responsesTo } from '../responses.js';
 
-/** The state of the member that has answered. */
+/** The status of the member that responded. */
 export interface MemberStatus {
   readonly memberId: bigint;
-  /** `0n` if the member knows of no leader. */
+  /** `0n` if the member has no leader. */
   readonly leaderId: bigint;
   readonly version: string;
   readonly revision: number;
   readonly isLearner: boolean;
   readonly raftTerm: number;
-  /** The last entry of the log that is committed, and the last one that this member has applied. */
+  /** The index of the last committed log entry. */
   readonly raftIndex: number;
+  /** The index of the last entry that this member has applied. */
   readonly appliedIndex: number;
   readonly databaseBytes: number;
-  /** Without the space that a defragmentation would free. */
+  /** The database size, excluding space that defragmentation would free. */
   readonly databaseBytesInUse: number;
-  /** What is wrong, in the words of the member. */
+  /** Problems that the member reports. */
   readonly errors: readonly string[];
 }
 
@@ -39,7 +40,7 @@ export interface Alarm {
 const alarmTypes = { noSpace: AlarmType.NOSPACE, corrupt: AlarmType.CORRUPT } as const;
 
 /**
- * Most of these calls are about one member. Name it by its endpoint:
+ * Most of these calls apply to a single member. Select it by its endpoint:
  *
  *     await etcd.maintenance.status({ endpoint: 'http://a:2379' });
  */
@@ -69,7 +70,7 @@ export class Maintenance {
   }
 
   /**
-   * Copies all data of a member, part by part. The file can be restored with `quorateutl snapshot restore` or etcd's own
+   * Streams a snapshot of a member's data in chunks. Restore the file with `quorateutl snapshot restore` or etcd's
    * `etcdutl`.
    *
    *     await pipeline(etcd.maintenance.snapshot(), createWriteStream('backup.db'));
@@ -78,12 +79,14 @@ export class Maintenance {
     for await (const { blob } of responsesTo(this.#caller, maintenanceService.snapshot, {}, options)) yield blob;
   }
 
-  /** Gives space that is no longer used back to the file system. An etcd member serves nobody meanwhile. */
+  /** Returns unused space to the file system. An etcd member serves no requests while it defragments. */
   async defragment(options?: CallOptions): Promise<void> {
     await this.#caller.call(maintenanceService.defragment, {}, options);
   }
 
-  /** Returns a hash of all keys at a revision, by default the latest. Members with the same data have the same one. */
+  /**
+   * Returns a hash of all keys at a revision, by default the latest. Members with the same data return the same hash.
+   */
   async hash(options: { readonly revision?: number } & CallOptions = {}): Promise<{ hash: number; revision: number }> {
     const response = await this.#caller.call(
       maintenanceService.hashKV,
@@ -93,7 +96,7 @@ export class Maintenance {
     return { hash: response.hash, revision: response.hashRevision || (response.header?.revision ?? 0) };
   }
 
-  /** Makes another member the leader. Only the leader can do it. */
+  /** Transfers leadership to another member. The call must be sent to the leader. */
   async moveLeader(memberId: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.call(maintenanceService.moveLeader, { targetID: memberId }, options);
   }
@@ -106,13 +109,13 @@ export class Maintenance {
     );
   }
 
-  /** Ends an alarm. After `noSpace`, the cluster accepts writes again. */
+  /** Disarms an alarm. Once `noSpace` is disarmed, the cluster accepts writes again. */
   async disarm({ memberId, kind }: Alarm, options?: CallOptions): Promise<void> {
     const request = { action: AlarmRequestAlarmAction.DEACTIVATE, memberID: memberId, alarm: alarmTypes[kind] };
     await this.#caller.call(maintenanceService.alarm, request, options);
   }
 
-  /** `validate` only checks whether the cluster could go back to `version`, for example `3.6`. */
+  /** Manages a downgrade. `validate` only checks whether the cluster can be downgraded to `version`, such as `3.6`. */
   async downgrade(action: 'validate' | 'enable' | 'cancel', version = '', options?: CallOptions): Promise<void> {
     const { VALIDATE, ENABLE, CANCEL } = DowngradeRequestDowngradeAction;
     const actions = { validate: VALIDATE, enable: ENABLE, cancel: CANCEL };

@@ -1,4 +1,4 @@
-/** What unary calls and streams have in common: their terms, their attempts, and how they end. */
+/** The base of unary calls and streams: settings, attempts and completion. */
 import type { Bytes } from '../../base/bytes.js';
 import type { CallHead, ClientCall, ClientEvents } from '../../wire/grpc/client.js';
 import type { GrpcCode } from '../../wire/grpc/service.js';
@@ -20,7 +20,7 @@ export interface CallSettings {
   readonly token?: string | undefined;
   /** Those of the user. */
   readonly headers?: readonly Header[] | undefined;
-  /** 0 means no limit. */
+  /** 0 means no timeout. */
   readonly timeoutMs: number;
   /** The client makes the call for itself, so the process need not live until it ends. */
   readonly isBackground?: boolean;

@@ -1,5 +1,5 @@
 /**
- * The token that shows the cluster who we are.
+ * The client's credentials and its current auth token.
  *
  * A user with a password gets one by a login, before the first call and again once the cluster refuses it: it has
  * expired, or users and roles have changed since. All calls share one login.

@@ -40,11 +40,11 @@ test('where to connect, and which name the certificate must have', () => {
 
 test('what is no endpoint', () => {
   for (const [given, message] of [
-    ['', 'no endpoints are given'],
+    ['', 'no endpoints were given'],
     ['tcp://a:1', 'invalid endpoint "tcp://a:1": its scheme must be http, https, unix or unixs'],
     ['a:b', 'invalid endpoint "a:b": it must have the form "host:port"'],
     ['http://a:1/v3', 'invalid endpoint "http://a:1/v3": it must not have a path'],
-    ['http://me:secret@a:1', 'invalid endpoint "a:1": user and password are options of their own'],
+    ['http://me:secret@a:1', 'invalid endpoint "a:1": pass the user and password as separate options'],
   ] as const)
     throws(() => endpointsOf(given, false), { message });
 });

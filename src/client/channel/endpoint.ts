@@ -31,7 +31,7 @@ export function endpointsOf(given: string | readonly string[], isSecureByDefault
     const endpoint = endpointOf(text.trim(), isSecureByDefault);
     endpoints.set(endpoint.url, endpoint);
   }
-  if (endpoints.size === 0) throw new Error('no endpoints are given');
+  if (endpoints.size === 0) throw new Error('no endpoints were given');
   return [...endpoints.values()];
 }
 
@@ -54,7 +54,7 @@ function unixEndpoint(url: string): Endpoint {
 function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
   if (/^[^/?#]*@/.test(rest))
     throw new Error(
-      `invalid endpoint ${quote(rest.replace(/^.*@|\/$/g, ''))}: user and password are options of their own`,
+      `invalid endpoint ${quote(rest.replace(/^.*@|\/$/g, ''))}: pass the user and password as separate options`,
     );
   const address = urlAddress(urlOf(scheme, rest));
   if (!address.ok || /^(?:$|\/)/.test(rest))

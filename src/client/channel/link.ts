@@ -141,7 +141,7 @@ export class Link {
 
   /** The member does not answer. Others are preferred until it says something. */
   silent(nowMs: number): void {
-    this.shun('the server does not answer', nowMs);
+    this.shun('the server is not responding', nowMs);
     if (this.#silentSinceMs === this.heardMs) return;
     this.#silentSinceMs = this.heardMs;
     this.connection?.http2.suspect();

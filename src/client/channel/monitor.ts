@@ -12,21 +12,21 @@ import type { HistoryResetError } from '../history-reset-error.js';
  */
 export type ConnectionState = 'idle' | 'connecting' | 'connected' | 'reconnecting' | 'closed';
 
-/** The events of a client. None of them needs a listener. */
+/** The events of a client. Listeners are optional for all of them. */
 export interface ClientEvents {
-  /** `state` has changed. */
+  /** `state` changed. */
   state: [state: ConnectionState];
-  /** A connection to a member was made. */
+  /** A connection to a member was established. */
   connect: [event: { readonly endpoint: string }];
   /** A connection to a member was lost. */
   disconnect: [event: { readonly endpoint: string; readonly reason: string }];
-  /** An attempt to connect has failed. The client tries again as long as it needs a connection. */
+  /** A connection attempt failed. The client retries for as long as it needs a connection. */
   connectError: [event: { readonly endpoint: string; readonly reason: string }];
-  /** A call or a stream has failed, and will be made again. */
+  /** A call or a stream failed, and will be retried. */
   retry: [event: { readonly error: EtcdError; readonly delayMs: number }];
-  /** The client has a new token. `user` is undefined if the `auth` callback has returned the token. */
+  /** The client has a new token. `user` is undefined if the `auth` callback returned the token. */
   login: [event: { readonly user: string | undefined }];
-  /** A login has failed. */
+  /** A login failed. */
   loginError: [error: EtcdError];
   /** The cluster was restored from a backup, or replaced. Watches have failed, and leases and locks have ended. */
   historyReset: [error: HistoryResetError];

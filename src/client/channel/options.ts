@@ -17,23 +17,23 @@ export interface ChannelOptions {
   readonly endpoints?: string | readonly string[] | undefined;
   /** A domain whose SRV records name the endpoints (`_etcd-client._tcp`, `_etcd-client-ssl._tcp`), instead of them. */
   readonly srv?: string | undefined;
-  /** Appended to the names of the services: `etcd-client-ssl-NAME`. */
+  /** A suffix for the SRV service names: `etcd-client-ssl-NAME`. */
   readonly srvName?: string | undefined;
-  /** Looks up SRV records. Default: the name servers of this system. */
+  /** The resolver for SRV records. Default: the system's name servers. */
   readonly dns?: SrvResolver | undefined;
   /**
-   * The list of members is read this often, and their client URLs are used in addition to the endpoints. Default: never,
-   * because members may announce URLs that can only be reached from within the cluster's network.
+   * How often to fetch the member list and add the members' client URLs to the endpoints. Default: never, because
+   * members may advertise URLs that are reachable only from the cluster's own network.
    */
   readonly syncIntervalMs?: number | undefined;
-  /** Which endpoint is used first. Default `random`, so that many clients spread over the members. */
+  /** The order in which endpoints are tried. Default: `random`, which spreads clients across the members. */
   readonly order?: 'random' | 'given' | undefined;
   /**
-   * Our certificate (`cert`, `key`) and the authorities that have signed the servers' (`ca`): paths, or PEM. Files that
+   * Our certificate (`cert`, `key`) and the CAs that have signed the servers' (`ca`): paths, or PEM. Files that
    * change are read again. `isSelfSigned` accepts any certificate.
    */
   readonly tls?: TlsSettings | undefined;
-  /** The name that the servers' certificates must be valid for. Default: the host of the endpoint. */
+  /** The host name to verify server certificates against. Default: the host of the endpoint. */
   readonly serverName?: string | undefined;
   readonly user?: string | undefined;
   readonly password?: string | undefined;
@@ -46,21 +46,21 @@ export interface ChannelOptions {
    * reconnection. Default: false, as in etcd's own clients.
    */
   readonly detectsHistoryReset?: boolean | undefined;
-  /** How long a call waits for a connection, if no endpoint can be reached. Default 5 seconds. */
+  /** How long a call waits for a connection when no endpoint is reachable. Default: 5 seconds. */
   readonly dialTimeoutMs?: number | undefined;
   /**
-   * Time limit for a call with all its attempts. Default 10 seconds, because a member reports after 7 that it has no
-   * quorum. It does not apply to streams, nor to methods that may take long, such as `Defragment`.
+   * The timeout of a call, including retries. Default: 10 seconds, because a member takes 7 to report a lost quorum. It
+   * does not apply to streams or to long-running methods such as `Defragment`.
    */
   readonly requestTimeoutMs?: number | undefined;
   /**
-   * While calls are open, the server is pinged at most this often. At least 10 seconds, which is also the default:
-   * servers disconnect clients that ping more.
+   * The minimum interval between pings while calls are open. The default and lowest value is 10 seconds, because
+   * servers disconnect clients that ping more often.
    */
   readonly keepaliveTimeMs?: number | undefined;
-  /** Time limit for the answer to a ping. Default 5 seconds. */
+  /** How long to wait for the response to a ping. Default: 5 seconds. */
   readonly keepaliveTimeoutMs?: number | undefined;
-  /** Sent with every call, also with logins. A function is called for each call. */
+  /** Headers to send with every call, including logins. A function is evaluated for each call. */
   readonly headers?: CallHeaders | (() => CallHeaders) | undefined;
   /** Default: nothing is logged. */
   readonly log?: Logger | undefined;
@@ -69,11 +69,11 @@ export interface ChannelOptions {
 /** The same with what only programs can pass: callbacks, and their own loggers. */
 export interface ClientChannelOptions extends Omit<ChannelOptions, 'tls' | 'log'> {
   /**
-   * Our certificate (`cert`, `key`) and the authorities that have signed the servers' (`ca`): paths, or PEM. Files that
-   * change are read again. A function is called for each new connection. `isSelfSigned` accepts any certificate.
+   * The client certificate (`cert`, `key`) and the trusted CAs (`ca`), as paths or PEM. Files are reloaded when they
+   * change. A function is evaluated for each new connection. `isSelfSigned` accepts any server certificate.
    */
   readonly tls?: TlsSettings | (() => TlsSettings | Promise<TlsSettings>) | undefined;
-  /** Gets a line for connections, retries, logins and restores. Default: nothing is logged. */
+  /** Receives log messages about connections, retries, logins and restores. Default: nothing is logged. */
   readonly log?: ClientLogger | Logger | undefined;
 }
 

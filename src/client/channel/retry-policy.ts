@@ -1,5 +1,5 @@
 /**
- * Which failed calls are made again.
+ * Decides which failed calls are retried.
  *
  * A call that changes nothing is repeated whenever the server was not available. A write is repeated only if it has
  * certainly not been applied: the server never looked at it, or refused it with one of the errors below.

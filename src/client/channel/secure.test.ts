@@ -13,10 +13,10 @@ import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 
 const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') };
-const authority = selfSigned({ commonName: 'authority', isCa: true, ...validity });
+const ca = selfSigned({ commonName: 'ca', isCa: true, ...validity });
 const stranger = selfSigned({ commonName: 'stranger', isCa: true, ...validity });
-const server = authority.issue({ commonName: 'server', hosts: ['127.0.0.1', 'etcd.example'], ...validity });
-const alice = authority.issue({ commonName: 'alice', ...validity });
+const server = ca.issue({ commonName: 'server', hosts: ['127.0.0.1', 'etcd.example'], ...validity });
+const alice = ca.issue({ commonName: 'alice', ...validity });
 const mallory = stranger.issue({ commonName: 'mallory', ...validity });
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-channel-'));
@@ -29,7 +29,7 @@ describe('a member that requires certificates', () => {
   before(async () => {
     member = await startMember({
       listenClientUrls: ['https://127.0.0.1:0', ...unixUrls].join(),
-      tls: { cert: server.cert, key: server.key, ca: authority.cert },
+      tls: { cert: server.cert, key: server.key, ca: ca.cert },
     });
   });
   after(() => member.close());
@@ -44,7 +44,7 @@ describe('a member that requires certificates', () => {
     using channel = open(options);
     return (await refusal(() => channel.call(kvService.put, { key: utf8('secret') }, { timeoutMs: 100 }))).message;
   };
-  const ofAlice = { ca: authority.cert, cert: alice.cert, key: alice.key };
+  const ofAlice = { ca: ca.cert, cert: alice.cert, key: alice.key };
 
   test('is reached with one, over TCP and a unix socket, and without a scheme', async () => {
     await put({ tls: ofAlice });
@@ -53,14 +53,14 @@ describe('a member that requires certificates', () => {
   });
 
   test('refuses others, and the error says so', async () => {
-    match(await why({ tls: { ca: authority.cert } }), /certificate required/);
+    match(await why({ tls: { ca: ca.cert } }), /certificate required/);
     match(
       await why({ tls: { ...ofAlice, cert: mallory.cert, key: mallory.key } }),
       /remote error: tls: |it may not accept our certificate/,
     );
   });
 
-  test('is not trusted if another authority has signed its certificate, or if it is for another host', async () => {
+  test('is not trusted if another CA has signed its certificate, or if it is for another host', async () => {
     match(await why({ tls: { ...ofAlice, ca: stranger.cert } }), /certificate signed by unknown authority/);
     match(await why({ tls: ofAlice, serverName: 'other.example' }), /certificate is valid for .*, not other\.example/);
     await put({ tls: ofAlice, serverName: 'etcd.example' });
@@ -69,7 +69,7 @@ describe('a member that requires certificates', () => {
   test('a certificate file that was replaced is used for the next connection', async () => {
     const files = { ca: join(folder, 'ca.crt'), cert: join(folder, 'client.crt'), key: join(folder, 'client.key') };
     const write = (cert: string, key: string) => {
-      writeFileSync(files.ca, authority.cert);
+      writeFileSync(files.ca, ca.cert);
       writeFileSync(files.cert, cert);
       writeFileSync(files.key, key);
     };

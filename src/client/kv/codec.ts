@@ -13,8 +13,8 @@ export const plainCodec: Codec<string | Uint8Array, Uint8Array> = {
 };
 
 /**
- * A schema of any library that follows [Standard Schema](https://standardschema.dev): Zod, Valibot, ArkType and others.
- * Such schemas fit by their shape, so nothing has to be imported.
+ * A schema from any library that implements [Standard Schema](https://standardschema.dev), such as Zod, Valibot or
+ * ArkType. The type is structural, so no adapter is needed.
  */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly '~standard': {
@@ -34,7 +34,7 @@ export interface SchemaIssue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-/** A value that its schema refuses, when it is written or when it is read. */
+/** A value failed schema validation when it was written or read. */
 export class InvalidValueError extends Error {
   override readonly name = 'InvalidValue';
 
@@ -48,13 +48,13 @@ function issueText({ message, path = [] }: SchemaIssue): string {
   return names.length === 0 ? message : `${names.join('.')}: ${message}`;
 }
 
-/** Values are written as they are given, once the schema accepts them, and read as the schema returns them. */
+/** A codec for JSON values. It validates a value and writes it unchanged, and returns the schema's output on reads. */
 export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>): Codec<Written, Read> {
   return {
     encode(value) {
       if (schema !== undefined) checked(schema, value);
       const json = JSON.stringify(value) as string | undefined;
-      if (json === undefined) throw new TypeError(`JSON has no ${typeof value}`);
+      if (json === undefined) throw new TypeError(`JSON cannot represent a value of type ${typeof value}`);
       return utf8(json);
     },
     decode(bytes) {

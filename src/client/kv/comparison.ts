@@ -4,7 +4,7 @@ import { type Compare, CompareCompareResult, CompareCompareTarget } from '../../
 import type { Codec } from './codec.js';
 import type { Span } from './keys.js';
 
-/** A condition of a transaction, such as `etcd.at('config/colour').version.equals(0)`. */
+/** A transaction condition, such as `etcd.at('config/colour').version.equals(0)`. */
 export interface Comparison {
   readonly compare: Init<Compare>;
 }

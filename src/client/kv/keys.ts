@@ -3,11 +3,11 @@
 import { type Bytes, compareBytes, concatBytes, noBytes, plainBytes, utf8 } from '../../base/bytes.js';
 import { rangeEndOfPrefix } from '../../base/range-ends.js';
 
-/** Text stands for its bytes in UTF-8. */
+/** A key. Strings are encoded as UTF-8. */
 export type Key = string | Uint8Array;
 
 /**
- * Several keys, in the order of their bytes:
+ * A range of keys, in byte order:
  *
  *     { prefix: 'users/' }         every key that begins with it; '' means all keys
  *     { from: 'a', to: 'm' }       from 'a' on, and before 'm'
@@ -17,7 +17,7 @@ export type KeyRange =
   | { readonly prefix: Key; readonly from?: never; readonly to?: never }
   | { readonly from: Key; readonly to?: Key; readonly prefix?: never };
 
-/** One key, or several. */
+/** A single key or a range. */
 export type Keys = Key | KeyRange;
 
 export function isOneKey(keys: Keys): keys is Key {

@@ -196,7 +196,7 @@ test('without a schema, a collection has JSON', async () => {
   const flags = etcd.collection<boolean>('flags/');
   await flags.put('dark', true);
   equal((await flags.get('dark'))?.value, true);
-  await rejects(flags.put('dark', undefined as unknown as boolean), /JSON has no undefined/);
+  await rejects(flags.put('dark', undefined as unknown as boolean), /JSON cannot represent a value of type undefined/);
 });
 
 test('an error has its name from the table of errors', async () => {
@@ -236,7 +236,10 @@ test('what is neither text nor bytes is refused, and never taken for an empty ke
   await rejects(async () => etcd.put('limits', order.limits), isWrong(/a value must be text or bytes, not an object/));
   await rejects(async () => etcd.put('tags', order.tags), isWrong(/not an array/));
   await rejects(async () => etcd.update('port', () => order.id), isWrong(/a value must be/));
-  await rejects(async () => etcd.collection('orders/').put('1', order.missing), isWrong(/JSON has no undefined/));
+  await rejects(
+    async () => etcd.collection('orders/').put('1', order.missing),
+    isWrong(/JSON cannot represent a value of type undefined/),
+  );
   equal((await etcd.get('precious'))?.text(), 'x');
   equal(await etcd.get('port'), undefined);
 });

@@ -1,4 +1,4 @@
-/** What a transaction can do with a key or a range, and what it can compare. */
+/** The operations and comparisons of transactions. */
 import type { Init } from '../../base/message-table.js';
 import type { DeleteRangeResponse, PutResponse, RangeResponse, RequestOp, ResponseOp } from '../../gen/api.js';
 import { createRevisionAt, leaseAt, modRevisionAt, type Property, valueAt, versionAt } from './comparison.js';
@@ -23,10 +23,10 @@ import {
 } from './requests.js';
 import type { Space } from './space.js';
 
-/** A step of a transaction. It does nothing until the transaction is committed. */
+/** An operation in a transaction. It has no effect until the transaction is committed. */
 export interface Operation<Result> {
   readonly request: Init<RequestOp>;
-  /** `revision` is that of the whole transaction. */
+  /** Decodes the result. `revision` is the revision of the transaction. */
   result(response: ResponseOp, revision: number): Result;
 }
 
@@ -40,22 +40,22 @@ class Ref<Written, Read> {
     this.span = space.span(keys);
   }
 
-  /** The number of puts since the key was created. It is 0 if there is no such key. */
+  /** The number of puts since the key was created, or 0 if the key does not exist. */
   get version(): Property<number> {
     return versionAt(this.span);
   }
 
-  /** The revision in which the key was created. It is 0 if there is no such key. */
+  /** The revision at which the key was created, or 0 if the key does not exist. */
   get createRevision(): Property<number> {
     return createRevisionAt(this.span);
   }
 
-  /** The revision in which the key was last put. It is 0 if there is no such key. */
+  /** The revision at which the key was last modified, or 0 if the key does not exist. */
   get modRevision(): Property<number> {
     return modRevisionAt(this.span);
   }
 
-  /** The stored value, byte by byte. If there is no such key, no comparison of its value holds. */
+  /** The stored value, compared bytewise. Every value comparison fails if the key does not exist. */
   get value(): Property<Written> {
     return valueAt(this.span, this.space.codec);
   }
@@ -75,7 +75,7 @@ class Ref<Written, Read> {
   }
 }
 
-/** One key, for transactions: `etcd.at('config/colour')`. */
+/** A reference to a key, for use in transactions: `etcd.at('config/colour')`. */
 export class KeyRef<Written, Read> extends Ref<Written, Read> {
   /**
    * The whole key, one character a byte.
@@ -115,7 +115,10 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
     };
   }
 
-  /** Attaches the key to another lease, or to none, and keeps its value. Fails with `keyNotFound` if there is no key. */
+  /**
+   * Attaches the key to another lease, or detaches it, without changing its value. Fails with `keyNotFound` if the key
+   * does not exist.
+   */
   attach(lease: PutOptions['lease'], options: AttachOptions = {}): Operation<PutResult<Read>> {
     const { space, span } = this;
     return {
@@ -125,7 +128,7 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
   }
 }
 
-/** Several keys, for transactions. A comparison holds if it does for each key that exists in the range. */
+/** A reference to a range, for use in transactions. A comparison succeeds if it holds for every key in the range. */
 export class RangeRef<Written, Read> extends Ref<Written, Read> {
   list(options: ListOptions = {}): Operation<Listing<Read>> {
     const { space, span } = this;

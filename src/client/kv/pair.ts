@@ -5,16 +5,16 @@ import { jsonOf } from '../printable.js';
 import type { Codec } from './codec.js';
 
 export class Pair<Value = Uint8Array> {
-  /** The key as text. Keys that are not UTF-8 are only exact in `keyBytes`. */
+  /** The key as a string. Use `keyBytes` for keys that are not valid UTF-8. */
   readonly key: string;
   readonly keyBytes: Uint8Array;
-  /** The value as it is stored. */
+  /** The raw value. */
   readonly valueBytes: Uint8Array;
   /** The number of puts since the key was created: 1 for a new key. */
   readonly version: number;
-  /** The revision in which the key was created. */
+  /** The revision at which the key was created. */
   readonly createRevision: number;
-  /** The revision in which the key was last put. */
+  /** The revision at which the key was last modified. */
   readonly modRevision: number;
   /** The lease that the key is attached to, or `0n`. */
   readonly lease: bigint;
@@ -35,20 +35,21 @@ export class Pair<Value = Uint8Array> {
   }
 
   /**
-   * The value: its bytes, or in a collection what they stand for. It is decoded when it is first used, so that one bad
-   * value does not end a watch or a listing. Throws if it is not JSON, or `InvalidValueError` if the schema refuses it.
+   * The value: raw bytes, or the decoded value in a collection. It is decoded on first access, so one bad value does
+   * not end a watch or a listing. Throws if it is not JSON, or throws `InvalidValueError` if it fails schema
+   * validation.
    */
   get value(): Value {
     this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };
     return this.#value.decoded;
   }
 
-  /** The value as text. */
+  /** Returns the value as a string. */
   text(): string {
     return text(this.valueBytes as Bytes);
   }
 
-  /** The value as JSON. For values of one kind, a `collection` checks the type too. */
+  /** Parses the value as JSON. Use a `collection` to validate its type as well. */
   json<T = unknown>(): T {
     return JSON.parse(this.text()) as T;
   }
@@ -68,7 +69,7 @@ export class Pair<Value = Uint8Array> {
     return this.#shown();
   }
 
-  /** The same in JSON, with the lease in hex. */
+  /** Returns the pair in a form that `JSON.stringify` accepts, with the lease ID in hex. */
   toJSON(): object {
     return jsonOf(this.#shown());
   }

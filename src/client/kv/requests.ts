@@ -1,4 +1,4 @@
-/** What reads and writes can be told, and the requests that come of it. */
+/** The options of reads and writes, and the requests that are built from them. */
 import { noBytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
 import { checkOneOf } from '../../base/option-checks.js';
@@ -18,28 +18,28 @@ import type { Pair } from './pair.js';
 import type { Space } from './space.js';
 
 export interface ReadOptions {
-  /** Reads the state as it was at this revision. Default: the latest. */
+  /** Reads at this revision. Default: the latest. */
   readonly revision?: number | undefined;
   /**
-   * Answers from whichever member is asked, without asking the others. That is faster and works without a leader, but
-   * the answer may be old.
+   * Reads the local state of one member, without consulting the others. This is faster and works without a leader, but
+   * the result may be stale.
    */
   readonly serializable?: boolean | undefined;
 }
 
 export interface FilterOptions extends ReadOptions {
-  /** Leaves out the values. */
+  /** Omits the values. */
   readonly keysOnly?: boolean | undefined;
-  /** Only keys that were last put in this revision or a later one. */
+  /** Returns only keys that were last modified at or after this revision. */
   readonly minModRevision?: number | undefined;
   readonly maxModRevision?: number | undefined;
-  /** Only keys that were created in this revision or a later one. */
+  /** Returns only keys that were created at or after this revision. */
   readonly minCreateRevision?: number | undefined;
   readonly maxCreateRevision?: number | undefined;
 }
 
 export interface ListOptions extends FilterOptions {
-  /** The most pairs to return. Default: all. */
+  /** The maximum number of pairs to return. Default: all. */
   readonly limit?: number | undefined;
   /** Default: `key`. */
   readonly sortBy?: 'key' | 'version' | 'createRevision' | 'modRevision' | 'value' | undefined;
@@ -47,31 +47,37 @@ export interface ListOptions extends FilterOptions {
   readonly order?: 'ascending' | 'descending' | undefined;
 }
 
-/** The answer to a question for several keys. */
+/** The result of a range read. */
 export interface Listing<Value> {
   readonly pairs: readonly Pair<Value>[];
-  /** The number of keys in the range, however many `limit` lets through. */
+  /** The total number of keys in the range, regardless of `limit`. */
   readonly count: number;
-  /** `limit` has left out some pairs. */
+  /** Whether `limit` truncated the result. */
   readonly more: boolean;
-  /** The revision of the store when it answered. A watch from the next one misses nothing. */
+  /** The revision of the store at the time of the read. A watch that starts at the next revision misses nothing. */
   readonly revision: number;
 }
 
 export interface PutOptions {
-  /** Deletes the key when this lease ends: a `Lease`, or the id of one. */
+  /** Attaches the key to a `Lease` or a lease ID. The key is deleted when the lease ends. */
   readonly lease?: bigint | { readonly id: bigint } | undefined;
-  /** Returns the pair that the put replaces. */
+  /** Also returns the previous pair. */
   readonly previous?: boolean | undefined;
-  /** Keeps the present value, and changes only the lease. The value that is given is not sent: `attach` needs none. */
+  /**
+   * Keeps the current value and changes only the lease. The given value is not sent. `attach` does the same without a
+   * value.
+   */
   readonly ignoreValue?: boolean | undefined;
-  /** Keeps the present lease, and changes only the value. Without it, a put without `lease` ends the attachment. */
+  /**
+   * Keeps the current lease and changes only the value. Otherwise, a put without `lease` detaches the key from its
+   * lease.
+   */
   readonly ignoreLease?: boolean | undefined;
 }
 
 export interface TtlOptions {
   /**
-   * Deletes the key after this time. The key gets a lease of its own, which nobody renews. It cannot be combined with
+   * Deletes the key after this many seconds, using a dedicated lease that is not renewed. Cannot be combined with
    * `lease` or `ignoreLease`.
    */
   readonly ttlSeconds?: number | undefined;
@@ -80,23 +86,23 @@ export interface TtlOptions {
 export type AttachOptions = Pick<PutOptions, 'previous'>;
 
 export interface PutResult<Value> {
-  /** The revision that the put has made. */
+  /** The revision of the put. */
   readonly revision: number;
-  /** The replaced pair, if `previous` asked for it and there was one. */
+  /** The previous pair, if `previous` was set and the key existed. */
   readonly previous: Pair<Value> | undefined;
 }
 
 export interface DeleteOptions {
-  /** Returns the deleted pairs. */
+  /** Also returns the deleted pairs. */
   readonly previous?: boolean | undefined;
 }
 
 export interface DeleteResult<Value> {
   /** The number of deleted keys. */
   readonly deleted: number;
-  /** The revision of the store after the deletion. If nothing was deleted, it is not a new one. */
+  /** The revision of the store after the deletion. It is unchanged if nothing was deleted. */
   readonly revision: number;
-  /** The deleted pairs, if `previous` asked for them. */
+  /** The deleted pairs, if `previous` was set. */
   readonly previous: readonly Pair<Value>[];
 }
 

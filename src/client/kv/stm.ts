@@ -1,4 +1,4 @@
-/** Software transactional memory: code that reads and writes keys as if nobody else did. */
+/** Software transactional memory: optimistic transactions that are retried on conflict. */
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import { sharedLimit } from '../time-limit.js';
@@ -7,9 +7,9 @@ import type { KeyRef, Operation } from './operation.js';
 import type { Txn } from './txn.js';
 
 /**
- * - `serializable`: all reads see the state of one revision, and nothing that was read or written has changed since.
- * - `repeatableReads`: each key that was read has not changed since. Different keys may be read at different revisions
- *   meanwhile, so the code may see a state that never was, but then it is run again.
+ * - `serializable`: all reads see one revision, and the commit requires that no key read or written has changed since.
+ * - `repeatableReads`: the commit requires that no key has changed since it was read. Keys may be read at different
+ *   revisions, so the callback may see an inconsistent state, in which case it is run again.
  */
 export type Isolation = 'serializable' | 'repeatableReads';
 
@@ -27,7 +27,10 @@ interface Write {
   readonly ref: AnyRef;
 }
 
-/** What the code of an `stm` call reads and writes through. Keys are named by `etcd.at(key)`, or `at` of a collection. */
+/**
+ * The handle through which an `stm` callback reads and writes. Refer to keys with `etcd.at(key)`, or with a
+ * collection's `at`.
+ */
 export class Stm {
   readonly #txn: () => Txn;
   /** The options for the next call. */
@@ -44,7 +47,9 @@ export class Stm {
     this.#isSerializable = options().isolation !== 'repeatableReads';
   }
 
-  /** Returns the value of a key, or undefined if there is no such key. It sees the writes that were made before it. */
+  /**
+   * Returns the value of a key, or undefined if it does not exist. Earlier writes in the same transaction are visible.
+   */
   async get<Read>(ref: KeyRef<never, Read>): Promise<Read | undefined> {
     const written = this.#writes.get(ref.id);
     const known = written ?? this.#reads.get(ref.id) ?? (await this.#read(ref));

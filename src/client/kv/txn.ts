@@ -1,4 +1,4 @@
-/** Transactions: several operations as one, on a condition. */
+/** Transactions: conditional operations that are applied atomically. */
 import type { Init } from '../../base/message-table.js';
 import { kvService, type RequestOp, type ResponseOp, type TxnRequest, type TxnResponse } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
@@ -12,13 +12,13 @@ export type Results<Done extends Operations> = {
   readonly [At in keyof Done]: Done[At] extends Operation<infer Result> ? Result : never;
 };
 
-/** `succeeded` tells whether all conditions held, and with that, which operations the results belong to. */
+/** `succeeded` indicates whether all conditions held, and therefore which branch the results belong to. */
 export type TxnResult<Then extends Operations, Else extends Operations> =
   | { readonly succeeded: true; readonly results: Results<Then>; readonly revision: number }
   | { readonly succeeded: false; readonly results: Results<Else>; readonly revision: number };
 
 /**
- * A transaction. Nothing happens until `commit`, and then everything at once, in one revision:
+ * A transaction. Nothing is sent until `commit`, which applies all operations atomically in one revision:
  *
  *     const { succeeded } = await etcd
  *       .txn()
@@ -26,7 +26,7 @@ export type TxnResult<Then extends Operations, Else extends Operations> =
  *       .then(etcd.at('stock').put('0'), etcd.at('sold').put('1'))
  *       .commit();
  *
- * A transaction can be an operation of another one.
+ * A transaction can be nested as an operation of another.
  */
 export class Txn<Then extends Operations = [], Else extends Operations = []>
   implements Operation<TxnResult<Then, Else>>
@@ -48,7 +48,7 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     return new Txn(this.#caller, [...this.#compare, ...conditions], this.#then, this.#else);
   }
 
-  /** What to do if the conditions hold, or if there are none. */
+  /** Sets the operations to run if all conditions hold, or if there are no conditions. */
   // biome-ignore lint/suspicious/noThenProperty: the compiler refuses to await it, because operations are no callbacks.
   then<Next extends Operations>(...operations: Next): Txn<Next, Else> {
     const [, reject] = operations as readonly unknown[];
@@ -56,7 +56,7 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     return new Txn(this.#caller, this.#compare, operations, this.#else);
   }
 
-  /** What to do if a condition does not hold. */
+  /** Sets the operations to run if any condition fails. */
   else<Next extends Operations>(...operations: Next): Txn<Then, Next> {
     return new Txn(this.#caller, this.#compare, this.#then, operations);
   }

@@ -3,14 +3,14 @@ import type { CallOptions } from '../caller.js';
 import { jsonOf } from '../printable.js';
 import { QueuedKeys } from './queued-keys.js';
 
-/** Why a lease has ended. It is the reason of the lease's signal. */
+/** Describes why a lease ended. It is the abort reason of the lease's signal. */
 export class LeaseEndedError extends Error {
   override readonly name = 'LeaseEnded';
   /** @deprecated Use `reason`. */
   readonly how: 'lost' | 'revoked' | 'closed';
 
   constructor(
-    /** `lost`: it has expired, was revoked by somebody else, or can no longer be trusted to live. */
+    /** `lost`: the lease expired, was revoked by another client, or may have expired. */
     readonly reason: 'lost' | 'revoked' | 'closed',
     text: string,
     options?: ErrorOptions,
@@ -29,15 +29,15 @@ export interface LeaseHost {
 export const disposalMsMax = 1_000;
 
 /**
- * Keys that are put with a lease are deleted when it ends. The client renews the lease until it is revoked or the client
- * is closed. If the process dies, the lease ends after `ttlSeconds`.
+ * A lease that the client keeps alive until it is revoked or the client is closed. Keys attached to it are deleted when
+ * it ends. If the process dies, the lease expires after `ttlSeconds`.
  *
  *     await using lease = await etcd.lease(10);
  *     await etcd.put('services/web/1', address, { lease });
  */
 export class Lease implements AsyncDisposable {
   readonly id: bigint;
-  /** How long the lease lives without its client, as the cluster has granted it. */
+  /** The TTL that the cluster granted. */
   readonly ttlSeconds: number;
   readonly #host: LeaseHost;
   readonly #controller = new AbortController();
@@ -55,9 +55,9 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Aborts when the lease has ended, or may have: also if the cluster cannot be reached, at the latest when the lease
-   * would end there. Its reason is a `LeaseEndedError`. Reading this property reads the clock, so the signal has aborted even
-   * if the process was stopped for a while and no timer has fired yet.
+   * Aborts when the lease has ended or may have ended. If the cluster is unreachable, it aborts no later than the lease
+   * would expire there. The reason is a `LeaseEndedError`. Reading this property checks the clock, so it is accurate
+   * even if the process was paused and no timer has fired yet.
    */
   get signal(): AbortSignal {
     const { signal } = this.#controller;
@@ -65,12 +65,12 @@ export class Lease implements AsyncDisposable {
     return signal;
   }
 
-  /** Whether the lease lives for certain. */
+  /** Whether the lease is known to be alive. */
   get isAlive(): boolean {
     return !this.signal.aborted;
   }
 
-  /** Ends the lease, and deletes its keys. */
+  /** Revokes the lease and deletes its keys. */
   revoke(options?: CallOptions): Promise<void> {
     return this.#host.revoke(this, options);
   }

@@ -1,4 +1,4 @@
-/** Leases by their ids, whoever keeps them alive. */
+/** Lease operations by ID. */
 import { text } from '../../base/bytes.js';
 import { leaseService } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
@@ -14,11 +14,11 @@ import { expired, Lease, LeaseEndedError, type LeaseHost } from './lease.js';
 
 export interface LeaseStatus {
   readonly id: bigint;
-  /** The time that is left, or undefined if there is no such lease. */
+  /** The remaining TTL, or undefined if the lease does not exist. */
   readonly remainingSeconds: number | undefined;
-  /** The time that was granted. */
+  /** The granted TTL. */
   readonly ttlSeconds: number;
-  /** The keys of the lease, if `keys` asked for them. In a namespace, they are those that it contains. */
+  /** The attached keys, if `keys` was set. In a namespace, only the keys within it are listed. */
   readonly keys: readonly string[];
 }
 
@@ -36,8 +36,8 @@ export class Leases implements LeaseHost {
   }
 
   /**
-   * Grants a lease that nobody renews, and returns its id and the granted time. `etcd.lease` grants one that this client
-   * keeps alive. By default, the cluster chooses the id.
+   * Grants a lease without renewing it, and returns its ID and TTL. Use `etcd.lease` for a lease that the client keeps
+   * alive. By default, the cluster chooses the ID.
    */
   async grant(
     ttlSeconds: number,
@@ -75,7 +75,7 @@ export class Leases implements LeaseHost {
     }
   }
 
-  /** Keeps a lease alive that exists already. Rejects with `leaseNotFound` if it does not. */
+  /** Keeps an existing lease alive. Rejects with `leaseNotFound` if it does not exist. */
   async keepAlive(id: bigint, options: CallOptions = {}): Promise<Lease> {
     const askedMs = performance.now();
     const { remainingSeconds, ttlSeconds } = await this.status(id, options);
@@ -95,7 +95,7 @@ export class Leases implements LeaseHost {
     return lease;
   }
 
-  /** Ends a lease and deletes its keys. It is no error if the lease has ended already. */
+  /** Revokes a lease and deletes its keys. Revoking a lease that has already ended is not an error. */
   async revoke(lease: bigint | Lease, options: CallOptions = {}): Promise<void> {
     if (lease instanceof Lease) this.#keeper.release(lease, new LeaseEndedError('revoked', 'the lease was revoked'));
     const ID = lease instanceof Lease ? lease.id : lease;
@@ -114,7 +114,7 @@ export class Leases implements LeaseHost {
     this.#keeper.removals.add(removal);
   }
 
-  /** Returns how long a lease still lives, and with `keys` what it is attached to. */
+  /** Returns the remaining TTL of a lease and, with `keys`, its attached keys. */
   async status(id: bigint, options: { readonly keys?: boolean } & CallOptions = {}): Promise<LeaseStatus> {
     const request = { ID: id, keys: options.keys };
     const { TTL, grantedTTL, keys } = await this.#caller.call(leaseService.leaseTimeToLive, request, options);
@@ -122,7 +122,7 @@ export class Leases implements LeaseHost {
     return printable({ id, remainingSeconds: TTL < 0 ? undefined : TTL, ttlSeconds: grantedTTL, keys: own.map(text) });
   }
 
-  /** Returns the ids of all leases. */
+  /** Returns the IDs of all leases. */
   async list(options?: CallOptions): Promise<readonly bigint[]> {
     const { leases } = await this.#caller.call(leaseService.leaseLeases, {}, options);
     return leases.map(({ ID }) => ID);

@@ -1,4 +1,4 @@
-/** Elections: of all who campaign under a name, one is the leader, and everybody can see what it says. */
+/** Leader election. */
 
 import { abortableGenerator } from '../abortable-iterator.js';
 import type { CallOptions } from '../caller.js';
@@ -13,7 +13,7 @@ import { type LockOptions, type WaitOptions, WaitQueue } from './wait-queue.js';
 
 type ObserveOptions = Limits & { readonly vacancies?: boolean };
 
-/** The leadership of an election, as long as it is held. */
+/** A handle for the leadership of an election. */
 export class Leadership extends LockHandle {
   readonly #keys: Namespace;
 
@@ -22,7 +22,7 @@ export class Leadership extends LockHandle {
     this.#keys = keys;
   }
 
-  /** Changes the value that others see, and stays leader. Rejects if the leadership is lost. */
+  /** Changes the leader's value without a new election. Rejects if leadership has been lost. */
   async proclaim(value: string, options?: CallOptions): Promise<void> {
     this.signal.throwIfAborted();
     const { lease } = this.entry;
@@ -32,14 +32,14 @@ export class Leadership extends LockHandle {
     this.signal.throwIfAborted();
   }
 
-  /** Lets the next candidate lead. */
+  /** Gives up leadership, so that the next candidate is elected. */
   resign(options?: CallOptions): Promise<void> {
     return this.release(options);
   }
 }
 
 /**
- * An election by its name. Go programs that use `concurrency.NewElection` with the same name take part in it.
+ * A named election. It is compatible with Go clients that use `concurrency.NewElection` with the same name.
  *
  *     const election = etcd.election('scheduler');
  *     await using leadership = await election.campaign(hostname());
@@ -55,12 +55,14 @@ export class Election {
     this.#name = name;
   }
 
-  /** Resolves when this candidate leads. `value` tells the others who or where the leader is. */
+  /**
+   * Resolves when this candidate is elected. `value` identifies the leader to observers, for example by its address.
+   */
   async campaign(value: string, options: LockOptions = {}): Promise<Leadership> {
     return new Leadership(this.#keys, await new WaitQueue(this.#keys, this.#name, this.#rules).wait(value, options));
   }
 
-  /** Returns the leader's key and value, or undefined if nobody leads. */
+  /** Returns the leader's key and value, or undefined if there is no leader. */
   async leader(options: AbortSignal | CallOptions = {}): Promise<Pair | undefined> {
     return (await this.#look(options instanceof AbortSignal ? { signal: options } : options)).leader;
   }
@@ -76,9 +78,9 @@ export class Election {
   }
 
   /**
-   * Yields the leader, and again whenever there is another one or the leader has changed its value. Those that nobody
-   * has read in time are skipped, but never the latest. With `vacancies`, it yields undefined when nobody leads.
-   * `timeoutMs` limits only the first read.
+   * Yields the current leader, and again whenever the leader or its value changes. A slow consumer may skip
+   * intermediate leaders, but always receives the latest. With `vacancies`, it yields undefined when there is no
+   * leader. `timeoutMs` applies only to the first read.
    *
    *     for await (const leader of election.observe({ vacancies: true })) console.log(leader?.text() ?? 'nobody');
    */

@@ -1,13 +1,13 @@
 /** The end of a lock or a leadership. */
 
-/** Why a lock or a leadership is no longer held. It is the reason of its signal. */
+/** Describes why a lock or leadership is no longer held. It is the abort reason of the handle's signal. */
 export class LockEndedError extends Error {
   override readonly name = 'HoldingEnded';
   /** @deprecated Use `reason`. */
   readonly how: 'lost' | 'released';
 
   constructor(
-    /** `lost`: its lease has ended, or somebody has deleted its key. `released`: you have given it back. */
+    /** `lost`: the lease ended, or the key was deleted. `released`: you released it. */
     readonly reason: 'lost' | 'released',
     text: string,
     options?: ErrorOptions,

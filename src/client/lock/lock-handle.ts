@@ -39,37 +39,37 @@ export class LockHandle implements AsyncDisposable {
     this.#controller.abort(cause);
   }
 
-  /** The key that stands for the holder. It exists as long as this is held. */
+  /** The key that represents the holder. It exists for as long as the lock is held. */
   get key(): string {
     return this.entry.key;
   }
 
   /**
-   * Greater than that of every earlier holder. Send it along when you write to another system, and let that refuse
-   * numbers smaller than the greatest it has seen: then a holder that has lost it without knowing does no harm.
+   * A number greater than that of every previous holder. Include it in writes to other systems, and have them reject
+   * tokens below the highest they have seen. A holder that has unknowingly lost the lock then cannot do harm.
    *
-   * It is a revision, so a restore from a backup sets it back, unless that is made with `--bump-revision`.
+   * The token is a revision, so restoring from a backup lowers it unless you restore with `--bump-revision`.
    */
   get fencingToken(): number {
     return this.entry.revision;
   }
 
   /**
-   * Aborts when this is no longer held, whether it was lost or released. Its reason is a `LockEndedError`. Reading this
-   * property reads the clock, so the signal has aborted even if the process was stopped and no timer has fired yet.
+   * Aborts when the lock is lost or released. The reason is a `LockEndedError`. Reading this property checks the clock,
+   * so it is accurate even if the process was paused and no timer has fired yet.
    */
   get signal(): AbortSignal {
     if (!this.entry.lease.isAlive) this.#leaseEnded();
     return this.#controller.signal;
   }
 
-  /** Whether this is held for certain. */
+  /** Whether the lock is known to be held. */
   get isHeld(): boolean {
     return !this.signal.aborted;
   }
 
   /**
-   * A condition for transactions: they change something in etcd only if this is still held.
+   * A transaction condition that succeeds only while the lock is held.
    *
    *     await etcd.txn().if(lock.held).then(etcd.at('result').put(result)).commit();
    */
@@ -86,9 +86,9 @@ export class LockHandle implements AsyncDisposable {
   }
 
   /**
-   * Lets the next waiter have it. If the cluster cannot be reached, this rejects: with a lease of yours only
-   * when that has ended, or after `timeoutMs`. The next one comes at the latest when the lease has ended.
-   * If it is lost already, there is nothing to do. After a failure, you can call it again.
+   * Releases the lock to the next waiter. Rejects if the cluster is unreachable; if you supplied the lease, it does so
+   * only when the lease ends or `timeoutMs` elapses. The next waiter acquires the lock no later than when the lease
+   * ends. Does nothing if the lock is already lost. You can call it again after a failure.
    */
   async release(options?: CallOptions): Promise<void> {
     if (this.#isGone) return;

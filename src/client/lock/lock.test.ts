@@ -47,8 +47,8 @@ test('a wait ends at once when it is aborted, and leaves no key', async () => {
   await inLine('waited', 2);
   const third = etcd.lock('waited');
   await inLine('waited', 3);
-  controller.abort(new Error('no patience'));
-  await rejects(second, /no patience/);
+  controller.abort(new Error('gave up'));
+  await rejects(second, /gave up/);
   await inLine('waited', 2);
   await first.release();
   ok((await third).isHeld);
@@ -60,11 +60,11 @@ test('a wait that is aborted while its key is on the way does not block others f
   await using client = new Etcd(channel);
   await using lease = await client.lease(60);
   const held = channel.holdNextWrite();
-  const patience = new AbortController();
-  const waiting = client.lock('overtaken', { lease, signal: patience.signal });
+  const cancel = new AbortController();
+  const waiting = client.lock('overtaken', { lease, signal: cancel.signal });
   const pass = await held;
-  patience.abort(new Error('no patience'));
-  await rejects(waiting, /no patience/);
+  cancel.abort(new Error('gave up'));
+  await rejects(waiting, /gave up/);
   await client.put('overtaking', '');
   await pass();
   await (await etcd.lock('overtaken', { timeoutMs: 60_000 })).release();
@@ -103,12 +103,12 @@ test('a client that is closed right after a wait was given up leaves the line fi
     const name = `shutdown-${isShared}`;
     await using _first = await etcd.lock(name);
     const client = connect(member.clientUrl);
-    const patience = new AbortController();
+    const cancel = new AbortController();
     const lease = isShared ? await client.lease(600) : undefined;
-    const waiting = client.lock(name, { lease, ttlSeconds: 600, signal: patience.signal });
+    const waiting = client.lock(name, { lease, ttlSeconds: 600, signal: cancel.signal });
     await inLine(name, 2);
-    patience.abort(new Error('no patience'));
-    await rejects(waiting, /no patience/);
+    cancel.abort(new Error('gave up'));
+    await rejects(waiting, /gave up/);
     const beganMs = performance.now();
     await client.close();
     // If the machine stands still, `close` may give up, and the key stays for as long as its lease.
@@ -188,9 +188,9 @@ for (const [what, take] of [
 test('a wait survives broken connections', async () => {
   using relay = await Relay.to(member.clientUrl);
   await using behind = connect(relay.url);
-  const first = await etcd.lock('patient');
-  const second = behind.lock('patient');
-  await inLine('patient', 2);
+  const first = await etcd.lock('long-wait');
+  const second = behind.lock('long-wait');
+  await inLine('long-wait', 2);
   relay.cut();
   await etcd.put('between', '');
   relay.cut();
@@ -219,7 +219,7 @@ test('a wait with a lease of yours ends with that, and says for which lock', asy
   const lease = await etcd.lease(60);
   const second = etcd.lock('given', { lease });
   await inLine('given', 2);
-  const lost = rejects(second, /^HoldingEnded: lost the place in the queue for 'given': the lease was revoked$/);
+  const lost = rejects(second, /^HoldingEnded: lost its position in the queue for 'given': the lease was revoked$/);
   await lease.revoke();
   await lost;
   await rejects(etcd.lock('given', { timeoutMs: 10 }), /deadline exceeded/);
@@ -257,7 +257,7 @@ test('one lease holds many locks, but stands in each line only once', async () =
   const a = await etcd.lock('a', { lease });
   const b = await etcd.lock('b', { lease });
   notEqual(a.key, b.key);
-  await rejects(etcd.lock('a', { lease }), /already stands in line for 'a'/);
+  await rejects(etcd.lock('a', { lease }), /is already waiting for 'a'/);
   await a.release();
   ok(b.isHeld);
   await (await etcd.lock('a', { lease })).release();

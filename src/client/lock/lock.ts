@@ -1,12 +1,12 @@
-/** Locks that one process in the whole cluster holds at a time. */
+/** Distributed mutual exclusion. */
 import { LockHandle } from './lock-handle.js';
 
 /**
- * A lock that is held. `etcd.lock` waits for one.
+ * A held lock, as returned by `etcd.lock`.
  *
  *     await using lock = await etcd.lock('jobs/42');
  *     await work({ signal: lock.signal });
  *
- * Go programs that use `concurrency.NewMutex` with the same name wait for the same lock.
+ * It is compatible with Go clients that use `concurrency.NewMutex` with the same name.
  */
 export class Lock extends LockHandle {}

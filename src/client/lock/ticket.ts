@@ -43,7 +43,7 @@ export class Ticket {
   constructor(keys: Namespace, terms: TicketOptions) {
     const { queue, key, lease } = terms;
     if (lease.queuedKeys.has(key))
-      throw new Error(`the lease ${lease.id.toString(16)} already stands in line for '${queue}'`);
+      throw new Error(`the lease ${lease.id.toString(16)} is already waiting for '${queue}'`);
     this.#keys = keys;
     this.#terms = terms;
   }

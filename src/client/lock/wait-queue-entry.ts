@@ -1,4 +1,4 @@
-/** A key that stands for somebody: it ends with their lease, and nobody else changes it. */
+/** One waiter's key in a wait queue. It is attached to the waiter's lease, and no other client modifies it. */
 import type { CallOptions } from '../caller.js';
 import type { Comparison } from '../kv/comparison.js';
 import type { Lease } from '../lease/lease.js';
@@ -10,7 +10,7 @@ export class WaitQueueEntry {
   readonly #keys: Namespace;
   readonly lease: Lease;
   readonly key: string;
-  /** The revision in which the key was created. It is greater than that of every earlier entry. */
+  /** The revision at which the key was created. It is greater than that of every earlier entry. */
   readonly revision: number;
 
   constructor(keys: Namespace, key: string, lease: Lease, revision: number) {
@@ -20,12 +20,12 @@ export class WaitQueueEntry {
     this.revision = revision;
   }
 
-  /** Whether the key still exists, as a condition for transactions. */
+  /** A transaction condition that succeeds only while the key exists. */
   get exists(): Comparison {
     return this.#keys.at(this.key).createRevision.equals(this.revision);
   }
 
-  /** Resolves when somebody has deleted the key. Rejects with the reason of the signal. */
+  /** Resolves when the key is deleted. Rejects with the signal's reason on abort. */
   untilDeleted(limits?: AbortSignal | Limits): Promise<void> {
     const { key, revision } = this;
     return untilDeleted(this.#keys, { key, createRevision: revision, revision }, limits);
@@ -41,7 +41,7 @@ export class WaitQueueEntry {
     return this.untilDeleted(signal);
   }
 
-  /** Deletes the key, if it is still ours. */
+  /** Deletes the key if it still belongs to this entry. */
   async leave(options?: CallOptions): Promise<void> {
     await this.#keys.txn().if(this.exists).then(this.#keys.at(this.key).delete()).commit(options);
   }

@@ -19,23 +19,23 @@ import { WaitQueueEntry } from './wait-queue-entry.js';
 
 export interface LockOptions extends Limits {
   /**
-   * How long the entry is kept if this process dies. Default: 15 seconds. A process that stops for longer, for example
-   * because the machine sleeps, loses its entry too.
+   * How long the entry outlives a crashed process. Default: 15 seconds. A process that is paused for longer, for
+   * example while the machine sleeps, also loses its entry.
    */
   readonly ttlSeconds?: number | undefined;
-  /** Uses this lease instead of a new one. If it ends, so does the wait, with `LockEndedError`. */
+  /** Uses this lease instead of a new one. If the lease ends, the wait rejects with `LockEndedError`. */
   readonly lease?: Lease | undefined;
 }
 
-/** Where one waits in a queue, and behind whom. */
+/** Options that set the key of an entry and the keys that it waits for. */
 export interface WaitOptions {
-  /** The key of the entry. Default: one for each lease. */
+  /** The key of the entry. Default: one key per lease. */
   readonly key?: string;
-  /** Older keys with this prefix come first. Default: the name of the queue and a slash. */
+  /** The entry waits for older keys with this prefix. Default: the queue name followed by a slash. */
   readonly prefix?: string;
   /**
-   * Which keys with the prefix belong to this queue. Default: all if `key` or `prefix` is given, and otherwise those
-   * without a further slash, so that `jobs` does not wait for `jobs/42`.
+   * Selects the keys under the prefix that belong to this queue. Default: all of them if `key` or `prefix` is set;
+   * otherwise those without another slash, so that `jobs` does not wait for `jobs/42`.
    */
   readonly filter?: (key: string) => boolean;
   /**
@@ -47,7 +47,7 @@ export interface WaitOptions {
   readonly rivals?: string;
 }
 
-/** An entry whose turn has come. A lease that serves nothing else ends when it is left. */
+/** An entry that has finished waiting. If its lease was created for it, leaving also revokes the lease. */
 export interface Acquired {
   readonly entry: WaitQueueEntry;
   /** @deprecated Use `entry`. */
@@ -55,7 +55,7 @@ export interface Acquired {
   leave(options?: CallOptions): Promise<void>;
 }
 
-/** Resolves when it is the turn of an entry. Rejects with the reason of the signal. */
+/** Resolves when an entry may proceed. Rejects with the signal's reason on abort. */
 export type WaitCondition = (entry: WaitQueueEntry, signal: AbortSignal) => Promise<void>;
 
 /** For command lines, which behave as `etcdctl` does: `jobs` waits for `jobs/42`, and nothing waits for a cluster. */
@@ -100,7 +100,9 @@ export class WaitQueue {
     this.#queue = { prefix: prefix ?? usual.prefix, filter: filter ?? (isUsual ? usual.filter : () => true) };
   }
 
-  /** Resolves when all that came earlier have left, or when `condition` does. Leaves nothing behind if that fails. */
+  /**
+   * Resolves when all earlier entries have left, or when `condition` resolves. The entry is removed if the wait fails.
+   */
   wait(value: string, options: LockOptions, condition?: WaitCondition): Promise<Acquired> {
     return this.#join(value, options, !this.#failFast, async (acquired, isFirst, ended) => {
       if (condition !== undefined) await condition(acquired.entry, ended);
@@ -109,7 +111,7 @@ export class WaitQueue {
     });
   }
 
-  /** Resolves to undefined if somebody else is first. */
+  /** Acquires without waiting. Resolves to undefined if another entry is ahead. */
   tryAcquire(value: string, options: LockOptions): Promise<Acquired | undefined> {
     return this.#join(value, options, false, async (acquired, isFirst, ended) => {
       if (isFirst || (await this.#predecessor(acquired.entry, ended)) === undefined) return alive(acquired);
@@ -165,7 +167,9 @@ export class WaitQueue {
   }
 
   #lostEntry(cause: LeaseEndedError): Error {
-    return new LockEndedError('lost', `lost the place in the queue for '${this.#name}': ${cause.message}`, { cause });
+    return new LockEndedError('lost', `lost its position in the queue for '${this.#name}': ${cause.message}`, {
+      cause,
+    });
   }
 
   /** Joins the queue at its end. */

@@ -4,24 +4,26 @@ import type { Pair } from '../kv/pair.js';
 import type { Space } from '../kv/space.js';
 
 interface AnyChange<Value> {
-  /** The key as text. */
+  /** The key as a string. */
   readonly key: string;
   readonly keyBytes: Uint8Array;
-  /** The revision of the change. All changes of one transaction have the same. */
+  /** The revision of the change. All changes in a transaction share one revision. */
   readonly revision: number;
-  /** All that you hear of this revision has come. Until then, you have seen only a part of a transaction. */
+  /**
+   * Whether this is the watch's last change for this revision. Until then, you have seen only part of a transaction.
+   */
   readonly isLast: boolean;
-  /** The pair before the change, if the watch was asked for `previous`, there was one, and it is not compacted yet. */
+  /** The pair before the change, if `previous` was set, the key existed, and that revision has not been compacted. */
   readonly previous: Pair<Value> | undefined;
 }
 
 export interface Put<Value = Uint8Array> extends AnyChange<Value> {
   readonly type: 'put';
-  /** The pair as it is now. Its `version` is 1 if the key is new. */
+  /** The new pair. Its `version` is 1 if the key was just created. */
   readonly pair: Pair<Value>;
 }
 
-/** A key was deleted, or its lease has ended. */
+/** A key was deleted, explicitly or because its lease ended. */
 export interface Deletion<Value = Uint8Array> extends AnyChange<Value> {
   readonly type: 'delete';
   readonly pair: undefined;

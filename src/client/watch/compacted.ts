@@ -1,9 +1,9 @@
-/** A watch cannot go on, because the cluster has forgotten a part of what it must report. */
+/** A watch cannot continue, because changes that it needs have been compacted. */
 import { errors } from '../../wire/errors.js';
 import { EtcdError } from '../errors.js';
 
 export class WatchCompactedError extends EtcdError {
-  /** `revision` is the first one that the cluster still has. Everything between the last event and it is lost. */
+  /** `revision` is the oldest revision that the cluster retains. Changes between the last event and it are lost. */
   constructor(readonly revision: number) {
     super(errors.compacted.code, errors.compacted.text);
   }

@@ -1,4 +1,4 @@
-/** What exists, and then what changes: the ground of caches and controllers. */
+/** List-then-watch: the basis of caches and controllers. */
 
 import type { Caller } from '../caller.js';
 import { EtcdError } from '../errors.js';
@@ -11,12 +11,12 @@ import { explainTimeout, signalOf } from '../time-limit.js';
 import type { Change, Put } from './change.js';
 import type { Watch, WatchOptions } from './watch.js';
 
-/** What was reported before no longer counts. The puts that follow are all that exists. */
+/** Discard everything received so far. The puts that follow are the complete current contents. */
 export interface Reset {
   readonly type: 'reset';
 }
 
-/** All that existed at `revision` has been reported. From now on, changes follow. */
+/** Every pair that existed at `revision` has been delivered. Changes follow. */
 export interface Current {
   readonly type: 'current';
   readonly revision: number;

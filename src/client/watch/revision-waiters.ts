@@ -1,4 +1,4 @@
-/** Those who wait until something has reached a revision. */
+/** Waiters for a revision to be reached. */
 import { listenForAbort } from '../listen-for-abort.js';
 
 interface Waiter {

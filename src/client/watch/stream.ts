@@ -130,7 +130,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   silent(): void {
     if (this.#isOver) return;
     this.close();
-    this.#events.lost(new EtcdError(grpcCode.unavailable, 'the server does not answer'));
+    this.#events.lost(new EtcdError(grpcCode.unavailable, 'the server is not responding'));
   }
 
   ended(error: EtcdError | undefined): void {

@@ -10,9 +10,9 @@ import { WatchCompactedError } from './compacted.js';
 import type { WatchOptions } from './watch.js';
 
 /**
- * Resolves to the first change from `revision` on, or to undefined if there may have been one that the cluster has
- * forgotten, or if it was restored from a backup. Then only another read can tell. Rejects with the reason of the signal,
- * or when no change has come within `timeoutMs`.
+ * Resolves to the first change at or after `revision`. Resolves to undefined if a change may have been compacted, or if
+ * the cluster was restored from a backup; read the keys again in that case. Rejects with the signal's reason on abort,
+ * or if nothing changes within `timeoutMs`.
  */
 export async function untilChanged(keys: Namespace, what: Keys, options: WatchOptions): Promise<Change | undefined> {
   using watch = keys.watch(what, { ...options, signal: signalOf(options), timeoutMs: undefined });
@@ -31,7 +31,7 @@ export interface SeenKey {
   readonly revision: number;
 }
 
-/** Resolves when a key was deleted that somebody has seen, also if it was created again since. */
+/** Resolves when a previously read key is deleted, even if it has since been recreated. */
 export async function untilDeleted(keys: Namespace, seen: SeenKey, limits?: AbortSignal | Limits): Promise<void> {
   const signal = signalOf(limitsOf(limits));
   const { key, createRevision } = seen;

@@ -1,4 +1,4 @@
-/** A watch as its reader has it. */
+/** The public handle of a watch. */
 
 import { checkOneOf } from '../../base/option-checks.js';
 import { WatchCreateRequestFilterType } from '../../gen/api.js';
@@ -14,27 +14,28 @@ import type { WatchHub } from './hub.js';
 import { Watcher } from './watcher.js';
 
 export interface WatchOptions {
-  /** The first revision to report. Default: the next one. */
+  /** The revision to start at. Default: the next revision. */
   readonly revision?: number | undefined;
-  /** Reports only puts, or only deletions. */
+  /** Delivers only puts or only deletions. */
   readonly only?: 'put' | 'delete' | undefined;
-  /** Reports each pair as it was before the change, too. */
+  /** Includes the previous pair with each change. */
   readonly previous?: boolean | undefined;
-  /** Aborting it ends the watch at once. Its reader gets the signal's reason as an error. */
+  /** Cancels the watch immediately. The iterator throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** The watch fails if it has not begun after this time. Once it has, there is no limit. Default: no limit. */
+  /** Fails the watch if it has not started within this time. It does not apply afterwards. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
 const filters = { put: [WatchCreateRequestFilterType.NODELETE], delete: [WatchCreateRequestFilterType.NOPUT] } as const;
 
 /**
- * The changes of some keys, in their order, each exactly once. Leaving the loop ends the watch.
+ * An async iterable of changes, delivered in order and exactly once. Exiting the loop closes the watch.
  *
  *     for await (const { type, key, pair } of etcd.watch({ prefix: 'config/' })) console.log(type, key, pair?.text());
  *
- * It goes on by itself after any loss of the connection. It fails if the cluster no longer has the changes that it must
- * report (`WatchCompactedError`), if it was restored from a backup (`HistoryResetError`), or if the user may not read the keys.
+ * The watch resumes automatically after a lost connection. It fails if the changes that it needs have been compacted
+ * (`WatchCompactedError`), if the cluster was restored from a backup (`HistoryResetError`), or if the user lacks read
+ * permission.
  */
 export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<Value>>, Disposable {
   readonly #hub: WatchHub;
@@ -67,22 +68,22 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   }
 
   /**
-   * Resolves when the watch has begun, to the first revision that it reports. Await it if a change that follows must not
-   * be missed.
+   * Resolves to the start revision once the watch is established. Await it before making a change that the watch must
+   * see.
    */
   get ready(): Promise<number> {
     return this.#watcher.begun;
   }
 
-  /** Your loop is done with all changes up to this revision, as far as the watch knows. */
+  /** The revision up to which your loop is known to have processed all changes. */
   get revision(): number {
     return this.#watcher.revision;
   }
 
   /**
-   * Resolves when your loop is done with all changes up to a revision, and asks for the next one. It need not contain a
-   * change for this watch: the cluster is asked how far the watch has come. Proxies, and etcd before 3.4.25 and 3.5.8, do
-   * not tell that, so set a limit if you may have one.
+   * Resolves when your loop has processed all changes up to a revision and requests the next one. The revision does not
+   * have to affect the watched keys, because the client requests a progress notification. Proxies and etcd before
+   * 3.4.25 and 3.5.8 do not report progress, so set a timeout if you might connect to one.
    *
    *     const { revision } = await etcd.put('elsewhere', 'x');
    *     await watch.reached(revision);
@@ -112,7 +113,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
       : { value: changeOf(this.#space, reported), done: false };
   }
 
-  /** Ends the watch at once, without waiting for the server. A reader that waits gets the end. */
+  /** Closes the watch immediately, without waiting for the server. A pending read completes as done. */
   close(): void {
     this.#end(undefined);
   }

@@ -6,15 +6,18 @@ import type { Report } from './heartbeat.js';
 
 export interface Machine<State> {
   readonly id: string;
-  /** What it has reported last. */
+  /** The state that the machine last reported. */
   readonly state: State;
-  /** When that was, on its own clock. */
+  /** The time of the last report, by the machine's own clock. */
   readonly reportedAt: Date;
-  /** It is gone or cut off, and has not said goodbye. */
+  /** Whether the machine died or lost its connection without calling `leave`. */
   readonly isSilent: boolean;
 }
 
-/** `change` is emitted for each report, and when a machine falls silent or is back. `leave` means that it said goodbye. */
+/**
+ * A live view of a fleet. It emits `change` for each report, and when a machine goes silent or returns. It emits
+ * `leave` when a machine leaves the fleet.
+ */
 export class FleetView<State> extends Roster<Machine<State>> {
   protected override learn({ key, pair }: Change): void {
     const slash = key.indexOf('/');
@@ -27,7 +30,7 @@ export class FleetView<State> extends Roster<Machine<State>> {
     }
   }
 
-  /** Those that are silent. */
+  /** The machines that have gone silent. */
   get silent(): readonly Machine<State>[] {
     return [...this].filter(({ isSilent }) => isSilent);
   }

@@ -61,7 +61,7 @@ test('a time between two reports that is no time is refused', async () => {
   for (const everySeconds of [0, -1, Number.NaN])
     await rejects(
       fleet(etcd, 'wrong').join('a', () => 'fine', { everySeconds }),
-      /everySeconds must be more than 0/,
+      /everySeconds must be greater than 0/,
     );
   equal(await etcd.count({ prefix: 'wrong/' }), 0);
 });

@@ -14,7 +14,7 @@ import { FleetView } from './fleet-view.js';
 import { Heartbeat } from './heartbeat.js';
 
 export interface JoinOptions extends PresenceOptions {
-  /** The time between two reports. Default: 30 seconds. */
+  /** The interval between reports. Default: 30 seconds. */
   readonly everySeconds?: number | undefined;
 }
 
@@ -26,14 +26,14 @@ export class Fleet<State> {
   }
 
   /**
-   * Reports the state of this machine, now and every 30 seconds. Others see within `ttlSeconds` if it is gone, however
-   * seldom it reports.
+   * Reports the state of this machine now, and every 30 seconds by default. Other clients detect its failure within
+   * `ttlSeconds`, regardless of the report interval.
    */
   async join(id: string, state: () => State | Promise<State>, options: JoinOptions = {}): Promise<Heartbeat<State>> {
     const { everySeconds = 30, ttlSeconds } = options;
     const signal = signalOf(options);
     const name = checkedName(id, 'the id of a machine');
-    if (!(everySeconds > 0)) throw new TypeError(`everySeconds must be more than 0, not ${everySeconds}`);
+    if (!(everySeconds > 0)) throw new TypeError(`everySeconds must be greater than 0, not ${everySeconds}`);
     const reports = this.#keys.namespace('reports/');
     const presence = await Presence.begin(this.#keys, {
       ttlSeconds,
@@ -63,14 +63,14 @@ export class Fleet<State> {
     return this.remove(id, limits);
   }
 
-  /** Follows all machines. */
+  /** Returns a live view of all machines. */
   view(options: RosterOptions = {}): FleetView<State> {
     return new FleetView(this.#keys, options);
   }
 }
 
 /**
- * Names a fleet.
+ * Returns the fleet with this name.
  *
  *     const machines = fleet<{ load: number }>(etcd, 'machines');
  *     await using heartbeat = await machines.join(hostname(), () => ({ load: loadavg()[0] ?? 0 }));

@@ -6,7 +6,7 @@ import type { Presence } from '../presence/presence.js';
 import { limitOf } from '../time-limit.js';
 
 export interface HeartbeatEvents {
-  /** A report could not be made or sent. The next one follows in its time. */
+  /** A report could not be produced or sent. The next one is sent on schedule. */
   failed: [cause: unknown];
 }
 
@@ -45,7 +45,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
     parts.presence.over.then(stop, stop);
   }
 
-  /** Reports at once, for example because something important has changed. */
+  /** Sends a report immediately, for example after an important change. */
   report(limits: Limits = {}): Promise<void> {
     const report = this.#report();
     this.#reported = Promise.allSettled([this.#reported, report]);
@@ -58,7 +58,7 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
     await reports.put(id, JSON.stringify(report));
   }
 
-  /** Says goodbye. If that fails, or the process ends without it, others see that the machine is silent. */
+  /** Leaves the fleet. If this fails, or the process exits without calling it, the machine appears as silent. */
   leave(limits: Limits = {}): Promise<void> {
     return abortable(this.#leave(), limitOf(this.#parts.reports, limits));
   }

@@ -1,4 +1,4 @@
-/** Remembers in the cluster how far somebody has read. */
+/** Stores the position of a durable subscription in the cluster. */
 import { type Namespace, retry } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 

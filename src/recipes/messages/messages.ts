@@ -19,12 +19,14 @@ export class Message<Value> {
     this.#pair = pair;
   }
 
-  /** Throws if another program has put something that is not JSON. */
+  /** The decoded message. Throws if another program wrote a value that is not JSON. */
   get value(): Value {
     return this.#pair.value;
   }
 
-  /** Rises from message to message. `subscribe({ after: position })` goes on from here. A restore takes it back. */
+  /**
+   * Increases with each message. `subscribe({ after: position })` resumes after this message. A restore can lower it.
+   */
   get position(): number {
     return this.#pair.createRevision;
   }

@@ -1,5 +1,5 @@
 /**
- * A lease for keys that end by themselves after a time.
+ * A shared lease for expiring keys, which is replaced periodically.
  *
  * A lease costs as much as a key. So all keys of a period share one, which is never renewed.
  */

@@ -26,7 +26,7 @@ import { type Message, messagesOf, type Reading, watchFor } from './messages.js'
 import { RotatingLease } from './rotating-lease.js';
 
 export interface TopicOptions {
-  /** How long messages are kept for subscribers that are not there, or far behind. Default: an hour. */
+  /** How long messages are retained for subscribers that are offline or far behind. Default: one hour. */
   readonly retentionSeconds?: number | undefined;
   /** @deprecated Use `retentionSeconds`. */
   readonly keepSeconds?: number | undefined;
@@ -34,20 +34,20 @@ export interface TopicOptions {
 
 export interface SubscribeOptions {
   /**
-   * A name under which the cluster remembers what was read. The next subscription with this name goes on from there. A
-   * message counts as read when you ask for the next one, which costs a write.
+   * Makes the subscription durable: the cluster stores its position under this name, and the next subscription with the
+   * name resumes there. A message is marked as read when you request the next one, which costs one write.
    */
   readonly name?: string | undefined;
   /** @deprecated Use `name`. */
   readonly as?: string | undefined;
   /**
-   * Begins after the message with this `position`. 0 means with the oldest message. Default: only new messages. If the
-   * cluster remembers what `name` has read, it goes on from there instead.
+   * Starts after the message with this `position`. 0 starts at the oldest message. Default: new messages only. A stored
+   * position for `name` takes precedence.
    */
   readonly after?: number | undefined;
-  /** Aborting it ends the subscription, with the signal's reason. */
+  /** Ends the subscription with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Limits the wait until the subscription has begun. Default: no limit. */
+  /** The timeout for establishing the subscription. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -65,8 +65,8 @@ export class Topic<Value> {
   }
 
   /**
-   * Sends a message to all subscribers, exactly once, and resolves to its position. While the cluster is not available,
-   * this tries again until `signal` is aborted, or `timeoutMs` is over.
+   * Publishes a message exactly once, and resolves to its position. While the cluster is unavailable, it retries until
+   * `signal` aborts or `timeoutMs` elapses.
    */
   publish(value: Value, limits: Limits = {}): Promise<number> {
     const signal = limitOf(this.#keys, limits);
@@ -85,7 +85,8 @@ export class Topic<Value> {
   }
 
   /**
-   * Resolves when no new message can be missed any more. The messages then come in order, each once.
+   * Resolves once the subscription is established, so that no later message is missed. Messages arrive in order,
+   * exactly once.
    *
    *     for await (const { value } of await orders.subscribe({ name: 'mailer' })) ...
    */
@@ -129,7 +130,7 @@ export class Topic<Value> {
 }
 
 /**
- * Names a topic. All who subscribe get all messages.
+ * Returns the topic with this name. Every subscriber receives every message.
  *
  *     const orders = topic<Order>(etcd, 'orders');
  *     await orders.publish({ id: 7 });

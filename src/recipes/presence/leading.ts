@@ -1,4 +1,4 @@
-/** Work that one of many processes does, for as long as any of them is there. */
+/** Runs a callback in one elected process, with failover. */
 import { anyOf } from '../../base/any-of.js';
 import {
   isClientClosed,
@@ -13,23 +13,23 @@ import { awaitCleanup } from '../cleanup.js';
 import { checkedName } from '../names.js';
 
 export interface LeadingOptions {
-  /** How long nobody leads after the leader has died. Default: 10 seconds. */
+  /** How long a failover takes after the leader dies. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
-  /** Aborting it ends the leadership, or the wait for it. */
+  /** Resigns, or stops waiting for leadership. */
   readonly signal?: AbortSignal | undefined;
-  /** Limits each wait for the leadership. Default: no limit. */
+  /** The timeout of each wait for leadership. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
-/** `signal` is aborted when this process should stop leading, for whatever reason. */
+/** The work of a leader. `signal` aborts when this process must stop leading, for any reason. */
 export type LeaderCallback = (leadership: Leadership, signal: AbortSignal) => Promise<void>;
 
 const defaultTtlSeconds = 10;
 
 /**
- * Calls `lead` whenever this process becomes the leader of an election. Resolves when `options.signal` is aborted or the
- * client is closed, and rejects if `lead` does while it still leads. If `lead` returns early, the next one leads, and this
- * process stands for election again.
+ * Calls `lead` each time this process is elected. Resolves when `options.signal` aborts or the client is closed.
+ * Rejects if `lead` rejects while this process is still the leader. If `lead` returns early, the next candidate takes
+ * over and this process campaigns again.
  */
 export async function whileLeading(
   etcd: Namespace,

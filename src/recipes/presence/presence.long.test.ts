@@ -10,13 +10,13 @@ import { fleet, service, tasks } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 
-const beginnings: Record<string, (etcd: Etcd, signal: AbortSignal) => Promise<unknown>> = {
+const starters: Record<string, (etcd: Etcd, signal: AbortSignal) => Promise<unknown>> = {
   instance: (etcd, signal) => service(etcd, 'instance').register('a:1', { signal }),
   worker: (etcd, signal) => tasks(etcd, 'worker').work(() => {}, { signal }),
   machine: (etcd, signal) => fleet(etcd, 'machine').join('a', () => 'fine', { signal }),
 };
 
-for (const [what, begin] of Object.entries(beginnings)) {
+for (const [what, begin] of Object.entries(starters)) {
   test(`no ${what} appears after an abort`, async () => {
     await rejects(begin(etcd, AbortSignal.abort(new Error('too late'))), /too late/);
 

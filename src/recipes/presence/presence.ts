@@ -21,11 +21,11 @@ import {
 import { limitOf } from '../time-limit.js';
 
 export interface PresenceOptions {
-  /** How long others still see the key after the process has died. Default: 10 seconds. */
+  /** How long the key remains visible after the process dies. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
-  /** Aborting it ends the attempts to begin. Afterwards, it has no effect. */
+  /** Cancels the initial registration. It has no effect afterwards. */
   readonly signal?: AbortSignal | undefined;
-  /** Limits the attempts to begin. Default: no limit. */
+  /** The timeout of the initial registration. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -36,11 +36,11 @@ export interface PresenceSpec<Value> extends PresenceOptions {
 }
 
 export interface PresenceEvents {
-  /** Others no longer see the key, for example because its lease has ended. The process is trying to return. */
+  /** The key is no longer visible, for example because its lease expired. The process is trying to register again. */
   lost: [cause: unknown];
-  /** An attempt to return has failed. The next one follows. */
+  /** An attempt to register again failed, and will be retried. */
   failed: [cause: unknown];
-  /** Others see the key again. */
+  /** The key is visible again. */
   returned: [];
 }
 
@@ -73,7 +73,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     this.#value = terms.value;
   }
 
-  /** Resolves when others can see the key, however long that takes. Rejects if the cluster refuses it. */
+  /** Resolves when the key is visible, however long that takes. Rejects if the cluster refuses the write. */
   static async begin<Value>(keys: Namespace, terms: PresenceSpec<Value>): Promise<Presence<Value>> {
     const presence = new Presence(keys, terms);
     const signal = signalOf(terms);
@@ -85,12 +85,15 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     return presence;
   }
 
-  /** Whether others can see the key, as far as this process knows. */
+  /** Whether the key is visible to other clients, as far as this process knows. */
   get isPresent(): boolean {
     return this.#stay?.lease.isAlive ?? false;
   }
 
-  /** Changes what others see. While the key is lost, this resolves at once, and others see it when the key returns. */
+  /**
+   * Updates the value. While the key is lost, this resolves immediately, and the value is published when the key is
+   * recreated.
+   */
   async set(value: Value, limits: Limits = {}): Promise<void> {
     this.#value = value;
     if (this.#stay === undefined) return;
@@ -108,7 +111,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     return this.#over;
   }
 
-  /** Deletes the key. If this rejects, others see it until its lease ends. */
+  /** Deletes the key. If this rejects, the key remains visible until its lease ends. */
   leave(limits: Limits = {}): Promise<void> {
     this.#left.abort();
     return abortable(this.#over, limitOf(this.#keys, limits));
@@ -174,7 +177,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
     const signal = anyOf(lease.signal, this.#left.signal);
     try {
       await untilDeleted(this.#keys, { key, createRevision, revision }, signal);
-      return new Error(`somebody has deleted '${key}'`);
+      return new Error(`'${key}' was deleted by another client`);
     } catch (cause) {
       return cause;
     }

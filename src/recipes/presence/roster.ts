@@ -8,26 +8,24 @@ export interface RosterEvents<Item> {
   join: [item: Item];
   change: [item: Item];
   leave: [item: Item];
-  /** The view has ended, for example because the user may no longer read the keys. */
+  /** The view failed, for example because the user lost read permission. */
   error: [cause: unknown];
 }
 
 export interface RosterOptions {
-  /** Aborting it closes the view. */
+  /** Closes the view. */
   readonly signal?: AbortSignal | undefined;
-  /** If the view is not ready by then, it is closed and `ready` rejects. Default: no limit. */
+  /** If the view is not ready within this time, it is closed and `ready` rejects. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
 }
 
-/**
- * While the cluster cannot be reached, the view stays as it was.
- */
+/** A live view of registered processes. While the cluster is unreachable, it keeps its last contents. */
 export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> implements Iterable<Item>, Disposable {
   readonly #items = new Map<string, Item>();
   readonly #keys: Namespace;
   readonly #mirror: Mirror;
   readonly #over = new AbortController();
-  /** Resolves when the view is complete for the first time. */
+  /** Resolves when the initial load is complete. */
   readonly ready: Promise<void>;
 
   constructor(keys: Namespace, { signal, timeoutMs }: RosterOptions = {}) {
@@ -78,7 +76,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     return this.#items.values();
   }
 
-  /** Resolves as soon as `find` returns something. It is asked again after every change. */
+  /** Resolves as soon as `find` returns a value. `find` is called again after every change. */
   async until<Found>(find: () => Found | undefined, limits: Limits | AbortSignal = {}): Promise<Found> {
     const ended = anyOf(this.#over.signal, limits instanceof AbortSignal ? limits : limitOf(this.#keys, limits));
     for (;;) {
@@ -89,7 +87,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     }
   }
 
-  /** Stops following. The view stays as it is. */
+  /** Stops updating. The view keeps its contents. */
   close(): void {
     this.#over.abort(closed());
     this.#mirror.close();

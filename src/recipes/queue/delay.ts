@@ -1,4 +1,4 @@
-/** How long items stay away, and when they are due. The clock of this machine judges. */
+/** How long items stay away, and when they are due. The clock of this machine decides. */
 
 /** Keys have room for 15 digits. */
 const dueMsMax = 1e15 - 1;

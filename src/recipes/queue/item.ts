@@ -1,4 +1,4 @@
-/** What a worker has taken from a queue, as long as nobody else may have it. */
+/** An item that a worker has taken from a queue and holds exclusively. */
 import { type Bytes, text } from '../../base/bytes.js';
 import {
   abortable,
@@ -27,7 +27,7 @@ export interface Taken {
 export type ItemOutcome = { readonly also: readonly Operation<unknown>[] } | { readonly dueMs?: number | undefined };
 
 export interface ReleaseOptions extends CallOptions {
-  /** Nobody gets the item again before this time has passed. Default: somebody may get it at once. */
+  /** How long to wait before the item is delivered again. Default: no delay. */
   readonly delayMs?: number | undefined;
 }
 
@@ -56,9 +56,9 @@ class Settlement {
 }
 
 export class Item<Value = Uint8Array> extends LockHandle {
-  /** The value as it is stored. */
+  /** The raw value. */
   readonly valueBytes: Uint8Array;
-  /** 1, unless somebody has had the item before and did not finish it. */
+  /** The delivery attempt, starting at 1. It is higher if an earlier worker took the item and did not finish it. */
   readonly attempt: number;
   readonly #codec: Codec<never, Value>;
   readonly #settlement: Settlement;
@@ -79,34 +79,34 @@ export class Item<Value = Uint8Array> extends LockHandle {
   }
 
   /**
-   * The value: its bytes, or in a queue of JSON values what they stand for. It is decoded when it is first used, so that
-   * one bad item does not end a loop. Throws if it is not JSON, or `InvalidValueError` if the schema refuses it.
+   * The value: raw bytes, or the decoded value in a JSON queue. It is decoded on first access, so one bad item does not
+   * end a loop. Throws if it is not JSON, or throws `InvalidValueError` if it fails schema validation.
    */
   get value(): Value {
     this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };
     return this.#value.decoded;
   }
 
-  /** The value as text. */
+  /** Returns the value as a string. */
   text(): string {
     return text(this.valueBytes as Bytes);
   }
 
-  /** The value as JSON. */
+  /** Parses the value as JSON. */
   json<T = unknown>(): T {
     return JSON.parse(this.text()) as T;
   }
 
   /**
-   * Removes the item for good, because its work is done. Rejects with `LockEndedError` if it was lost before: then somebody
-   * else does the work again.
+   * Marks the item as done and removes it permanently. Rejects with `LockEndedError` if the item was lost, in which
+   * case another worker processes it again.
    *
-   * Operations that are given happen in the same moment, and only if the item was not lost. So what they write to etcd is
-   * written exactly once:
+   * Any operations that you pass are applied in the same transaction, and only if the item was not lost. Their writes
+   * to etcd therefore happen exactly once:
    *
    *     await item.done(etcd.at('thumbnails/42').put(result));
    *
-   * The last argument may be `{ signal, timeoutMs }`. It limits only the wait: call `done` again to learn the outcome.
+   * The last argument may be `{ signal, timeoutMs }`. It cancels only the wait: call `done` again to learn the outcome.
    */
   async done(...also: Operation<unknown>[] | [...Operation<unknown>[], Limits]): Promise<void> {
     const last = also.at(-1);
@@ -124,7 +124,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
   }
 
   /**
-   * Gives the item back to its place in the queue. If its work has failed, let it rest, so that others have their turn:
+   * Returns the item to its position in the queue. If processing failed, add a delay so that other items can proceed:
    *
    *     await item.release({ delayMs: 60_000 });
    */
@@ -144,4 +144,4 @@ const isLimits = (argument: Operation<unknown> | Limits): argument is Limits =>
   argument?.constructor?.name === 'Object' && !isOperation(argument);
 
 export const itemLost = (key: string): LockEndedError =>
-  new LockEndedError('lost', `'${key}' was lost, so somebody else does the work`);
+  new LockEndedError('lost', `'${key}' was lost, so another worker will process it`);

@@ -43,11 +43,11 @@ test('an item goes back if its worker gives up while it is being taken, although
   await using lease = await client.lease(60);
   await queue(etcd, 'unwanted').add('a');
   const held = channel.holdNextWrite();
-  const patience = new AbortController();
-  const taking = queue(client, 'unwanted').take({ lease, signal: patience.signal });
+  const cancel = new AbortController();
+  const taking = queue(client, 'unwanted').take({ lease, signal: cancel.signal });
   const pass = await held;
-  patience.abort(new Error('no patience'));
-  await rejects(taking, /no patience/);
+  cancel.abort(new Error('gave up'));
+  await rejects(taking, /gave up/);
   await pass();
   await (await queue(etcd, 'unwanted').take({ timeoutMs: 60_000 })).done();
 });
@@ -199,7 +199,7 @@ test('if not all items can be added, the error says how many were', async () => 
 test('those who wait get items in turn, and one who leaves is no hindrance', async () => {
   const jobs = queue(etcd, 'waited');
   const order: string[] = [];
-  const patience = new AbortController();
+  const cancel = new AbortController();
   const take = async (worker: string, signal?: AbortSignal) => {
     const item = await jobs.take({ signal });
     order.push(`${worker} ${item.text()}`);
@@ -207,12 +207,12 @@ test('those who wait get items in turn, and one who leaves is no hindrance', asy
   };
   const waiting = [take('first')];
   await untilThere(etcd, 'waited/idle/', 1);
-  const impatient = take('second', patience.signal);
+  const cancelled = take('second', cancel.signal);
   await untilThere(etcd, 'waited/idle/', 2);
   waiting.push(take('third'));
   await untilThere(etcd, 'waited/idle/', 3);
-  patience.abort(new Error('no patience'));
-  await rejects(impatient, /no patience/);
+  cancel.abort(new Error('gave up'));
+  await rejects(cancelled, /gave up/);
   await jobs.add('a');
   await waiting[0];
   await jobs.add('b');

@@ -25,22 +25,27 @@ import { type StartCondition, StartGate } from './start-gate.js';
 import { Worker, type WorkerContext } from './worker.js';
 
 export interface AddOptions extends Limits {
-  /** Items with a smaller number come first, those with the same in the order in which they were added. Default: 0. */
+  /**
+   * Items with a lower priority number come first. Items with equal priority keep their insertion order. Default: 0.
+   */
   readonly priority?: number;
-  /** Nobody gets the item before this time has passed. The clocks of this machine and of the workers judge. */
+  /** Delays delivery of the item. The delay is measured by the clocks of the producer and the workers. */
   readonly delayMs?: number;
 }
 
 export interface QueueOptions {
-  /** Workers wait until this holds. Then the queue has started for good. Default: it has. */
+  /**
+   * Workers wait until this condition is met. After that, the queue stays started. Default: the queue starts
+   * immediately.
+   */
   readonly startsWhen?: StartCondition | undefined;
 }
 
-/** For a queue of JSON values. */
+/** Options for a queue of JSON values. */
 export type JsonQueueOptions<Written, Read = Written> = QueueOptions &
   ({ readonly schema: StandardSchema<Written, Read> } | { readonly json: true });
 
-/** `Written` is what `add` takes, and `Read` is the `value` of an item. */
+/** `Written` is the type that `add` accepts, and `Read` is the type of an item's `value`. */
 export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   readonly #place: WorkerContext<Read>;
   readonly #codec: Codec<Written, Read>;
@@ -52,14 +57,14 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     this.#codec = codec;
   }
 
-  /** Adds an item. If the connection breaks meanwhile, it may be added twice, but it is not lost. */
+  /** Adds an item. If the connection fails during the call, the item may be added twice, but it is never lost. */
   add(value: Written, options: AddOptions = {}): Promise<void> {
     return this.addAll([value], options);
   }
 
   /**
-   * Adds many items, in the order in which they are given. They do not all fit into one transaction, so if this fails or is
-   * aborted, the first of them may be in the queue. Errors of the cluster say how many.
+   * Adds several items in order. They may need more than one transaction, so a call that fails or is aborted may have
+   * added the first items. Errors from the cluster report how many.
    */
   async addAll(values: Iterable<Written>, options: AddOptions = {}): Promise<void> {
     checkAddOptions(options);
@@ -89,15 +94,15 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Takes the first item, and waits if there is none. Nobody else gets it while this process lives:
+   * Takes the first item, waiting if the queue is empty. No other worker receives it while this process is alive:
    *
    *     await using item = await jobs.take();
    *     await work(item.text(), { signal: item.signal });
    *     await item.done();
    *
-   * Unless `done` was called, it goes back to its place when it is disposed or released, or when this process dies. So
-   * each item is worked on at least once. If it must not be twice at the same time, use `item.signal`, `item.held` and
-   * `item.fencingToken`.
+   * Unless you call `done`, the item returns to its position when it is disposed or released, or when this process
+   * dies. Each item is therefore processed at least once. To guard against concurrent processing, use `item.signal`,
+   * `item.held` and `item.fencingToken`.
    */
   async take(options: LockOptions = {}): Promise<Item<Read>> {
     const signal = signalOf(options);
@@ -114,7 +119,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Takes one item after the other, for as long as you read. This needs fewer calls than `take`, because all items share a
+   * Iterates over items as they become available. This takes fewer calls than `take`, because all items share one
    * lease.
    *
    *     for await (const item of jobs.items({ signal })) {
@@ -122,9 +127,10 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    *       await item.done();
    *     }
    *
-   * An item that is not done when you leave the loop, also because of an error, goes back to its place at once. If you ask
-   * for the next one instead, nobody gets the item for a second, and longer after each further attempt, up to a minute. Call
-   * `release` to choose another time. After `timeoutMs`, the loop ends with an error, like one whose `signal` is aborted.
+   * If you exit the loop, normally or by an error, an unfinished item is returned to the queue immediately. If you
+   * request the next item instead, the unfinished one is delayed by one second, and by longer after each further
+   * attempt, up to a minute. Call `release` to choose a different delay. After `timeoutMs`, the loop throws, as it does
+   * when `signal` aborts.
    */
   items(options: LockOptions = {}): AsyncGenerator<Item<Read>, void, undefined> {
     const left = new AbortController();
@@ -160,12 +166,12 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     }
   }
 
-  /** Lets the workers begin that wait for `startsWhen`. */
+  /** Starts the queue, releasing the workers that are waiting for `startsWhen`. */
   start(limits: Limits = {}): Promise<void> {
     return this.#explained(this.#place.start.open(signalOf(limits)));
   }
 
-  /** Returns the number of items that nobody works on, without those that are delayed. */
+  /** Returns the number of waiting items, excluding those that are delayed or in progress. */
   size(options: CallOptions = {}): Promise<number> {
     return this.#explained(this.#place.monitor.size(options));
   }
@@ -187,12 +193,12 @@ const bytesCodec: Codec<string | Uint8Array, Uint8Array> = {
 };
 
 /**
- * Names a queue. It hands out the items in the order in which they were added, or by their priority.
+ * Returns the work queue with this name. Items are delivered by priority, and then in insertion order.
  *
  *     await queue(etcd, 'thumbnails').add('42.png');
  *
- * With `schema` (Zod, Valibot, ArkType or any other Standard Schema), items are JSON values, which are checked when they
- * are added and when they are read. With `json: true`, they are JSON values that nobody checks.
+ * With `schema` (Zod, Valibot, ArkType or any other Standard Schema), items are JSON values that are validated when
+ * they are added and read. With `json: true`, they are JSON values without validation.
  *
  *     const mails = queue(etcd, 'mails', { schema: z.object({ to: z.string() }) });
  *     await mails.add({ to: 'ada' });

@@ -1,4 +1,4 @@
-/** Queues that hold their items back until something has happened. */
+/** Holds back the items of a queue until its start condition is met. */
 import { type Namespace, retry } from '../../client/index.js';
 import type { QueueLayout } from './layout.js';
 
@@ -6,9 +6,9 @@ import type { QueueLayout } from './layout.js';
 type Deprecated = 'told';
 
 /**
- * - `'manual'`: somebody calls `start()`.
- * - `{ size }`: so many items are ready.
- * - `{ item }`: an item with this text is ready. In a queue of JSON values, the text is the JSON.
+ * - `'manual'`: the queue starts when a client calls `start()`.
+ * - `{ size }`: it starts when this many items are ready.
+ * - `{ item }`: it starts when an item with this text is ready. In a JSON queue, the text is the item's JSON.
  */
 export type StartCondition = 'manual' | { readonly size: number } | { readonly item: string } | Deprecated;
 

@@ -1,4 +1,4 @@
-/** Somebody who takes items from a queue, one after the other, with one lease. */
+/** Takes items from a queue one at a time, using one lease. */
 import { randomInt, randomUUID } from 'node:crypto';
 import { anyOf } from '../../base/any-of.js';
 import {

@@ -44,7 +44,7 @@ test('an error names what is wrong, and what would be right', () => {
   throws(() => new Cron('@reboot'), /'@reboot' is not supported: use @yearly/);
   throws(() => new Cron('@every 5m'), /or { everySeconds }/);
   throws(() => new Cron('constructor'), /must have five fields/);
-  throws(() => new Cron('0 0 30 2 *'), /never comes/);
+  throws(() => new Cron('0 0 30 2 *'), /never matches/);
   throws(() => new Cron('* * * * *', 'Mars/Base'), /Mars/);
 });
 

@@ -54,7 +54,7 @@ export class Cron {
   /** One of the two kinds of days suffices, because both are given. */
   readonly #isEither: boolean;
 
-  /** Throws if the expression or the time zone is invalid, or the expression names a day that never comes. */
+  /** Throws if the expression or the time zone is invalid, or the expression never matches a date. */
   constructor(expression: string, timeZone = 'UTC') {
     const parts = partsOf(expression);
     const [minutes, hours, days, months, weekdays] = fields.map((field, i) => valuesOf(field, parts[i] ?? ''));
@@ -66,7 +66,7 @@ export class Cron {
     this.#months = months ?? none;
     this.#weekdays = weekdays ?? none;
     this.#isEither = !parts[2]?.startsWith('*') && !parts[4]?.startsWith('*');
-    if (this.next(0) === Number.POSITIVE_INFINITY) throw new TypeError(`'${expression}' names a day that never comes`);
+    if (this.next(0) === Number.POSITIVE_INFINITY) throw new TypeError(`'${expression}' never matches a date`);
   }
 
   /** The first time after the given one, both in milliseconds since 1970. */

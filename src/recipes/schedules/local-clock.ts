@@ -1,4 +1,4 @@
-/** What the clocks on the wall show in a time zone, and when they do. A local time is written as if it were UTC. */
+/** Converts between instants and wall-clock times in a time zone. A local time is represented as if it were UTC. */
 const dayMs = 86_400_000;
 
 export class LocalClock {

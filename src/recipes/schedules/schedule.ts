@@ -1,5 +1,5 @@
 /**
- * Work that is due at certain times, and that one of many processes does.
+ * Scheduled jobs that run in one of many processes.
  *
  *     reports/last         2026-12-24T03:00:00.000Z   the latest time that is dealt with
  *     reports/leader/...   an election: whose turn it is
@@ -14,25 +14,25 @@ import { whileLeading } from '../presence/leading.js';
 import { limitOf } from '../time-limit.js';
 import { Cron } from './cron.js';
 
-/** A cron expression such as `30 3 * * MON-FRI`, or the time between two runs. */
+/** A cron expression such as `30 3 * * MON-FRI`, or a fixed interval. */
 export type ScheduleSpec = string | { readonly everySeconds: number };
 
 export interface ScheduleOptions {
   /**
-   * What to do about times that have passed while no process was there:
-   * - `run`, the default: run once, however many they were. A run whose process dies counts as missed, so the work may be
-   *   done twice.
-   * - `skip`: wait for the next time. The work is never done twice.
+   * How to handle runs that were missed while no process was running:
+   * - `run` (default): run once, however many were missed. A run whose process dies counts as missed, so the job may
+   *   run twice.
+   * - `skip`: wait for the next scheduled time. The job never runs twice.
    */
   readonly missed?: 'run' | 'skip' | undefined;
   /** The time zone of a cron expression, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
-  /** How long nothing runs after the process whose turn it is has died. Default: 10 seconds. */
+  /** How long a failover takes after the active process dies. Default: 10 seconds. */
   readonly ttlSeconds?: number | undefined;
 }
 
 export interface ScheduledRun {
-  /** The time for which this run was planned. */
+  /** The scheduled time of this run. */
   readonly due: Date;
   /** Aborts when another process may have taken over. */
   readonly signal: AbortSignal;
@@ -40,8 +40,8 @@ export interface ScheduledRun {
 
 export interface ScheduleEvents {
   /**
-   * The work has thrown, or the cluster has refused something. After an error of the work, the schedule goes on.
-   * Without a listener, an error ends the process.
+   * The job threw, or the cluster rejected a request. The schedule continues after a job error. Without a listener, the
+   * error ends the process.
    */
   error: [cause: unknown];
 }
@@ -61,8 +61,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     super();
     checkScheduleOptions(options);
     checkOneOf('missed', options.missed ?? 'run', ['run', 'skip']);
-    if (typeof work !== 'function')
-      throw new TypeError(`the work of a schedule must be a function, not ${typeof work}`);
+    if (typeof work !== 'function') throw new TypeError(`the job of a schedule must be a function, not ${typeof work}`);
     this.#keys = keys;
     this.#next = timesOf(when, options.timeZone);
     this.#work = work;
@@ -76,7 +75,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     );
   }
 
-  /** Lets others take over. Resolves when the work is done that is under way. */
+  /** Stops this process's schedule, so that another can take over. Resolves when the current run has finished. */
   stop(limits: Limits = {}): Promise<void> {
     this.#stopped.abort();
     return abortable(this.#over, limitOf(this.#keys, limits));
@@ -147,7 +146,7 @@ async function waitUntil(timeMs: number, signal: AbortSignal): Promise<void> {
 }
 
 /**
- * Does some work at certain times, in one of all processes that call this with the same name.
+ * Runs a job on a schedule, in one of the processes that use the same name.
  *
  *     await using nightly = schedule(etcd, 'reports', '0 3 * * *', ({ signal }) => makeReports(signal));
  */

@@ -1,12 +1,14 @@
-/** Ways to choose between the instances of a service. */
+/** Load-balancing policies for the instances of a service. */
 import type { Instance } from './instance.js';
 
-/** Returns one of the instances, or undefined if none of them should be used. The list may be empty. */
+/**
+ * A load-balancing policy. Returns one of the instances, or undefined if none should be used. The list may be empty.
+ */
 export type Balance<Metadata = unknown> = <One extends Instance<Metadata>>(
   instances: readonly One[],
 ) => One | undefined;
 
-/** One after the other. */
+/** Picks each instance in turn. */
 export function roundRobin(): Balance {
   let next = 0;
   return (instances) => {
@@ -19,7 +21,7 @@ export function random(): Balance {
   return (instances) => instances[Math.floor(Math.random() * instances.length)];
 }
 
-/** The instance that is working on the fewest calls of this process. It counts those that are made with `use`. */
+/** Picks the instance with the fewest calls in flight from this process. Only calls made through `use` are counted. */
 export function leastCalls(): Balance {
   const turn = roundRobin();
   return (instances) => {
@@ -34,8 +36,8 @@ const weightInMetadata = (instance: Instance) => {
 };
 
 /**
- * An instance of weight 3 gets three times as many calls as one of weight 1, and one of weight 0 gets none. The calls of
- * each are spread evenly. By default, an instance says its weight in its metadata: `{ weight: 3 }`.
+ * Distributes calls evenly in proportion to weight. An instance of weight 3 gets three times as many calls as one of
+ * weight 1, and weight 0 gets none. By default, the weight comes from the instance's metadata: `{ weight: 3 }`.
  */
 export function weighted<Metadata = unknown>(
   weightOf: (instance: Instance<Metadata>) => number = weightInMetadata,

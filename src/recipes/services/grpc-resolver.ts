@@ -9,7 +9,7 @@ import type { Namespace } from '../../client/index.js';
 import type { Instances } from './instances.js';
 import { service } from './service.js';
 
-/** The part of `@grpc/grpc-js` that is needed here. It exists since version 1.10. */
+/** The subset of `@grpc/grpc-js` that the resolver needs. Requires version 1.10 or later. */
 export interface GrpcModule {
   readonly Metadata: new () => object;
   readonly experimental: { registerResolver(scheme: string, resolver: GrpcResolverClass): void };
@@ -49,8 +49,8 @@ const unavailable = 14;
 const roundRobin = { loadBalancingConfig: [{ round_robin: {} }], methodConfig: [] };
 
 /**
- * Registers the scheme `etcd`. Calls then go to all instances in turn, unless the channel has a `grpc.service_config` of
- * its own. Each channel follows its service until it is closed.
+ * Registers a resolver for the `etcd` scheme. Calls are balanced round-robin, unless the channel sets its own
+ * `grpc.service_config`. Each channel tracks its service until it is closed.
  */
 export function resolveGrpc(grpc: GrpcModule, etcd: Namespace): void {
   class EtcdResolver implements GrpcResolver {

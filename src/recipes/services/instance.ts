@@ -8,11 +8,11 @@ import type { Pair } from '../../client/index.js';
 import { jsonOf } from '../presence/json-of.js';
 
 export interface Instance<Metadata = unknown> {
-  /** Where it is, such as `10.0.0.7:8080`. */
+  /** The address of the instance, such as `10.0.0.7:8080`. */
   readonly address: string;
-  /** What it says about itself. */
+  /** The metadata that the instance registered. */
   readonly metadata: Metadata | undefined;
-  /** The number of calls of `use` that it is working on for this process. */
+  /** The number of `use` calls from this process that are in flight to the instance. */
   readonly calls: number;
 }
 

@@ -5,23 +5,23 @@ import { type Balance, roundRobin } from './balance.js';
 import { type Instance, type LiveInstance, readInstance } from './instance.js';
 
 export interface InstancesOptions<Metadata> extends RosterOptions {
-  /** How `pick` and `use` choose. Default: `roundRobin()`. */
+  /** The load-balancing policy for `pick` and `use`. Default: `roundRobin()`. */
   readonly balance?: Balance<Metadata> | undefined;
 }
 
 export interface PickOptions<Metadata> {
-  /** Instances not to choose, for example because they have just failed. */
+  /** Instances to exclude, for example because they just failed. */
   readonly except?: ReadonlySet<Instance<Metadata>> | undefined;
 }
 
 export interface UseOptions {
-  /** Ends the wait for an instance. */
+  /** Cancels the wait for an instance. */
   readonly signal?: AbortSignal | undefined;
-  /** Limits the wait for an instance, but not the work. Default: no limit. */
+  /** The timeout for finding an instance. It does not apply to the work. Default: no timeout. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Whether another instance should do the work after this failure. Say yes only if nothing was done, for example because
-   * there was no connection. Default: never.
+   * Whether to retry on another instance after this failure. Return true only if the attempt had no effect, for example
+   * because it could not connect. Default: never.
    */
   readonly retryIf?: ((cause: unknown) => boolean) | undefined;
   /** @deprecated Use `retryIf`. */
@@ -47,19 +47,20 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
     this.update(key, pair && readInstance(pair, this.get(key)));
   }
 
-  /** Chooses an instance. Returns undefined if there is none. */
+  /** Picks an instance. Returns undefined if there is none. */
   pick({ except }: PickOptions<Metadata> = {}): Instance<Metadata> | undefined {
     this.#list ??= [...this];
     return this.#balance(except?.size ? this.#list.filter((instance) => !except.has(instance)) : this.#list);
   }
 
-  /** Chooses an instance, and waits for one if there is none. */
+  /** Picks an instance, waiting until one is available. */
   waitFor(limits: Limits = {}): Promise<Instance<Metadata>> {
     return this.until(() => this.pick(), limits);
   }
 
   /**
-   * Chooses an instance for some work. Until it is done, `leastCalls` prefers others.
+   * Picks an instance and runs a callback with it. `leastCalls` counts the call as in flight until the callback
+   * settles.
    *
    *     const response = await instances.use(({ address }) => fetch(`http://${address}/`));
    */

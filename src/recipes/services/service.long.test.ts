@@ -160,7 +160,7 @@ test('an instance ends with its client, without further attempts', async () => {
 
 test('a view that has ended with its client, its signal or by itself keeps nobody waiting', async () => {
   const instances = service(etcd, 'nobody').instances();
-  await rejects(instances.waitFor({ signal: AbortSignal.abort(new Error('no patience')) }), /no patience/);
+  await rejects(instances.waitFor({ signal: AbortSignal.abort(new Error('gave up')) }), /gave up/);
   const waiting = instances.use(() => ok(false));
   instances.close();
   await rejects(waiting, /closed/);

@@ -6,11 +6,11 @@ import { endpointText } from './instance.js';
 import { Instances, type InstancesOptions } from './instances.js';
 
 export interface RegisterOptions<Metadata> extends PresenceOptions {
-  /** What callers should know, for example `{ zone: 'a', weight: 2 }`. */
+  /** Metadata for callers, such as `{ zone: 'a', weight: 2 }`. */
   readonly metadata?: Metadata | undefined;
 }
 
-/** An instance that this process has registered. `set` changes its metadata, and `leave` ends it. */
+/** An instance that this process registered. `set` updates its metadata, and `leave` deregisters it. */
 export type Registration<Metadata = unknown> = Presence<Metadata | undefined>;
 
 export class Service<Metadata = unknown> {
@@ -23,8 +23,8 @@ export class Service<Metadata = unknown> {
   }
 
   /**
-   * Registers an instance until `leave` is called or this process ends. It waits for the cluster if necessary, and registers
-   * again by itself if it was lost, for example because the network was cut.
+   * Registers an instance until `leave` is called or this process exits. It waits for the cluster if necessary, and
+   * registers again automatically if the registration is lost, for example in a network partition.
    */
   register(address: string, options: RegisterOptions<Metadata> = {}): Promise<Registration<Metadata>> {
     if (checkedName(address, 'an address') === '')
@@ -34,14 +34,14 @@ export class Service<Metadata = unknown> {
     return Presence.begin(this.#keys, { ...terms, key: address, value: metadata, encode });
   }
 
-  /** Finds the instances, and follows as they come and go. */
+  /** Returns a live view of the instances. */
   instances(options: InstancesOptions<Metadata> = {}): Instances<Metadata> {
     return new Instances(this.#keys, options);
   }
 }
 
 /**
- * Names a service.
+ * Returns the service with this name, for registration and discovery.
  *
  *     const payments = service(etcd, 'payments');
  *     await using registration = await payments.register('10.0.0.7:8080');
@@ -49,7 +49,7 @@ export class Service<Metadata = unknown> {
  *     using instances = payments.instances();
  *     await instances.use(({ address }) => fetch(`http://${address}/`));
  *
- * As in Go, the instances of `payments/admin` are also instances of `payments`.
+ * As in the Go client, instances of `payments/admin` are also instances of `payments`.
  */
 export function service<Metadata = unknown>(etcd: Namespace, name: string): Service<Metadata> {
   return new Service(etcd, checkedName(name, 'the name of a service'));

@@ -1,11 +1,11 @@
-/** A task that somebody has submitted. */
+/** The handle of a submitted task. */
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import { limitOf } from '../time-limit.js';
 import { endTasks } from './end-tasks.js';
 import { failure, type Outcome, taskRefs } from './task-keys.js';
 
-/** The work has thrown, or the task was cancelled or given up. */
+/** The handler threw, or the task was cancelled or abandoned. */
 export class TaskFailedError extends Error {
   override readonly name = 'TaskFailed';
 
@@ -13,12 +13,12 @@ export class TaskFailedError extends Error {
     readonly task: string,
     readonly reason: string,
   ) {
-    super(`task '${task}' has failed: ${reason}`);
+    super(`task '${task}' failed: ${reason}`);
   }
 }
 
 export interface ResultOptions<Progress> extends Limits {
-  /** Called with the latest report of the worker, whenever there is a new one. */
+  /** Called with the worker's latest progress whenever it changes. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
@@ -35,7 +35,7 @@ export class Task<Result, Progress> {
     this.#resultLease = resultLease;
   }
 
-  /** Resolves to what the work has returned. Rejects with `TaskFailedError` if it has thrown. */
+  /** Resolves to the handler's return value. Rejects with `TaskFailedError` if the handler threw. */
   async result({ onProgress, ...limits }: ResultOptions<Progress> = {}): Promise<Result> {
     const signal = signalOf(limits);
     const reports = this.#keys.namespace(`reports/${this.id}/`);
@@ -61,10 +61,10 @@ export class Task<Result, Progress> {
     const txn = this.#keys.txn().then(task.get(), result.get());
     const { results } = await retry(() => txn.commit({ signal }), signal);
     if (results.every((pair) => pair === undefined))
-      throw new TaskFailedError(this.id, 'there is no such task, or its result was kept long enough');
+      throw new TaskFailedError(this.id, 'there is no such task, or its result has expired');
   }
 
-  /** Ends the task, whether somebody works on it or not. If it is done already, its result stays. */
+  /** Cancels the task, whether or not it is running. A task that has already finished keeps its result. */
   async cancel(limits: Limits = {}): Promise<void> {
     const signal = limitOf(this.#keys, limits);
     const outcome = failure('it was cancelled');

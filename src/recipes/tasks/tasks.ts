@@ -12,25 +12,25 @@ import { encodeInput, taskRefs } from './task-keys.js';
 import { type TaskHandler, Worker } from './worker.js';
 
 export interface TasksOptions {
-  /** How long results are kept. Default: an hour. */
+  /** How long results are retained. Default: one hour. */
   readonly retentionSeconds?: number | undefined;
   /** @deprecated Use `retentionSeconds`. */
   readonly keepSeconds?: number | undefined;
 }
 
 export interface SubmitOptions extends Limits {
-  /** Submitting the same id twice makes one task. Default: an id of its own. */
+  /** Submitting the same ID twice creates only one task. Default: a unique ID. */
   readonly id?: string | undefined;
 }
 
 export interface WorkOptions extends PresenceOptions {
-  /** The number of tasks that this worker takes at a time. Default: 1. */
+  /** The number of tasks that this worker runs concurrently. Default: 1. */
   readonly concurrency?: number | undefined;
   /** @deprecated Use `concurrency`. */
   readonly slots?: number | undefined;
-  /** What operators see. Default: the name of the host. */
+  /** The worker name that operators see. Default: the host name. */
   readonly name?: string | undefined;
-  /** A task fails when it has lost so many workers, because it may be what kills them. Default: 3. */
+  /** A task fails after losing this many workers, because it may be what crashes them. Default: 3. */
   readonly maxAttempts?: number | undefined;
   /** @deprecated Use `maxAttempts`. */
   readonly attemptsMax?: number | undefined;
@@ -47,7 +47,7 @@ export class Tasks<Input, Result, Progress> {
     this.#resultLease = new RotatingLease(etcd.leases, retentionSeconds ?? defaultRetentionSeconds);
   }
 
-  /** Resolves when the task is stored. From then on it is done, whatever happens to this process. */
+  /** Submits a task, and resolves when it is stored. It then runs even if this process exits. */
   async submit(input: Input, options: SubmitOptions = {}): Promise<Task<Result, Progress>> {
     const id = options.id === undefined ? newId() : checkedName(options.id, 'the id of a task');
     const signal = signalOf(options);
@@ -61,17 +61,17 @@ export class Tasks<Input, Result, Progress> {
     return this.task(id);
   }
 
-  /** Names a task that was submitted before, for example by a process that has ended. */
+  /** Returns a handle for a task that was submitted earlier, possibly by another process. */
   task(id: string): Task<Result, Progress> {
     return new Task(this.#keys, checkedName(id, 'the id of a task'), this.#resultLease);
   }
 
-  /** Makes this process a worker. One of the workers also gives the tasks to all of them. */
+  /** Starts a worker in this process. One of the workers also assigns the tasks to all of them. */
   async work(
     work: TaskHandler<Input, Result, Progress>,
     options: WorkOptions = {},
   ): Promise<Worker<Input, Result, Progress>> {
-    if (typeof work !== 'function') throw new TypeError(`the work of a worker must be a function, not ${typeof work}`);
+    if (typeof work !== 'function') throw new TypeError(`a task handler must be a function, not ${typeof work}`);
     const { name: host = hostname(), ttlSeconds, signal, timeoutMs } = options;
     const slots = options.concurrency ?? options.slots ?? 1;
     const attemptsMax = options.maxAttempts ?? options.attemptsMax ?? 3;
@@ -91,7 +91,7 @@ export class Tasks<Input, Result, Progress> {
 const newId = () => `${Date.now().toString(36)}-${randomUUID().slice(0, 13)}`;
 
 /**
- * Names a kind of tasks.
+ * Returns the task pool with this name.
  *
  *     const thumbnails = tasks<string, number>(etcd, 'thumbnails');
  *     await using worker = await thumbnails.work(({ input }) => shrink(input));
@@ -103,5 +103,5 @@ export function tasks<Input, Result = void, Progress = unknown>(
   name: string,
   options: TasksOptions = {},
 ): Tasks<Input, Result, Progress> {
-  return new Tasks(etcd, checkedName(name, 'the name of a kind of tasks'), options);
+  return new Tasks(etcd, checkedName(name, 'the name of a task pool'), options);
 }

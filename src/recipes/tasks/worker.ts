@@ -17,22 +17,25 @@ import { limitOf } from '../time-limit.js';
 import { endTasks } from './end-tasks.js';
 import { endTask, failure, inputOf, type Outcome, taskRefs } from './task-keys.js';
 
-/** A task, as whoever works on it has it. */
+/** A task as its handler sees it. */
 export interface AssignedTask<Input, Progress> {
   readonly id: string;
   readonly input: Input;
-  /** 1, unless earlier workers have died or were cut off. They may have done a part of the work. */
+  /**
+   * The attempt number, starting at 1. It is higher if earlier workers died or were disconnected, and they may have
+   * done part of the work.
+   */
   readonly attempt: number;
-  /** Aborts when the task was cancelled or given to somebody else. What the work returns then is not used. */
+  /** Aborts when the task is cancelled or reassigned. The handler's return value is then discarded. */
   readonly signal: AbortSignal;
-  /** Tells whoever waits for the result how far the work is. */
+  /** Reports progress to the clients that are waiting for the result. */
   report(progress: Progress, limits?: Limits): Promise<void>;
 }
 
 export type TaskHandler<Input, Result, Progress> = (task: AssignedTask<Input, Progress>) => Promise<Result> | Result;
 
 export interface WorkerEvents {
-  /** The worker gets no more tasks, for example because its user may no longer read them. */
+  /** The worker stopped receiving tasks, for example because its user lost read permission. */
   error: [cause: unknown];
 }
 
@@ -90,12 +93,12 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     });
   }
 
-  /** The name by which the cluster knows this worker. */
+  /** The name under which this worker is registered. */
   get name(): string {
     return this.#parts.name;
   }
 
-  /** Takes no more tasks, completes those that it has, and leaves. */
+  /** Stops accepting tasks, finishes those in progress, and deregisters the worker. */
   leave(limits: Limits = {}): Promise<void> {
     this.#leaving ??= this.#leave();
     return abortable(this.#leaving, limitOf(this.#parts.keys, limits));
@@ -132,7 +135,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
 
   /** Somebody else may have the task, or nobody needs it. */
   #stop(id: string): void {
-    this.#running.get(id)?.stop.abort(new Error(`task '${id}' is no longer ours`));
+    this.#running.get(id)?.stop.abort(new Error(`task '${id}' is no longer assigned to this worker`));
     this.#running.delete(id);
   }
 

@@ -1,4 +1,4 @@
-// Proves: a new password is judged in etcd's order. It may be malformed, because clients may send the hash themselves.
+// Proves: a new password is checked in etcd's order. It may be malformed, because clients may send the hash themselves.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';

@@ -64,7 +64,7 @@ const rangeOf = (text: string) => {
   return keyRangeOf(utf8(key), end === '*' ? Uint8Array.of(0) : utf8(end));
 };
 
-test('ranges that end before they start are judged as by etcd', () => {
+test('ranges that end before they start are checked as by etcd', () => {
   for (const line of verdicts.trim().split('\n')) {
     const [, wanted = '', granted = '', verdict] = /^\s*(\S+) in (\S+): (\w+)$/.exec(line) ?? [];
     equal(new KeyRanges(granted.split(',').map(rangeOf)).covers(rangeOf(wanted)), verdict === 'yes', line);

@@ -158,7 +158,7 @@ export const routeDemands = {
     '/quorate/repair': 'nothing',
     // It only makes the member compare its hash earlier, a few times in an interval at most.
     '/quorate/check-hash': 'nothing',
-    // Figures like those of /metrics. It names no keys, users or paths.
+    // Metrics like those of /metrics. It names no keys, users or paths.
     '/quorate/member': 'nothing',
     '/quorate/backup': 'nothing',
     // These come with the token of the user who asked the other member.

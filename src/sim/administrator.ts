@@ -2,7 +2,7 @@
  * Manages the users and roles of a simulated cluster at random. Auth itself stays off, because the other clients do not
  * log in.
  *
- * The judge compares what each entry changes on every member. At the end, all stores must be equal, including those of
+ * The checker compares what each entry changes on every member. At the end, all stores must be equal, including those of
  * members that were restored from a snapshot.
  */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';

@@ -1,5 +1,5 @@
 /**
- * The rules that all judges share. A simple model executes the log, and every answer to a client is compared with it.
+ * The rules that all checkers share. A simple model executes the log, and every answer to a client is compared with it.
  *
  *     an acknowledged write     is in the log, once, with the outcome that the model computes
  *     a refused write           is in the log with that outcome, or never
@@ -53,7 +53,7 @@ export abstract class Checker {
   /** The last known index of the log. */
   abstract get lastIndex(): number;
 
-  /** Applies everything that `host` has applied. Must be called before its answers are judged. */
+  /** Applies everything that `host` has applied. Must be called before its answers are checked. */
   abstract follow(host: SimHost): void;
 
   /**

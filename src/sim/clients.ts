@@ -1,5 +1,5 @@
 /**
- * The clients of simulated members. They send requests to any member that serves, and submit the answers to the judge.
+ * The clients of simulated members. They send requests to any member that serves, and submit the answers to the checker.
  *
  * When a process dies, the outcome of its unanswered requests is unknown, and its watches continue on another process.
  */
@@ -92,7 +92,7 @@ export class Clients {
     this.#ordinary?.act();
   }
 
-  /** Handles the output of `host` after its turn, and submits its answers to the judge. */
+  /** Handles the output of `host` after its turn, and submits its answers to the checker. */
   listen(host: SimHost): void {
     this.#checker.follow(host);
     this.#exchange.listen(host);

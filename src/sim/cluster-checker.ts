@@ -1,5 +1,5 @@
 /**
- * The judge of a cluster. It reconstructs the members' common log from what they write and how far each of them has
+ * The checker of a cluster. It reconstructs the members' common log from what they write and how far each of them has
  * applied it:
  *
  *     one log          all members apply the same entry at an index
@@ -36,7 +36,7 @@ const thoroughEvery = 4;
 const keyOf = ({ term, index }: Pick<Entry, 'term' | 'index'>): string => `${term}/${index}`;
 const textOf = ({ type, data }: Entry): string => `${type} ${data.length} ${crc32c(data)}`;
 
-/** One member as the judge sees it. */
+/** One member as the checker sees it. */
 export class View implements LogObserver {
   /** By index: the last entry written there. */
   written: (Entry | undefined)[] = [];
@@ -47,7 +47,7 @@ export class View implements LogObserver {
   digests = new Map<number, number>();
   /** The last vote that the member has sent. */
   voted = { term: 0, vote: noMember };
-  /** The durable log when the judge last looked. */
+  /** The durable log when the checker last looked. */
   storage: MemoryStorage | undefined;
   /** The logs that the member had before they were damaged. Its acknowledgements of their entries may still count. */
   readonly lost: MemoryStorage[] = [];

@@ -1,5 +1,5 @@
 /**
- * Faults that can be planted into a simulated cluster. Each one breaks a rule of replication, and so tests the judge of
+ * Faults that can be planted into a simulated cluster. Each one breaks a rule of replication, and so tests the checker of
  * clusters.
  *
  * They exist only in the simulation, as patches on the parts of a process. Production code does not know about them.
@@ -165,7 +165,7 @@ const leasesDiffer = /^(leases:|seconds granted to|lease \d+ lives and is not)/;
 const entryLost = /lost entry \S+ which was durable/;
 const voteLost = /voted in term \d+, and knows nothing of it/;
 
-/** The faults that the judge of clusters is tested with, and the violations that each of them must cause. */
+/** The faults that the checker of clusters is tested with, and the violations that each of them must cause. */
 export const clusterViolations = {
   ackedBeforeQuorum: [/^entry \d+ is committed, but stored by/],
   staleReads: [/^revision \d+ is from before/],

@@ -1,4 +1,4 @@
-/** Runs whole clusters: trouble for a minute, then recovery, with the judge watching all the time. */
+/** Runs whole clusters: faults for a minute, then recovery, with the checker watching all the time. */
 
 import { Violation } from './checker.js';
 import { SimCluster } from './cluster.js';

@@ -1,4 +1,4 @@
-// Proves: what `cluster.test.ts` proves, for more and longer runs. It also proves that the judge reports each planted
+// Proves: what `cluster.test.ts` proves, for more and longer runs. It also proves that the checker reports each planted
 // fault as a violation of the rule that the fault breaks.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';

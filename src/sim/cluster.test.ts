@@ -13,7 +13,7 @@ test('a cluster keeps its rules under faults, and recovers', () => {
   checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
 });
 
-// A member rightly refuses requests while the leader changes, and the judge once took that for a fault.
+// A member rightly refuses requests while the leader changes, and the checker once took that for a fault.
 test('the final inspection waits for the end of a leadership transfer', () => {
   const cluster = new SimCluster(1);
   cluster.run(3000);

@@ -1,6 +1,6 @@
 /**
  * A whole cluster of production members in one process, driven by one seed: machines, the network between them, clients
- * and the judge.
+ * and the checker.
  *
  *     safety     every rule holds while anything that can fail does fail
  *     liveness   soon after all faults have ended, there is a leader, all requests are answered, all members and
@@ -35,7 +35,7 @@ import { SimWorld, type WorldOptions } from './world.js';
 
 /** An election takes one or two seconds, and the first one may end without a leader. */
 const leaderWithinMs = 20_000;
-/** Requests sent during the trouble time out after some seconds. The rest of the time is for catching up. */
+/** Requests sent while faults are injected time out after some seconds. The rest of the time is for catching up. */
 const restWithinMs = 60_000;
 /** The maximum number of connections to one process. */
 const wiresMax = 2;

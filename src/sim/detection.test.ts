@@ -13,7 +13,7 @@ function search(error: Error, from: number): number | undefined {
   });
 }
 
-test('the expected violation counts, from the judge or from a check', () => {
+test('the expected violation counts, from the checker or from a check', () => {
   equal(search(new Violation('an entry is lost'), 3), 3);
   equal(search(new BrokenInvariant('no entry is lost'), 5), 5);
 });

@@ -1,7 +1,7 @@
 /**
  * Decides whether a planted fault was detected.
  *
- * A fault counts as detected only if a rule that it is expected to break is reported, by the judge (`Violation`) or by a
+ * A fault counts as detected only if a rule that it is expected to break is reported, by the checker (`Violation`) or by a
  * `check` (`BrokenInvariant`). Any other exception is a bug in the plant, the simulator or the member, and says nothing
  * about that rule.
  */

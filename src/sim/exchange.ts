@@ -1,7 +1,7 @@
 /**
  * The exchange between clients and members: which processes serve, what they were asked, and what they answered.
  *
- *     ask -> waiting -> answered: the judge checks the answer
+ *     ask -> waiting -> answered: the checker checks the answer
  *                    -> given up, or the process has ended: the outcome is unknown
  */
 import {
@@ -20,7 +20,7 @@ import type { Metadata, SimCall } from './calls.js';
 import { type Checker, numberField } from './checker.js';
 import type { SimHost } from './host.js';
 
-/** An impatient client gives up within this time. */
+/** A client that cancels its call does so within this time. */
 const timeoutMs = 12_000;
 const askForLeader = { hasleader: 'true' };
 const nothing = {};
@@ -86,7 +86,7 @@ export class Exchange {
     this.hosts = this.hosts.filter((each) => each !== host);
   }
 
-  /** Handles the output of `host` after its turn, and submits its answers to the judge. */
+  /** Handles the output of `host` after its turn, and submits its answers to the checker. */
   listen(host: SimHost): void {
     const settled = this.#asked.filter((asked) => asked.host === host && this.#isSettled(asked));
     // This comes first, because canceling a call may run the host and call `listen` again.

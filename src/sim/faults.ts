@@ -1,5 +1,5 @@
 /**
- * Faults that can be planted into a simulated member. Each one breaks a rule of durability, and so tests the judge
+ * Faults that can be planted into a simulated member. Each one breaks a rule of durability, and so tests the checker
  * itself.
  *
  * They exist only in the simulation. Production code does not know about them.

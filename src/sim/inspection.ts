@@ -1,6 +1,6 @@
 /**
  * Checks a restarted member: reads everything that it holds through its services, at every revision that is left. The
- * judge compares the answers with the model.
+ * checker compares the answers with the model.
  */
 
 import {

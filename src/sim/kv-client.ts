@@ -1,4 +1,4 @@
-/** Reads and writes of keys. It formats answers as lines, which the judge compares with the outcomes of the model. */
+/** Reads and writes of keys. It formats answers as lines, which the checker compares with the outcomes of the model. */
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import {
   CompactionRequestSchema,
@@ -83,7 +83,7 @@ export class KvClient {
     const { key, rangeEnd, revision, limit, serializable } = asked;
     const floor = serializable ? 0 : this.#checker.floor;
     const request = { key, rangeEnd, revision: BigInt(revision), limit: BigInt(limit), serializable };
-    const judged = (call: SimCall) => {
+    const verify = (call: SimCall) => {
       const answer = this.#exchange.answerOf(call, RangeResponseSchema);
       if (typeof answer === 'string') this.#refusedRevision(revision, serializable, answer);
       else if (answer !== undefined) {
@@ -93,7 +93,7 @@ export class KvClient {
       }
     };
     const bytes = toBinary(RangeRequestSchema, create(RangeRequestSchema, request));
-    this.#exchange.ask('KV/Range', bytes, judged, { host });
+    this.#exchange.ask('KV/Range', bytes, verify, { host });
   }
 
   #refusedRevision(revision: number, local: boolean, refusal: string): void {

@@ -1,5 +1,5 @@
 /**
- * Runs of one simulated member. It starts, works for clients and ends repeatedly, and the judge checks it all the time.
+ * Runs of one simulated member. It starts, works for clients and ends repeatedly, and the checker checks it all the time.
  *
  *     simulate(seed)              some lives, each ended by a power failure, a kill or a stop, as the seed decides
  *     crashEverywhere(seed)       one small workload, repeated with a power failure at every call of its disk

@@ -1,5 +1,5 @@
 // Proves: after any power failure or kill, a restarted member has everything that was acknowledged, nothing that was
-// not requested, and the same revisions, leases and hashes as before. It also proves that the judge detects the faults
+// not requested, and the same revisions, leases and hashes as before. It also proves that the checker detects the faults
 // that it is there for. `member.long.test.ts` has more runs, and the faults that take many runs to find.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 /**
- * Judges a raft cluster from outside, by what its nodes send, store, commit and apply. It does not depend on how they
+ * Checks a raft cluster from outside, by what its nodes send, store, commit and apply. It does not depend on how they
  * do it.
  *
  * It checks the rules of the thesis, figure 3.2: election safety, log matching, leader completeness and state-machine
@@ -14,7 +14,7 @@ import { checkInvariants } from '../raft/fixtures/invariants.js';
 import type { MemoryStorage, RawNode } from '../raft/index.js';
 import { type Entry, type Message, messageType } from '../wire/raftpb/types.js';
 
-/** The parts of a node that the judge may inspect. */
+/** The parts of a node that the checker may inspect. */
 export interface ObservedNode {
   readonly id: MemberId;
   readonly node: RawNode;

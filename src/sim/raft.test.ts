@@ -21,7 +21,7 @@ test('clusters of 3, 5 and 7 keep every rule for 500,000 steps with faults', () 
 });
 
 test('a group is exempt from liveness if its leader removed itself and no other member knows', () => {
-  // The removed leader keeps leading until the other member's higher term reaches it. A judge that stopped this
+  // The removed leader keeps leading until the other member's higher term reaches it. A checker that stopped this
   // leader's clock would let it keep its lease forever, and it would never learn of that term.
   equal(runRaft(1915, 5000).stranded, 1);
 });

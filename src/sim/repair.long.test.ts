@@ -1,4 +1,4 @@
-// Proves: members with damaged disks repair themselves while every rule holds, and the judge finds mistakes that are
+// Proves: members with damaged disks repair themselves while every rule holds, and the checker finds mistakes that are
 // planted into the repair. `node tools/sim.js cluster --damage` runs for as long as you like.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,5 +1,5 @@
 /**
- * A client of one member. It sends the requests of a script, and waits for each response as long as it takes. The judge
+ * A client of one member. It sends the requests of a script, and waits for each response as long as it takes. The checker
  * checks every response.
  */
 import { utf8 } from '../base/bytes.js';

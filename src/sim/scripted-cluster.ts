@@ -1,10 +1,10 @@
 /**
- * A small cluster of production members that follows a script instead of a random run. The usual judge of clusters
+ * A small cluster of production members that follows a script instead of a random run. The usual checker of clusters
  * checks it.
  *
- *     cluster = new ScriptedCluster(...)    the cluster is founded, has a leader, and every member serves
- *     ...                       the script: requests, partitions, crashes
- *     cluster.end()               all faults end, and the complete state of every member is checked
+ *     new ScriptedCluster(...)   the cluster is founded, has a leader, and every member serves
+ *     ...                        the script: requests, partitions, crashes
+ *     cluster.end()              all faults end, and the complete state of every member is checked
  */
 import { noMember } from '../base/ids.js';
 import { Random } from '../base/random.js';

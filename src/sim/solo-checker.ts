@@ -1,5 +1,5 @@
 /**
- * The judge of a member without peers. It sees everything that is written to the log, and checks every restart against
+ * The checker of a member without peers. It sees everything that is written to the log, and checks every restart against
  * that.
  *
  *     nothing acknowledged is lost     a recovered log reaches at least to the last applied entry
@@ -47,7 +47,7 @@ export class SoloChecker extends Checker implements LogObserver {
       rule(equal, () => `invented: entry ${entry.index} was never written so`);
     });
     rule(last <= this.#entries.length, () => `invented: the log reaches to ${last}`);
-    // Entries that were never applied may be lost in a crash. The judge then drops them too.
+    // Entries that were never applied may be lost in a crash. The checker then drops them too.
     this.#entries.length = last;
     for (const [number, index] of this.indexOf) if (index > last) this.indexOf.delete(number);
   }

@@ -1,4 +1,4 @@
-/** Metrics of the process: `process_*` and `os_fd_*` like Go's client, and figures of Node.js instead of `go_*`. */
+/** Metrics of the process: `process_*` and `os_fd_*` like Go's client, and metrics of Node.js instead of `go_*`. */
 import type { Histogram, HistogramsBy } from '../../base/histogram.js';
 import { areaFamilies, type Rows } from './metric-rows.js';
 import type { Family } from './metrics-text.js';
@@ -85,21 +85,20 @@ const rows: Rows<ProcessStats> = [
   ],
 ];
 
-export function processFamilies(figures: ProcessStats): readonly Family[] {
+export function processFamilies(stats: ProcessStats): readonly Family[] {
   return [
-    ...areaFamilies(figures, rows),
+    ...areaFamilies(stats, rows),
     {
       name: 'quorate_gc_pause_seconds',
       help: 'Time for which a garbage collection stopped the process.',
       type: 'histogram',
-      samples: () =>
-        [...figures.collectionSeconds.entries()].map(([kind, histogram]) => [{ kind }, histogram] as const),
+      samples: () => [...stats.collectionSeconds.entries()].map(([kind, histogram]) => [{ kind }, histogram] as const),
     },
     {
       name: 'quorate_server_node_version',
       help: "Which Node.js version server is running with. 1 for 'server_node_version' label with current version.",
       type: 'gauge',
-      samples: () => [[{ server_node_version: figures.nodeVersion }, 1]],
+      samples: () => [[{ server_node_version: stats.nodeVersion }, 1]],
     },
   ];
 }

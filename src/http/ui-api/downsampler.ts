@@ -1,5 +1,5 @@
 /**
- * The figures of a longer time, such as a day. Each row is made of those of a few seconds, so there are as many rows as for
+ * The metrics of a longer time, such as a day. Each row is made of those of a few seconds, so there are as many rows as for
  * the last ten minutes, and memory stays flat.
  */
 import { type Columns, Samples } from './samples.js';

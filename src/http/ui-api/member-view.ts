@@ -82,5 +82,5 @@ function seriesJson<Name extends string>({ last, columns }: SampleSeries<Name>):
   return { last, ...rows };
 }
 
-/** To a microsecond. JSON has no `NaN`: a missing figure is null. */
+/** To a microsecond. JSON has no `NaN`: a missing metric is null. */
 const rounded = (value: number) => (Number.isNaN(value) ? null : Math.round(value * 1000) / 1000);

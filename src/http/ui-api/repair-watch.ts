@@ -1,6 +1,6 @@
 /**
- * Follows the repairs of other members. One that rebuilds its data has no figures to tell, so it is asked apart. Nobody waits
- * for that answer, because most members without figures are down: the page gets it with its next question.
+ * Follows the repairs of other members. One that rebuilds its data has no metrics to tell, so it is asked apart. Nobody waits
+ * for that answer, because most members without metrics are down: the page gets it with its next question.
  */
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';

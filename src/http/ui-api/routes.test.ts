@@ -225,7 +225,7 @@ test('members whose data differ are told apart by their hashes, at one revision'
   notEqual(first, second);
 });
 
-test('a member without figures, such as one of etcd, still counts as present', () => {
+test('a member without metrics, such as one of etcd, still counts as present', () => {
   const { servers, get } = served(2);
   servers.answer = (_member, _request, answered) => answered({ status: 404, body: utf8('404 page not found\n') });
   const { members } = get(1, '/quorate/cluster?seconds=1').json();

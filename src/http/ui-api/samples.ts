@@ -1,5 +1,5 @@
 /**
- * A ring of samples: one row for each period of the wall clock, such as a second, and one column for each figure.
+ * A ring of samples: one row for each period of the wall clock, such as a second, and one column for each metric.
  *
  *     period    1000  1001  1002  1003        the clock stood still or the member was busy in 1002
  *     writes      45    44   NaN    46

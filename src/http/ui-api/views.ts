@@ -26,7 +26,7 @@ export const recorded = [
 ] as const;
 export type MetricName = (typeof recorded)[number];
 
-/** The seconds that a row stands for in the figures of the last hour, and of the last day. Each has 600 rows. */
+/** The seconds that a row stands for in the metrics of the last hour, and of the last day. Each has 600 rows. */
 export const longPeriods = [6, 144] as const;
 
 /** Oldest first. Null if nothing was measured. */
@@ -61,7 +61,7 @@ export type View = {
   readonly keptVersion?: string;
   /** The version that a downgrade leads to, while there is one. */
   readonly downgradeTo?: string;
-  /** Figures of its metrics. Members of earlier releases tell none. */
+  /** Values from its metrics. Members of earlier releases tell none. */
   readonly vitals?: Vitals;
   /** While it catches up after a repair. */
   readonly repair?: RepairProgress | undefined;

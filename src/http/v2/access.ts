@@ -59,7 +59,7 @@ export class Access {
   }
 
   /**
-   * Judges a request again, by the users and roles of now. `before` is who it was admitted as. Passwords take long to
+   * Checks a request again, by the users and roles of now. `before` is who it was admitted as. Passwords take long to
    * check, so a login counts as long as its user has the same hash.
    */
   #isStillAllowed(exchange: Exchange, use: KeyUse, before: Caller | User | 'guest' | undefined): boolean {

@@ -36,13 +36,13 @@ export class Downgrades {
     const target = targetOf(version);
     if (target === undefined) return ended('downgradeVersionFormat');
     if (this.#members.version === undefined) return ended('clusterVersionMissing');
-    this.#judged(target, ended);
+    this.#validate(target, ended);
   }
 
   enable(version: string, ended: Ended): void {
     const target = targetOf(version);
     if (target === undefined) return ended('downgradeVersionFormat');
-    this.#judged(target, (error) => {
+    this.#validate(target, (error) => {
       if (error !== undefined) return ended(error);
       this.#set({ enabled: true, ver: versionText(target) }, ended);
     });
@@ -77,7 +77,7 @@ export class Downgrades {
     );
   }
 
-  #judged(target: Version, ended: Ended): void {
+  #validate(target: Version, ended: Ended): void {
     this.#confirmed(ended, () => {
       const cluster = parseVersion(this.#members.version ?? '');
       if (cluster === undefined) return ended('clusterVersionMissing');

@@ -148,8 +148,8 @@ test('a follower decides by itself if the leader does not know the token', () =>
   few.pass(1000);
   const { reconfiguration, member, members } = few.member(2).parts;
   const outcomes = [1, member.committed].map((match) => {
-    const figures = answerOf(200, jsonText({ followers: [{ id: '4', match }] }));
-    few.answer = (_, { method }, answered) => answered(method === 'POST' ? answerOf(500, '') : figures);
+    const metrics = answerOf(200, jsonText({ followers: [{ id: '4', match }] }));
+    few.answer = (_, { method }, answered) => answered(method === 'POST' ? answerOf(500, '') : metrics);
     const told = toldOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
     few.until(() => told.length > 0, 'an answer');
     return [told[0], members.member(id(4))?.isLearner];

@@ -8,10 +8,10 @@ import { encodeRevision } from '../../mvcc/revision-bytes.js';
 import { DatabaseChecker } from './database-checker.js';
 
 /** The fault that is found in a database with this content, received with the snapshot at index 100. */
-function faultOf(give: (judge: DatabaseChecker) => void): string {
-  const judge = new DatabaseChecker(100);
-  give(judge);
-  return judge.fault ?? 'none';
+function faultOf(give: (checker: DatabaseChecker) => void): string {
+  const checker = new DatabaseChecker(100);
+  give(checker);
+  return checker.fault ?? 'none';
 }
 
 // {key: 'k', create_revision: 7, mod_revision: 7, version: 1}
@@ -20,77 +20,77 @@ const lease = leaseKey(5n as LeaseId);
 
 test('data that a start could not read is a fault, and data that etcd writes is not', () => {
   equal(
-    faultOf((judge) => judge.append(7, 0, false, value)),
+    faultOf((checker) => checker.append(7, 0, false, value)),
     'none',
   );
   match(
-    faultOf((judge) => judge.append(8, 0, false, value)),
+    faultOf((checker) => checker.append(8, 0, false, value)),
     /revision 8 says that it is 7/,
   );
   match(
-    faultOf((judge) => judge.append(7, 0, false, value.subarray(0, 2))),
+    faultOf((checker) => checker.append(7, 0, false, value.subarray(0, 2))),
     /no KeyValue/,
   );
   equal(
-    faultOf((judge) => judge.append(1007, 0, false, noBytes)),
+    faultOf((checker) => checker.append(1007, 0, false, noBytes)),
     'none',
   );
 
   equal(
-    faultOf((judge) => judge.setRecord('meta', utf8('consistent_index'), uint64Bytes(100))),
+    faultOf((checker) => checker.setRecord('meta', utf8('consistent_index'), uint64Bytes(100))),
     'none',
   );
   match(
-    faultOf((judge) => judge.setRecord('meta', utf8('consistent_index'), uint64Bytes(101))),
+    faultOf((checker) => checker.setRecord('meta', utf8('consistent_index'), uint64Bytes(101))),
     /index is 101/,
   );
   match(
-    faultOf((judge) => judge.setRecord('meta', utf8('consistent_index'), noBytes)),
+    faultOf((checker) => checker.setRecord('meta', utf8('consistent_index'), noBytes)),
     /index is -1/,
   );
   equal(
-    faultOf((judge) => judge.setRecord('meta', utf8('confState'), utf8('{"voters":[1]}'))),
+    faultOf((checker) => checker.setRecord('meta', utf8('confState'), utf8('{"voters":[1]}'))),
     'none',
   );
   match(
-    faultOf((judge) => judge.setRecord('meta', utf8('confState'), utf8('{"voters":'))),
+    faultOf((checker) => checker.setRecord('meta', utf8('confState'), utf8('{"voters":'))),
     /record of meta/,
   );
   equal(
-    faultOf((judge) => judge.setRecord('meta', utf8('scheduledCompactRev'), encodeRevision(6))),
+    faultOf((checker) => checker.setRecord('meta', utf8('scheduledCompactRev'), encodeRevision(6))),
     'none',
   );
   match(
-    faultOf((judge) => judge.setRecord('meta', utf8('finishedCompactRev'), utf8('6'))),
+    faultOf((checker) => checker.setRecord('meta', utf8('finishedCompactRev'), utf8('6'))),
     /record of meta/,
   );
 
   equal(
-    faultOf((judge) => judge.setRecord('lease', lease, encodeLease(5n as LeaseId, 10, 0))),
+    faultOf((checker) => checker.setRecord('lease', lease, encodeLease(5n as LeaseId, 10, 0))),
     'none',
   );
   match(
-    faultOf((judge) => judge.setRecord('lease', lease, Uint8Array.of(0x08))),
+    faultOf((checker) => checker.setRecord('lease', lease, Uint8Array.of(0x08))),
     /record of lease/,
   );
   equal(
-    faultOf((judge) => judge.setRecord('alarm', Uint8Array.of(0x08, 1, 0x10, 1), noBytes)),
+    faultOf((checker) => checker.setRecord('alarm', Uint8Array.of(0x08, 1, 0x10, 1), noBytes)),
     'none',
   );
   match(
-    faultOf((judge) => judge.setRecord('alarm', Uint8Array.of(0x08), noBytes)),
+    faultOf((checker) => checker.setRecord('alarm', Uint8Array.of(0x08), noBytes)),
     /record of alarm/,
   );
   equal(
-    faultOf((judge) => judge.setRecord('members', utf8('a1'), utf8('{"id":161}'))),
+    faultOf((checker) => checker.setRecord('members', utf8('a1'), utf8('{"id":161}'))),
     'none',
   );
   match(
-    faultOf((judge) => judge.setRecord('members', utf8('a2'), utf8('{"id":161}'))),
+    faultOf((checker) => checker.setRecord('members', utf8('a2'), utf8('{"id":161}'))),
     /a member is stored under its id/,
   );
   match(
-    faultOf((judge) => judge.setRecord('members_removed', utf8('x'), noBytes)),
+    faultOf((checker) => checker.setRecord('members_removed', utf8('x'), noBytes)),
     /a removed member is stored under its id/,
   );
 });

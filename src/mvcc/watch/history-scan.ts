@@ -1,5 +1,5 @@
 /**
- * The scan of history that a round of watchers is sent next. It is collected in slices.
+ * Reads the history that a round of catching-up watchers is sent next. It is collected in slices.
  *
  * A slice counts all of its work, including values that no watcher wants and lookups of previous values. It ends when
  * its limit is reached, even in the middle of a revision. A revision is never split between responses, so in that case

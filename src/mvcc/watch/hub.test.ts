@@ -184,7 +184,7 @@ class World {
     equal(this.hub.isBehind, false);
   }
 
-  judge(watcher: Watcher, asked: Asked): void {
+  verify(watcher: Watcher, asked: Asked): void {
     const { sent, compactedAt } = watcher.stream.sink as RecordingSink;
     const events = sent.get(watcher) ?? [];
     const all = expectedEvents(this.history, asked);
@@ -219,7 +219,7 @@ test('watchers are sent the whole history, filtered', () => {
     const world = new World(random);
     for (let step = 0; step < 150; step++) world.step();
     world.settle();
-    for (const [watcher, asked] of world.asked) world.judge(watcher, asked);
+    for (const [watcher, asked] of world.asked) world.verify(watcher, asked);
     let living = 0;
     for (const watcher of world.asked.keys()) if (watcher.state === 'synced') living++;
     equal(world.hub.watchers, living);

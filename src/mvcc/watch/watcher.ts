@@ -4,9 +4,9 @@
  *
  * A watcher is always in one place only. Moving it takes constant time, however many watchers there are.
  *
- *     synced     has been sent everything; is on its group and is sent each change as it happens
+ *     synced     has been sent everything; is in its group and is sent each change as it happens
  *     behind     has history to catch up with; waits in the hub's queue
- *     catching   catches up in the current round; is on its group
+ *     catching   catches up in the current round; is in its group
  *     parked     its stream is full; is on the stream and holds no events
  *     compacted  the next revision that it needs is gone; its id stays in use until the client cancels it
  *     ended      canceled, or its stream is closed
@@ -18,7 +18,7 @@ import type { EventBatch } from './event-batch.js';
 
 export type WatcherState = 'synced' | 'behind' | 'catching' | 'parked' | 'compacted' | 'ended';
 
-/** Watchers of the same variant on the same group are sent the same bytes. */
+/** Watchers of the same variant in the same group are sent the same bytes. */
 export const variantBit = { noPut: 1, noDelete: 2, prevKv: 4 } as const;
 
 export class Watcher {

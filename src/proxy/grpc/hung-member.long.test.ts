@@ -11,14 +11,14 @@ import { Relay } from '../../testing/relay.js';
 
 const { member, etcd } = await startTestedClient();
 /** Nothing that works takes this long, and no ping ends a connection before. */
-const patience = { requestTimeoutMs: 300_000, keepaliveTimeoutMs: 600_000 };
+const timeouts = { requestTimeoutMs: 300_000, keepaliveTimeoutMs: 600_000 };
 
 /** A proxy that prefers the first of two ways to the member. */
 async function startBehind(way: Relay) {
-  const channel = new Channel({ ...patience, endpoints: [way.url, member.clientUrl], order: 'given' });
+  const channel = new Channel({ ...timeouts, endpoints: [way.url, member.clientUrl], order: 'given' });
   const { url, proxy } = await startTestedProxy(way.url, { channel });
   after(() => proxy.close());
-  const client = connect(url, patience);
+  const client = connect(url, timeouts);
   const direct = new Channel({ endpoints: url });
   after(() => client.close());
   after(() => direct.close());

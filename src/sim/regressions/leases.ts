@@ -62,7 +62,7 @@ export const leases: readonly Scenario[] = [
       );
       client.leases.keepAlive(lease);
       cluster.until(() => !client.waiting && member.pendingProposals === 0, 'the renewal and the checkpoint');
-      // The next leader starts from the checkpoint, if there is one. The judge knows what the renewal promised.
+      // The next leader starts from the checkpoint, if there is one. The checker knows what the renewal promised.
       leader.enter(() => member.transferLeader(next.id));
       cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
       cluster.until(() => !cluster.checker.model.leases.has(lease), 'the end of the lease');

@@ -1,7 +1,7 @@
 /**
  * The v2 store that every member must have after each entry of the log.
  *
- * All states and events are kept by their index. So an answer can be judged whenever it comes, by the index that it
+ * All states and events are kept by their index. So an answer can be checked whenever it comes, by the index that it
  * names.
  */
 

@@ -48,7 +48,7 @@ export class V2Users {
   readonly #everyMs: number;
   readonly #waiters: readonly Waiter[];
   readonly #open = new Map<SimHost, number>();
-  /** Responses of a turn. They are judged when the judge has seen what the process did in that turn. */
+  /** Responses of a turn. They are checked when the checker has seen what the process did in that turn. */
   #heard: { readonly host: SimHost; readonly verify: () => void }[] = [];
   readonly #acknowledged = new Set<number>();
   #values = 0;
@@ -77,7 +77,7 @@ export class V2Users {
     return this.#open.size === 0 && this.#waiters.every(({ since }) => this.#model.next(since) === undefined);
   }
 
-  /** Judges the responses of a process after its turn. */
+  /** Checks the responses of a process after its turn. */
   listen(host: SimHost): void {
     // Users who wait are told of each node that has ended, while the entry that ends many is still being applied.
     if (host.assembled.member.isApplying) return;

@@ -67,7 +67,7 @@ test('requests for the same lease are joined while there is no answer', async ()
   renewals.close();
 });
 
-test('what a member does not answer is asked of the next one, with growing patience', async () => {
+test('what a member does not answer is asked of the next one, with a growing timeout', async () => {
   const { streams, renewals } = cluster();
   const renewer: Renewer = { hasLeft: false, renewed() {}, failed() {} };
   const ask = async (...ids: readonly bigint[]) => {

@@ -12,7 +12,7 @@ import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService }
 import { wantsLogin } from '../identity.js';
 
 /**
- * Leases live for two seconds at least, and their clients renew them after a third of that. The patience grows while nobody
+ * Leases live for two seconds at least, and their clients renew them after a third of that. The timeout grows while nobody
  * answers, because all members may be slow.
  */
 const timeoutMsMin = 500;

@@ -7,7 +7,7 @@
  *     feed from 900   [900 . . . . . . . 1000]--------->   most clients
  *     feed from 12    [12 . . . 700]------>                 one that was away for long; soon it joins the others
  *
- * Clients with different tokens never share a feed, because the cluster judges each by its own token.
+ * Clients with different tokens never share a feed, because the cluster authorizes each by its own token.
  *
  * Clients do not notice when the proxy has to connect again, except where they must act themselves: if their token is not
  * accepted any more, or if the cluster has been restored. Then their streams end, as they would at a member.

@@ -63,7 +63,7 @@ async function scrollAndSearch(browser, url) {
   }, seconds * 1000);
   console.log(`scrolling: ${(frames / seconds).toFixed(1)} frames/s over ${rows} rows`);
   // Both find only the last keys, so they look at all.
-  for (const [mode, text] of Object.entries({ contains: 'search/timeouts', pattern: '(mail|search)/t.*s$' })) {
+  for (const [mode, text] of Object.entries({ contains: 'search/timeouts', regex: '(mail|search)/t.*s$' })) {
     await page.getByRole('searchbox').fill('');
     await page.getByText(/^[\d,]+ keys$/).waitFor();
     await page.getByRole('button', { name: mode }).click();

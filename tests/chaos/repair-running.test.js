@@ -198,7 +198,7 @@ test('a repair that lacks space says so, and goes on when the data has shrunk', 
   cluster.start(victim);
   await waitFor('the lack of space', async () => (await status())?.failure === 'no space left on device');
   const told = await doctor();
-  match(told, /lacks the disk space to repair its data.*compaction --physical \d+/s);
+  match(told, /does not have enough disk space to repair its data.*compaction --physical \d+/s);
   doesNotMatch(told, /Wait|database of \w+ is full/);
 
   await client.delete({ prefix: 'old/' });

@@ -195,7 +195,7 @@ for (const program of ['etcd-3.5', 'etcd-3.6']) {
     Object.assign(first, { program: 'quorate', flags: [...quick, '--snapshot-catchup-entries=5'] });
     await first.start().ready();
     for (let i = 0; i < 100; i++) await etcd.put('later', String(i));
-    match((await ctl('doctor')).stdout, /The move from etcd 3.[56] is not final/);
+    match((await ctl('doctor')).stdout, /The migration from etcd 3.[56] is not finalized/);
     const id = await grow(t, members, program);
     const old = members[1];
     match(old.process.stderr, /applied snapshot/);

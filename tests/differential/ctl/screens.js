@@ -57,8 +57,8 @@ try {
   await doctorSays('All is well with all 3 members.');
 
   await members[2].stop('SIGKILL');
-  await see('a killed member', '2 of 3 members up', 'm3 no answer', 'if one more fails, nothing can be written');
-  await doctorSays('m3 does not answer');
+  await see('a killed member', '2 of 3 members up', 'm3 no answer', 'one more failure will block writes');
+  await doctorSays('m3 is not responding');
   await members[2].start().ready();
   await see('its return', 'All is well.');
 
@@ -83,8 +83,8 @@ try {
 
   const value = 'x'.repeat(1 << 19);
   for (let i = 0; (await put(`full/${i}`, value)) !== 'noSpace'; i++);
-  await see('a full database', 'is full: the cluster refuses writes');
-  await doctorSays('is full: the cluster refuses writes', 'quoratectl alarm disarm');
+  await see('a full database', 'is full: the cluster rejects writes');
+  await doctorSays('is full: the cluster rejects writes', 'quoratectl alarm disarm');
   equal(await screen.end(), 0);
 } finally {
   await etcd.close();

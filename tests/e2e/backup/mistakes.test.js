@@ -22,15 +22,15 @@ test('a backup that fails is a finding at once, and until it works', async (t) =
   const until = (failing) =>
     waitFor('the gauge', async () => (await member.metric('quorate_backup_failing')) === failing);
   await until(1);
-  match(await ctl(member, 'doctor'), /The backup fails on default\. No member knows of a good one/);
+  match(await ctl(member, 'doctor'), /Backups are failing on default\. No member has a record of a successful backup/);
   rmSync(place.name);
   await untilSaved(member);
   await until(0);
-  doesNotMatch(await ctl(member, 'doctor'), /backup fails/);
+  doesNotMatch(await ctl(member, 'doctor'), /Backups are failing/);
   place.leave();
   await member.connect().put('a', '1');
   await until(1);
-  match(await ctl(member, 'doctor'), /The backup fails on default\. Changes were last saved/);
+  match(await ctl(member, 'doctor'), /Backups are failing on default\. Changes were last saved/);
 });
 
 test('a second restore uses no revision of the first, and chains from before the encryption are verified', async (t) => {

@@ -28,7 +28,7 @@ test('certificates', async (t) => {
   for (const member of members.slice(1)) reissue(member, inHours(24));
   certificates.issue('soon', { notAfter: inHours(72) });
   const { stdout: soon } = await doctor(members[0], { user: 'soon' });
-  match(soon, /A certificate of m2, m3 expires in 24 h\. It is the one in --cert-file, --peer-cert-file\./);
+  match(soon, /A certificate of m2, m3 expires in 24 h\. It is set by --cert-file, --peer-cert-file\./);
   match(soon, /Your certificate in --cert expires in 3 days/);
 
   for (const member of members.slice(1)) reissue(member, inHours(-48));
@@ -57,7 +57,7 @@ for (const program of ['quorate', 'etcd'])
     const ctl = (...words) => run(commandOf('quoratectl', `--endpoints=${member.url}`, ...words));
     const { code, stdout } = await ctl('doctor');
     equal(code, 0);
-    match(stdout, /Old revisions are not compacted\. At least 10,499 are kept/);
+    match(stdout, /Old revisions are not being compacted\. At least 10,499 are retained/);
     await ctl(.../quoratectl (compaction \d+)/.exec(stdout)[1].split(' '));
     doesNotMatch((await ctl('doctor')).stdout, /compacted/);
     match((await ctl('top')).stdout, /\ndefault +\d+% +\d+ MB/);
@@ -84,7 +84,7 @@ test('a member that waits to be repaired', async (t) => {
   });
   const doctor = ({ url }) => run(commandOf('quoratectl', 'doctor', `--endpoints=${url}`));
   const [other, own] = await Promise.all([doctor(seeing), doctor(damaged)]);
-  match(other.stdout, /m3 is repairing its data\. It waits until/);
-  doesNotMatch(other.stdout, /m3 (does not answer|runs)/);
+  match(other.stdout, /m3 is repairing its data\. It is waiting for/);
+  doesNotMatch(other.stdout, /m3 (is not responding|is running)/);
   match(own.stderr, /is repairing its data \(waiting: /);
 });

@@ -32,14 +32,14 @@ test('a login without a quorum shows the cluster, and a full one follows when th
   await logIn(page, 'wrong');
   await page.getByText('authentication failed').waitFor();
   await logIn(page, 'secret');
-  await page.getByRole('heading', { name: 'm1 reaches no other member.' }).waitFor();
+  await page.getByRole('heading', { name: 'm1 cannot reach any other member.' }).waitFor();
   await picture(page, 'no-quorum');
   await page.goto(`${left.url}/ui/#/members`);
   await page.getByRole('row', { name: /^Memory [\d.]+ MiB/ }).waitFor();
-  await page.getByText('2 of 3 make a quorum, but only 1 can be reached from here.').waitFor();
+  await page.getByText('A quorum is 2 of 3, but only 1 can be reached from this member.').waitFor();
   equal(await page.getByRole('button', { name: /…/ }).count(), 0);
   await page.goto(`${left.url}/ui/#/keys/payroll`);
-  await page.getByText('Such a login shows only how the cluster is.').waitFor();
+  await page.getByText('This session can only view the cluster status.').waitFor();
   await picture(page, 'local-login');
 
   for (const member of others) cluster.start(member);
@@ -50,7 +50,7 @@ test('a login without a quorum shows the cluster, and a full one follows when th
 
   // This command has a pipe, so it cannot ask for the password by itself.
   await page.getByRole('button', { name: /created/ }).click();
-  await page.getByRole('button', { name: 'Put this value back…' }).click();
+  await page.getByRole('button', { name: 'Restore this value…' }).click();
   const copied = await page.getByRole('dialog').locator('code').textContent();
   const script = `quoratectl() { ${commandOf('quoratectl').join(' ')} "$@"; }; ${copied}`;
   equal(execFileSync('bash', ['-c', script], { input: 'secret\n', encoding: 'utf8', stdio: 'pipe' }), 'OK\n');
@@ -69,7 +69,7 @@ test('leases are read a few at a time, with their progress', async () => {
   const waiting = [];
   await page.route('**/v3/lease/timetolive', (route) => (waiting.push(route) <= 3 ? route.continue() : undefined));
   await logIn(page, 'secret');
-  await page.getByText('Reading the leases: 3 of 10').waitFor();
+  await page.getByText('Loading leases: 3 of 10').waitFor();
   await picture(page, 'leases');
   equal(waiting.length, 7);
 });

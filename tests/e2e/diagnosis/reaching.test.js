@@ -24,13 +24,13 @@ test('slow logins', async (t) => {
   match(stdout + stderr, /^2 of 2 members up/);
   doesNotMatch(stdout, /no answer|password/);
   const hurried = await asRoot('doctor', '--command-timeout=1s', '--dial-timeout=1s');
-  match(hurried.stdout + hurried.stderr, /has not checked your password in time/);
+  match(hurried.stdout + hurried.stderr, /did not verify your password in time/);
 
   // A login at a member that hangs ends long before its limit.
   go.pause();
   const { code, stdout: found } = await asRoot('doctor', '--command-timeout=1h');
   equal(code, 1);
-  match(found, /^1 of 2 voting members answer.*m2 does not answer/s);
+  match(found, /^1 of 2 voting members are responding.*m2 is not responding/s);
 });
 
 for (const program of ['quorate', 'etcd'])

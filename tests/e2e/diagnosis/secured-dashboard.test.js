@@ -58,7 +58,7 @@ test('a user sees and edits its own keys, is offered no maintenance, and can run
   await page.getByRole('log').filter({ hasText: 'shop/apples\n13' }).waitFor();
   for (const [hash, shown] of [
     ['members', /\d+ %/],
-    ['maintenance', 'Only users with the role root may do these things.'],
+    ['maintenance', 'These operations require the root role.'],
   ]) {
     await page.goto(`${member.url}/ui/#/${hash}`);
     await page.getByText(shown).first().waitFor();
@@ -73,7 +73,7 @@ test('a certificate that names no user is asked for a password', async (t) => {
 
 test('root manages the cluster, another page cannot, and the page outlasts the quorum', async (t) => {
   const page = await open(t, 'root', 'maintenance');
-  await page.getByRole('button', { name: 'Forget history…' }).waitFor();
+  await page.getByRole('button', { name: 'Compact history…' }).waitFor();
 
   const site = createServer((_, answer) => answer.end('other'));
   await new Promise((done) => site.listen(0, '127.0.0.1', done));
@@ -94,7 +94,7 @@ test('root manages the cluster, another page cannot, and the page outlasts the q
 
   await Promise.all(cluster.members.slice(1).map((each) => each.stop('SIGKILL')));
   await page.reload();
-  await page.getByRole('heading', { name: 'm1 reaches no other member.' }).waitFor();
+  await page.getByRole('heading', { name: 'm1 cannot reach any other member.' }).waitFor();
   await page.goto(`${member.url}/ui/#/keys/payroll`);
   match(await page.getByRole('region', { name: 'Value' }).textContent(), /secret/);
   await picture(page, 'keys-without-quorum');

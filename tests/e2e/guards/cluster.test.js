@@ -69,7 +69,7 @@ async function withoutQuorum(t, program) {
   const [left, lost] = members;
   await outputOf(ctl(left, 'user', 'add', 'ada:hers'));
   await enableAuth((...args) => ctl(left, ...args), '--new-user-password=secret');
-  match(await outputOf(ctl(left, '--user=root:secret', 'doctor')), /A cluster of two/);
+  match(await outputOf(ctl(left, '--user=root:secret', 'doctor')), /A two-member cluster/);
   await lost.stop('SIGKILL');
   await waitFor('the loss of the leader', async () => (await left.metric('etcd_server_has_leader')) === 0);
   return left;
@@ -78,7 +78,7 @@ async function withoutQuorum(t, program) {
 test('a user with a password sees a member that has no quorum', async (t) => {
   const left = await withoutQuorum(t, 'quorate');
   const root = (...args) => run(ctl(left, '--user=root:secret', ...args));
-  match((await root('doctor')).stdout, /^1 of 2 voting members answer, and 2 are needed/);
+  match((await root('doctor')).stdout, /^1 of 2 voting members are responding, and a quorum needs 2/);
   match((await root('top')).stdout, /^1 of 2 members up/);
   match((await root('endpoint', 'status')).stdout, /etcdserver: no leader/);
   match((await root('member', 'list', '--consistency=s')).stdout, /m2/);

@@ -121,7 +121,7 @@ test('the dashboard shows objects and their changes, and a Secret only when aske
   await press('Changes');
   await page.locator('ins', { hasText: 'spec.template.spec.containers.0.image: "web:1.1"' }).waitFor();
   await picture(page, 'object-changes');
-  await press('As stored');
+  await press('Raw');
   await sees('6b 38 73 00');
   await picture(page, 'hex');
   const heights = await page.locator('.hex > div').evaluateAll((lines) => lines.map((line) => line.offsetHeight));
@@ -139,7 +139,7 @@ test('the dashboard shows objects and their changes, and a Secret only when aske
   await picture(page, 'secret-hidden');
   await page.getByLabel('All metadata').check();
   await sees('last-applied-configuration');
-  for (const view of ['Changes', 'As stored', 'Fields']) {
+  for (const view of ['Changes', 'Raw', 'Fields']) {
     await press(view);
     await page.getByRole('button', { name: view, exact: true, pressed: true }).waitFor();
     await isHidden();

@@ -13,26 +13,26 @@ test('three good members are healthy', () => deepEqual(texts(member(1), member(2
 
 test('a move from etcd is open while the data have an older version than all servers', () => {
   const all = (change: object) => texts(member(1, change), member(2, change), member(3, change)).join();
-  match(all({ storageVersion: '' }), /move from etcd 3.5 is not final/);
-  match(all({ storageVersion: '3.6.0' }), /move from etcd 3.6 is not final/);
+  match(all({ storageVersion: '' }), /migration from etcd 3.5 is not finalized/);
+  match(all({ storageVersion: '3.6.0' }), /migration from etcd 3.6 is not finalized/);
   equal(all({ storageVersion: '3.6.0', version: '3.6.9' }), '');
 });
 
 test('a member without a client URL', () => {
-  match(texts(member(1), member(2), { ...gone(3), endpoint: '' }).join(), /m3 does not answer: /);
+  match(texts(member(1), member(2), { ...gone(3), endpoint: '' }).join(), /m3 is not responding: /);
 });
 
 test('a member that is gone', () => {
   deepEqual(texts(member(1), member(2), gone(3)), [
-    'risky: 2 of 3 voting members answer: if one more fails, nothing can be written.',
-    'broken: m3 does not answer at http://10.0.0.3:2379: connection refused.',
+    'risky: 2 of 3 voting members are responding: one more failure will block writes.',
+    'broken: m3 is not responding at http://10.0.0.3:2379: connection refused.',
   ]);
   equal(
     findingsIn(member(1), member(2), gone(3))[1]?.remedy[1],
     'Only if its disk is lost: quoratectl member remove 3',
   );
   const [lost, ...others] = findingsIn(member(1, { leader: 0n }), gone(2), gone(3));
-  equal(lost?.text, '1 of 3 voting members answer, and 2 are needed: nothing can be written.');
+  equal(lost?.text, '1 of 3 voting members are responding, and a quorum needs 2: writes are blocked.');
   equal(
     others.flatMap(({ remedy }) => remedy).some((line) => line.includes('member remove')),
     false,
@@ -46,8 +46,8 @@ test('without a leader, the remedy is a command that needs none', () => {
 
 test('a member that runs and does not serve may have the last copy of a change', () => {
   const [, finding] = findingsIn(member(1), member(2), { ...gone(3), clusterId: 9n });
-  equal(finding?.text, 'm3 runs, but does not serve clients at http://10.0.0.3:2379.');
-  match(finding?.remedy.join() ?? '', /look at its log\..*Keep its data/);
+  equal(finding?.text, 'm3 is running, but is not serving clients at http://10.0.0.3:2379.');
+  match(finding?.remedy.join() ?? '', /check its log\..*Keep its data/);
   equal(finding?.remedy.join().includes('remove'), false);
 });
 
@@ -55,10 +55,13 @@ test('what will become a problem', () => {
   deepEqual(texts(member(1), member(2), member(3, { raftIndex: 5001, raftAppliedIndex: 0 })), [
     'risky: m3 is 5001 entries behind.',
   ]);
-  match(texts(member(1, { dbSize: 1.9e9, dbSizeInUse: 1.8e9 }))[0] ?? '', /has 1.9 GB of 2.0 GB/);
-  match(texts(member(1, { dbSize: 1e9, dbSizeInUse: 1e8 }))[0] ?? '', /900 MB of the file of m1 are empty/);
+  match(texts(member(1, { dbSize: 1.9e9, dbSizeInUse: 1.8e9 }))[0] ?? '', /is using 1.9 GB of 2.0 GB/);
+  match(
+    texts(member(1, { dbSize: 1e9, dbSizeInUse: 1e8 }))[0] ?? '',
+    /The database of m1 has 900 MB of reclaimable space/,
+  );
   match(texts(member(1), member(2, { version: '3.6.0' }), member(3))[0] ?? '', /different versions: 3.6.0, 3.7.1/);
-  match(texts(member(1), member(2))[0] ?? '', /A cluster of two/);
+  match(texts(member(1), member(2))[0] ?? '', /A two-member cluster/);
   deepEqual(texts(member(1), member(2), { ...member(3), isLearner: true }), []);
 });
 
@@ -69,30 +72,30 @@ test('a member with an expired certificate runs, and nobody is told to start it'
   deepEqual(
     findings.map(({ text }) => text.replace(fault, 'FAULT')),
     [
-      'm2 runs, but the TLS handshake at http://10.0.0.2:2379 fails: FAULT.',
-      'm3 runs, but the TLS handshake at http://10.0.0.3:2379 fails: FAULT.',
-      'A certificate of m2, m3 expired 3 days ago. It is the one in --cert-file. New connections that depend on it are refused.',
+      'm2 is running, but the TLS handshake at http://10.0.0.2:2379 fails: FAULT.',
+      'm3 is running, but the TLS handshake at http://10.0.0.3:2379 fails: FAULT.',
+      'A certificate of m2, m3 expired 3 days ago. It is set by --cert-file. New connections that depend on it are rejected.',
     ],
   );
 });
 
 test('the quota of an etcd that does not report it in its status comes from its metrics', () => {
   const old = { ...member(1, { dbSize: 9e7, dbSizeInUse: 9e7, dbSizeQuota: 0 }), vitals: { quotaBytes: 1e8 } };
-  match(texts(old).join(), /has 90 MB of 100 MB/);
+  match(texts(old).join(), /is using 90 MB of 100 MB/);
 });
 
 test('members that do not belong together', () => {
   const stranger = { ...gone(3), clusterId: 8n };
-  match(texts(member(1), member(2), stranger)[1] ?? '', /m3 runs, but as a member of another cluster/);
+  match(texts(member(1), member(2), stranger)[1] ?? '', /m3 is running, but belongs to another cluster/);
   const members = [member(1), member(2), member(3)];
   const [one, two, three] = members as [MemberInfo, MemberInfo, MemberInfo];
   const parted = (...groups: MemberInfo[][]) => diagnose({ members, data: { groups, unknown: [] } });
   const [finding] = parted([one, three], [two]);
-  match(finding?.text ?? '', /^m2 has other data than m1, m3/);
+  match(finding?.text ?? '', /^m2 has different data from m1, m3/);
   deepEqual(finding?.remedy, [
     'First look for changes that only m2 has: quoratectl get KEY --consistency=s --endpoints=http://10.0.0.2:2379',
     'Replace it: quoratectl member remove 2',
-    'Move its data directory away, and keep it until you miss nothing. Then: quoratectl member add m2 --peer-urls=http://10.0.0.2:2380',
+    'Move its data directory aside, and keep it until you are sure that nothing is missing. Then: quoratectl member add m2 --peer-urls=http://10.0.0.2:2380',
     'Start it with --initial-cluster-state=existing',
   ]);
   match(parted([one], [two], [three])[0]?.text ?? '', /different data, .*: m1 \| m2 \| m3\.$/);
@@ -102,11 +105,11 @@ test('nobody is told to delete data while half of the members could be right', (
   // The first one was restored on its own. The others still serve what they had.
   const alone = { ...member(1), clusterId: 8n };
   const findings = findingsIn(alone, member(2), member(3));
-  match(findings[1]?.text ?? '', /^m1 runs, but as a member of another cluster/);
+  match(findings[1]?.text ?? '', /^m1 is running, but belongs to another cluster/);
   equal(findings.length, 2);
   const split = findingsIn(alone, member(2), gone(3));
   match(split[0]?.text ?? '', /^The members belong to different clusters: m1 \| m2\./);
-  match(split[1]?.text ?? '', /^m3 does not answer/);
+  match(split[1]?.text ?? '', /^m3 is not responding/);
   deepEqual(
     split.flatMap(({ remedy }) => remedy).filter((line) => line.includes('data directory')),
     [],
@@ -119,13 +122,13 @@ test('nobody is told to delete data while half of the members could be right', (
 
 test('alarms come with the way out', () => {
   const [finding] = findingsIn(member(1, { errors: ['memberID:1  alarm:NOSPACE '] }));
-  equal(finding?.text, 'The database of m1 is full: the cluster refuses writes.');
+  equal(finding?.text, 'The database of m1 is full: the cluster rejects writes.');
   const commands = ['quoratectl compaction 100', 'quoratectl defrag --cluster', 'quoratectl alarm disarm'];
   deepEqual(finding?.remedy, commands);
   // A compaction does not help against live data.
   const [full] = findingsIn(member(1, { errors: ['memberID:1  alarm:NOSPACE '], dbSizeInUse: 1.99e9 }));
-  match(full?.remedy[0] ?? '', /^First delete keys that nobody needs, or raise --quota-backend-bytes/);
-  match(full?.remedy[1] ?? '', /^After deletions, run quoratectl doctor again/);
+  match(full?.remedy[0] ?? '', /^First delete keys that you no longer need, or raise --quota-backend-bytes/);
+  match(full?.remedy[1] ?? '', /^After deleting, run quoratectl doctor again/);
   deepEqual(full?.remedy.slice(2), commands);
 });
 
@@ -136,7 +139,7 @@ test('data that nobody may compare is named once', () => {
     {
       level: 'risky',
       text: 'The data of m1, m2, m3 could not be compared: etcdserver: permission denied.',
-      remedy: ['Ask as root: quoratectl doctor --user=root'],
+      remedy: ['Run as root: quoratectl doctor --user=root'],
     },
   ]);
 });

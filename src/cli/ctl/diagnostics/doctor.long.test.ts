@@ -79,7 +79,7 @@ test('a member with other data is found, and the others are believed', async () 
   equal(code, 1);
   match(
     out,
-    /^z has other data than x, y, .*\n {4}First look .*\n {4}Replace it: quoratectl member remove [0-9a-f]+\n/,
+    /^z has different data from x, y, .*\n {4}First look .*\n {4}Replace it: quoratectl member remove [0-9a-f]+\n/,
   );
 });
 
@@ -88,7 +88,7 @@ test('all endpoints are asked, because a member that was restored on its own kno
   const { code, out } = await doctor([alone.clientUrl, ...['x', 'y', 'z'].map(clientUrl)].join(','));
   await alone.close();
   equal(code, 1);
-  match(out, /z has other data than x, y/);
+  match(out, /z has different data from x, y/);
 });
 
 async function startProxy(): Promise<string> {
@@ -104,7 +104,7 @@ test('a proxy names itself as the only member, and is not taken for one', async 
     deepEqual([code, out], [1, '']);
     equal(err.split(' Ask the members: ')[1], `--endpoints=${names.map(clientUrl).join(',')}\n`);
   }
-  match((await doctor(`${url},${clientUrl('x')}`)).out, /z has other data than x, y/);
+  match((await doctor(`${url},${clientUrl('x')}`)).out, /z has different data from x, y/);
 });
 
 test('top knows like the doctor that a silent member belongs to another cluster', { timeout: 300_000 }, async () => {
@@ -136,7 +136,7 @@ test('top knows like the doctor that a silent member belongs to another cluster'
   const stranger = spawn(process.execPath, [program('quorate'), ...argv], { stdio: 'ignore' });
   after(() => stranger.kill('SIGKILL'));
   for (const command of ['doctor', 'top'])
-    while (!/z runs, but as a member of another cluster/.test((await doctor(clientUrl('x'), command)).out));
+    while (!/z is running, but belongs to another cluster/.test((await doctor(clientUrl('x'), command)).out));
 });
 
 test('a proxy lists the members, also when most of them are gone', async () => {

@@ -43,49 +43,49 @@ function adviceLines({ kind, values }: Advised): Lines {
 }
 
 const partlyRestored = 'This happens when only some members are restored from a backup.';
-const fasterDisk = 'Find out what else uses it, or move the data to a faster one.';
+const fasterDisk = 'Check what else is using the disk, or move the data to a faster one.';
 
 function linesOf(found: Detailed): Lines {
   switch (found.kind) {
     case 'splitClusters':
       return [
         `The members belong to different clusters: ${found.clusters.map(namesOf).join(' | ')}. ${partlyRestored}`,
-        'Before you delete any data, find out who has what you want to keep: see docs/how-to/recovery.md',
+        'Before you delete any data, find out which members have the data that you want to keep: see docs/how-to/recovery.md',
       ];
     case 'otherCluster':
       return [
-        `${found.member.name} runs, but as a member of another cluster. ${partlyRestored}`,
+        `${found.member.name} is running, but belongs to another cluster. ${partlyRestored}`,
         ...replacement(found.member),
       ];
     case 'noQuorum':
       return [
-        `${found.up} of ${found.voters} voting members answer, and ${found.needed} are needed: nothing can be written.`,
-        'Start the members that are missing.',
+        `${found.up} of ${found.voters} voting members are responding, and a quorum needs ${found.needed}: writes are blocked.`,
+        'Start the missing members.',
         'If their disks are lost, see docs/how-to/recovery.md.',
       ];
     case 'noSpare':
-      return [`${found.up} of ${found.voters} voting members answer: if one more fails, nothing can be written.`];
+      return [`${found.up} of ${found.voters} voting members are responding: one more failure will block writes.`];
     case 'neverStarted':
       return [
         `${found.member.name} was added, but has never started.`,
-        `Start it, or take it back: ${removal(found.member)}`,
+        `Start it, or remove it: ${removal(found.member)}`,
       ];
     case 'notServing':
       // If others were restored on their own, this member can be the last that has what they forgot.
       return [
-        `${found.member.name} runs, but does not serve clients at ${found.member.endpoint}.`,
-        'If it has just started, wait. Otherwise, look at its log.',
-        'Keep its data until you know why: it may have changes that the others have lost.',
+        `${found.member.name} is running, but is not serving clients at ${found.member.endpoint}.`,
+        'If it has just started, wait. Otherwise, check its log.',
+        'Keep its data until you know the cause: it may have changes that the others have lost.',
       ];
     case 'handshakeFails':
       return [
-        `${found.member.name} runs, but the TLS handshake at ${found.member.endpoint} fails: ${found.member.fault}.`,
+        `${found.member.name} is running, but the TLS handshake at ${found.member.endpoint} fails: ${found.member.fault}.`,
         'Check its certificate, and your --cacert, --cert and --key.',
       ];
     case 'slowLogin':
       return [
-        `${found.member.name} runs, but has not checked your password in time, so its state is not known.`,
-        'Give it more time: quoratectl doctor --command-timeout=5m',
+        `${found.member.name} is running, but did not verify your password in time, so its state is unknown.`,
+        'Retry with a longer timeout: quoratectl doctor --command-timeout=5m',
         'Logins are slow on a busy machine, and with a high --bcrypt-cost.',
       ];
     case 'silent':
@@ -93,11 +93,11 @@ function linesOf(found: Detailed): Lines {
     case 'noLeader':
       return [
         `No leader is known to ${namesOf(found.members)}.`,
-        'Check that the members reach each other at their peer URLs: quoratectl member list --consistency=s',
+        'Check that the members can reach each other at their peer URLs: quoratectl member list --consistency=s',
       ];
     case 'otherData':
       return [
-        `${namesOf(found.wrong)} has other data than ${namesOf(found.right)}, and clients read one or the other. Was it restored from a backup, while the others kept their data?`,
+        `${namesOf(found.wrong)} has different data from ${namesOf(found.right)}, so reads depend on which member serves them. Was it restored from a backup while the others kept their data?`,
         ...found.wrong.flatMap((member) => [
           `First look for changes that only ${member.name} has: quoratectl get KEY --consistency=s --endpoints=${shellWord(member.endpoint)}`,
           ...replacement(member),
@@ -105,27 +105,27 @@ function linesOf(found: Detailed): Lines {
       ];
     case 'splitData':
       return [
-        `The members have different data, and clients read one or the other: ${found.groups.map(namesOf).join(' | ')}.`,
-        'Compare what they have: quoratectl get KEY --consistency=s --endpoints=...',
-        'Replace those that are wrong: see docs/how-to/recovery.md',
+        `The members have different data, so reads depend on which member serves them: ${found.groups.map(namesOf).join(' | ')}.`,
+        'Compare their values: quoratectl get KEY --consistency=s --endpoints=...',
+        'Replace the members with incorrect data: see docs/how-to/recovery.md',
       ];
     case 'notCompared':
       return [
         `The data of ${namesOf(found.members)} could not be compared: ${found.fault}.`,
         found.fault === errors.permissionDenied.text || found.fault === errors.userEmpty.text
-          ? 'Ask as root: quoratectl doctor --user=root'
-          : 'Give it more time: quoratectl doctor --command-timeout=5m',
+          ? 'Run as root: quoratectl doctor --user=root'
+          : 'Retry with a longer timeout: quoratectl doctor --command-timeout=5m',
       ];
     case 'corrupt':
       return [
-        `${found.member?.name ?? found.id} has other data than the rest of the cluster, which refuses writes.`,
+        `${found.member?.name ?? found.id} has different data from the rest of the cluster, so writes are rejected.`,
         'quoratectl endpoint hashkv --cluster',
         'Replace the member whose hash differs.',
         'quoratectl alarm disarm',
       ];
     case 'noSpace':
       return [
-        `The database of ${found.name} is full: the cluster refuses writes.`,
+        `The database of ${found.name} is full: the cluster rejects writes.`,
         ...(found.isLiveData ? deletingFirst : []),
         `quoratectl compaction ${found.revision}`,
         'quoratectl defrag --cluster',
@@ -133,29 +133,29 @@ function linesOf(found: Detailed): Lines {
       ];
     case 'nearlyFull':
       return [
-        `The database of ${found.member.name} has ${printBytes(found.sizeBytes)} of ${printBytes(found.quotaBytes)}. When it is full, the cluster refuses writes.`,
+        `The database of ${found.member.name} is using ${printBytes(found.sizeBytes)} of ${printBytes(found.quotaBytes)}. Once it is full, the cluster will reject writes.`,
         ...freeing(found.revision),
       ];
     case 'filling':
       return [
-        `At its present growth, the database of ${found.member.name} is full in ${duration(found.seconds)}. Then the cluster refuses writes.`,
+        `At the current rate, the database of ${found.member.name} will be full in ${duration(found.seconds)}. The cluster will then reject writes.`,
         ...freeing(found.revision),
       ];
     case 'lagging':
       return [
         `${found.member.name} is ${found.member.behindEntries} entries behind.`,
-        'Look at its disk and network, and at its log.',
+        'Check its disk, network and log.',
       ];
     case 'slowAnswer':
-      return [`${found.member.name} took ${Math.round(found.member.answerMs ?? 0)} ms to answer.`];
+      return [`${found.member.name} took ${Math.round(found.member.answerMs ?? 0)} ms to respond.`];
     case 'slowDisk':
       return [
-        `Slow disk: a write to the log takes ${Math.round(found.syncMs)} ms at ${namesOf(found.members)}.`,
+        `Slow disk: a write to the log takes ${Math.round(found.syncMs)} ms on ${namesOf(found.members)}.`,
         fasterDisk,
       ];
     case 'stuckDisk':
       return [
-        `${found.member.stuckWrites === 1 ? '1 write waits' : `${found.member.stuckWrites} writes wait`} at ${found.member.name}, and its disk completes none.`,
+        `${found.member.stuckWrites === 1 ? '1 write is pending' : `${found.member.stuckWrites} writes are pending`} on ${found.member.name}, and its disk is making no progress.`,
         fasterDisk,
       ];
   }
@@ -165,8 +165,8 @@ function linesOf(found: Detailed): Lines {
 function unresponsiveLines({ member, hasQuorum }: Detailed<'silent'>): Lines {
   const { name, endpoint, fault = '' } = member;
   return [
-    `${name} does not answer${endpoint && ` at ${endpoint}`}${fault && `: ${fault}`}.`,
-    fault === '' ? 'Look at its machine, its network and its log.' : 'Start it. If it stops again, look at its log.',
+    `${name} is not responding${endpoint && ` at ${endpoint}`}${fault && `: ${fault}`}.`,
+    fault === '' ? 'Check its host, network and log.' : 'Start it. If it stops again, check its log.',
     ...(hasQuorum ? [`Only if its disk is lost: ${removal(member)}`] : []),
   ];
 }
@@ -175,18 +175,18 @@ const removal = ({ id }: MemberState): string => `quoratectl member remove ${id}
 
 const replacement = (member: MemberState): string[] => [
   `Replace it: ${removal(member)}`,
-  `Move its data directory away, and keep it until you miss nothing. Then: quoratectl member add ${shellWord(member.name)} --peer-urls=${shellWord(member.peerUrls.join(','))}`,
+  `Move its data directory aside, and keep it until you are sure that nothing is missing. Then: quoratectl member add ${shellWord(member.name)} --peer-urls=${shellWord(member.peerUrls.join(','))}`,
   'Start it with --initial-cluster-state=existing',
 ];
 
 /** A compaction frees only old revisions, and their share of the data is unknown. */
 const deletingFirst = [
-  'First delete keys that nobody needs, or raise --quota-backend-bytes on all members. A compaction drops only old revisions.',
-  'After deletions, run quoratectl doctor again, because the next command needs the new revision.',
+  'First delete keys that you no longer need, or raise --quota-backend-bytes on all members. Compaction frees only old revisions.',
+  'After deleting, run quoratectl doctor again, because the next command needs the new revision.',
 ];
 
 const freeing = (revision: number): string[] => [
-  `Drop old revisions: quoratectl compaction ${revision}`,
-  'Give their space back: quoratectl defrag --cluster',
-  'If that is not enough, delete keys that nobody needs, and do it again. Or raise --quota-backend-bytes on all members.',
+  `Compact the history: quoratectl compaction ${revision}`,
+  'Reclaim the space: quoratectl defrag --cluster',
+  'If that is not enough, delete keys that you no longer need and repeat these steps, or raise --quota-backend-bytes on all members.',
 ];

@@ -43,9 +43,9 @@ test('a member that is gone, and a slow disk', () => {
   const members = [member(1), member(2), gone(3)];
   const lines = textOf([sample(0, members, disk(1, 0)), sample(12_000, members, disk(3, 0.5))]);
   equal(lines[5], 'm3            no answer for 12 s: connection refused');
-  ok(lines.includes('Slow disk: a write to the log takes 250 ms at m2.'), lines.join('\n'));
+  ok(lines.includes('Slow disk: a write to the log takes 250 ms on m2.'), lines.join('\n'));
   const stuck = textOf([sample(0, members, disk(1, 0, 4)), sample(1000, members, disk(1, 0, 7))]);
-  ok(stuck.includes('7 writes wait at m2, and its disk completes none.'), stuck.join('\n'));
+  ok(stuck.includes('7 writes are pending on m2, and its disk is making no progress.'), stuck.join('\n'));
 });
 
 test('CPU, memory, free disk and backups are shown as far as each member reports them', () => {
@@ -72,7 +72,7 @@ test('members with the same requests and other revisions have other data', () =>
   const says = (first: readonly MemberInfo[], second: readonly MemberInfo[]) =>
     textOf([sample(0, first), sample(1000, second)], 200).join('\n');
   const parted = [member(1, at(13)), member(2, at(13)), member(3, at(18))];
-  match(says(parted, parted), /^m3 has other data than m1, m2/m);
+  match(says(parted, parted), /^m3 has different data from m1, m2/m);
   // These are only behind at the first look, or at the second.
   const late = [member(1, { ...at(13), raftAppliedIndex: 4990 }), member(2, at(18)), member(3, at(18))];
   match(says(late, late), /All is well/);
@@ -84,7 +84,7 @@ test('long lines are broken between words, and no name is too long', () => {
   for (const width of [80, 40, 20]) {
     const lines = textOf([sample(0, [member(1), longest, gone(3)])], width);
     for (const line of lines) ok(line.length <= width, line);
-    match(lines.join(' ').replaceAll(/ +/g, ' '), /if one more fails, nothing can be written\./);
+    match(lines.join(' ').replaceAll(/ +/g, ' '), /one more failure will block writes\./);
   }
 });
 

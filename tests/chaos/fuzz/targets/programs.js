@@ -15,7 +15,7 @@ import { readUsersFile } from '../../../../dist/cli/ctl/reconcile/users-file.js'
 import { KeyError } from '../../../../dist/cli/ctl-v2/client/errors.js';
 import { adminAnswer, keyAnswer } from '../../../../dist/cli/ctl-v2/client/responses.js';
 import { Failure as V2Failure } from '../../../../dist/cli/ctl-v2/failure.js';
-import { isTelling, memberLine } from '../../../../dist/cli/dev/view.js';
+import { isNotable, memberLine } from '../../../../dist/cli/dev/view.js';
 import { readEnvironment } from '../../../../dist/cli/server/environment.js';
 import { GivenOptions } from '../../../../dist/cli/server/given-options.js';
 import { anyOption, environmentNames, optionNames } from '../../../../dist/cli/server/options.js';
@@ -187,7 +187,7 @@ const logLine = '{"level":"warn","ts":"2030-01-01T00:00:00.000Z","logger":"raft"
 const otherTexts = anyOf([
   texts([logLine], (line) => {
     ok(!/\p{Cc}/u.test(memberLine('m', 0, line, { color: false, columns: 200 })), 'a line cannot control the terminal');
-    return isTelling(line);
+    return isNotable(line);
   }),
   texts(['{"Op":0,"Addr":"a:1","Metadata":{"zone":"a"}}'], (content) => {
     const instance = readInstance(/** @type {any} */ ({ json: () => JSON.parse(content) }), undefined);

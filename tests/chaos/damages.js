@@ -107,7 +107,7 @@ export async function outcomesOf(worker, planFile, count) {
   const outcomes = [];
   while (outcomes.length < count) {
     const { code, stdout, stderr } = await run([process.execPath, worker, planFile, String(outcomes.length)], {
-      timeoutMs: 600_000,
+      timeoutMs: 600_000 + 2000 * count,
     });
     outcomes.push(
       ...stdout

@@ -250,8 +250,9 @@ export class SimCluster {
 
   #atRest(): boolean {
     return this.#members().every(
-      ({ host }) =>
+      ({ host, isStopping }) =>
         host?.ready === true &&
+        !isStopping &&
         host.quiet &&
         host.assembled.member.applied === this.checker.lastIndex &&
         isSettled(host),

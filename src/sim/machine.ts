@@ -71,6 +71,7 @@ export class Machine implements NetworkHost {
   #held: DeferredAction[] = [];
   #tickDue = false;
   #turnDue = false;
+  #stoppingLife = -1;
   #restedAtMs = Number.POSITIVE_INFINITY;
   #diskDue = false;
 
@@ -207,14 +208,20 @@ export class Machine implements NetworkHost {
   /** Stops the process in an orderly way: it transfers leadership and makes everything applied durable. */
   stop(): void {
     const { life } = this;
-    this.enter((host) =>
+    this.enter((host) => {
+      this.#stoppingLife = life;
       host.beforeStop(() =>
         // This must not run inside the member's current call.
         this.#parts.schedule.after(0, () => {
           if (this.life === life) this.#leave(host);
         }),
-      ),
-    );
+      );
+    });
+  }
+
+  /** A transfer of leadership that fails delays a stop by seconds. */
+  get isStopping(): boolean {
+    return this.life === this.#stoppingLife;
   }
 
   #leave(host: SimHost): void {

@@ -31,7 +31,7 @@ export function faultText(cause: unknown): string {
   const { code, syscall, path, address, port }: NodeJS.ErrnoException & { address?: string; port?: number } = cause;
   const why = code === undefined ? undefined : words[code];
   if (why === undefined || syscall === undefined) return cause.message;
-  if (syscall === 'uv_cwd') return 'the working directory has been deleted: change to another one';
+  if (syscall === 'uv_cwd') return 'the working directory has been deleted: change to another directory';
   if (syscall === 'listen') {
     if (port === undefined || port < 0) return `listen unix ${address ?? ''}: bind: ${why}`;
     const host = address?.includes(':') ? `[${address}]` : address;

@@ -21,7 +21,7 @@ export const sourceFlags: readonly CommandFlag[] = [
     ...text('s3-addressing-style', 'Where the bucket is named: auto, path or virtual', 'auto'),
     choices: addressingStyles,
   },
-  text('s3-ca-file', "Authorities that sign the store's certificate (or AWS_CA_BUNDLE)"),
+  text('s3-ca-file', 'CA certificates for verifying the S3 endpoint (or AWS_CA_BUNDLE)'),
   text(
     's3-credentials-file',
     'File in the format of ~/.aws/credentials (or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)',
@@ -37,7 +37,7 @@ export function sourceOf(place: string, flags: FlagValues): Parsed<BackupSource>
   const style = flags.get('s3-addressing-style') ?? '';
   const addressingStyle = addressingStyles.find((each) => each === style);
   if (addressingStyle === undefined)
-    return refused(`--s3-addressing-style: ${quote(style)} is none of ${addressingStyles.join(', ')}`);
+    return refused(`--s3-addressing-style: ${quote(style)} is not one of ${addressingStyles.join(', ')}`);
   const s3 = {
     endpoint: flags.get('s3-endpoint'),
     region: flags.get('s3-region'),

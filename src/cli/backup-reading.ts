@@ -52,7 +52,7 @@ function makeScratch(parent: string): string {
   try {
     return mkdtempSync(join(parent, '.quorate-restore-'));
   } catch (cause) {
-    const advice = parent === tmpdir() ? '; name another folder in TMPDIR' : '';
+    const advice = parent === tmpdir() ? '; set TMPDIR to another directory' : '';
     throw new BackupError(`cannot unpack the backup in ${parent}: ${faultText(cause).replace(/.*: /, '')}${advice}`);
   }
 }

@@ -67,14 +67,14 @@ export function completionCommand(name: string, group?: string): Command {
   return {
     use: `completion [${shells.join('|')}]`,
     short: 'Generate completion script',
-    long: `Prints a script with which your shell completes the commands and flags of ${name}.
+    long: `Prints a shell completion script for ${name}.
 
   bash        source <(${name} completion bash)
   zsh         source <(${name} completion zsh)
   fish        ${name} completion fish | source
   PowerShell  ${name} completion powershell | Out-String | Invoke-Expression
 
-Add the line to the file that your shell reads when it starts.`,
+Add the line to your shell's startup file.`,
     takesNoFlags: true,
     choices: shells,
     ...(group !== undefined && { group }),

@@ -115,7 +115,7 @@ export function shareDescriptors({ limit, files, counters, log, nowMs }: Descrip
     counters.connectionsRefused++;
     unlogged++;
     if (nowMs() - loggedMs < logEveryMs) return;
-    log.warn('closed connections, for the other file descriptors are reserved', {
+    log.warn('closed connections because the remaining file descriptors are reserved', {
       closed: unlogged,
       limit,
       reserved: reserved + files(),

@@ -33,7 +33,7 @@ export async function testMember({ secure = false }: TestMemberOptions = {}): Pr
 /** Made anew for each member. */
 function certificates() {
   const validity = { notBefore: new Date(Date.now() - dayMs), notAfter: new Date(Date.now() + dayMs) };
-  const rootCa = selfSigned({ commonName: 'authority of a test', isCa: true, ...validity });
+  const rootCa = selfSigned({ commonName: 'test CA', isCa: true, ...validity });
   const { cert, key } = rootCa.issue({ commonName: 'member', hosts: ['localhost', '127.0.0.1'], ...validity });
   return { ca: rootCa.cert, tls: { cert, key } };
 }

@@ -72,7 +72,7 @@ export class DevCluster {
     if (word === 'all') return this.members;
     if (word === 'leader') {
       const leader = leaderAmong(await this.statuses());
-      return leader === undefined ? 'nobody leads' : [leader];
+      return leader === undefined ? 'there is no leader' : [leader];
     }
     const found = this.members.find(({ name }) => name === word || name === `m${word}`);
     return found === undefined ? `there is no member '${word}'` : [found];

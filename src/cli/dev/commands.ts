@@ -36,17 +36,17 @@ export const commands: Readonly<Record<string, Command>> = {
   },
   leader: {
     usage: 'leader [N]',
-    about: 'show the leader, or hand leadership to member N',
+    about: 'show the leader, or transfer leadership to member N',
     async run(cluster, word, say) {
       const statuses = await cluster.statuses();
       const leader = leaderAmong(statuses);
-      if (leader === undefined) return say('nobody leads');
-      if (word === undefined) return say(`${leader.name} leads`);
+      if (leader === undefined) return say('there is no leader');
+      if (word === undefined) return say(`${leader.name} is the leader`);
       const meant = await cluster.named(word);
       if (typeof meant === 'string') return say(meant);
       const target = statuses.find(({ member }) => member === meant[0]);
       const failed = target === undefined ? 'there is no such member' : await moveLeader(leader, target);
-      say(failed === undefined ? `${meant[0]?.name} leads now` : `leadership stays: ${failed}`);
+      say(failed === undefined ? `${meant[0]?.name} is now the leader` : `leadership transfer failed: ${failed}`);
     },
   },
   kill: eachMember('kill N', 'kill member N at once, as a power cut would', async (member) => {
@@ -94,7 +94,7 @@ export async function runCommand(line: string, cluster: DevCluster, say: Print):
   const [name = '', word, ...more] = line.trim().split(/\s+/);
   if (name === '') return;
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
-  if (command === undefined) return say(`'${name}' is no command; help lists them`);
-  if (more.length > 0) return say(`too many words; ${command.usage}`);
+  if (command === undefined) return say(`'${name}' is not a command; type help for a list`);
+  if (more.length > 0) return say(`too many arguments; ${command.usage}`);
   await command.run(cluster, word, say);
 }

@@ -82,13 +82,13 @@ test('three members can be killed, restarted and paused, and all end when their 
   await dev.until(new RegExp(`── ${leader} started`));
   await dev.until(new RegExp(`${leader} │ .*ready to serve`));
   dev.type(`leader ${leader}`);
-  await dev.until(new RegExp(`${leader} leads now`));
+  await dev.until(new RegExp(`${leader} is now the leader`));
   dev.type(`pause ${next}`);
   await dev.until(new RegExp(`${next} paused`));
   dev.type('status');
   await dev.until(new RegExp(`${next} +paused`));
   dev.type('wink 2');
-  await dev.until(/'wink' is no command/);
+  await dev.until(/'wink' is not a command/);
   dev.type('kill m9');
   await dev.until(/there is no member 'm9'/);
 
@@ -115,7 +115,7 @@ test('with --tls, members and clients use certificates', async (context) => {
   equal((await dev.closed)[0], 0);
   const plain = new Dev(args);
   equal((await plain.closed)[0], 1);
-  match(plain.output, /were created with --tls, and must be started so again/);
+  match(plain.output, /were created with --tls, and must be restarted the same way/);
 });
 
 test('with --auth, clients must log in, and the printed command does', async (context) => {

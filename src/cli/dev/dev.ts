@@ -33,7 +33,7 @@ export async function runDev(argv: readonly string[]): Promise<void> {
   const ports = await portFaults(memberConfigsOf(options, ''));
   if (ports.length > 0) {
     const lines = ports.map((fault) => `quorate dev: ${fault}\n`).join('');
-    return end(`${lines}Choose another --base-port, or stop what is there.\n`, 1);
+    return end(`${lines}Choose another --base-port, or stop the process that uses the port.\n`, 1);
   }
   try {
     const dir = options.dataDir === undefined ? mkdtempSync(join(tmpdir(), 'quorate-dev-')) : resolve(options.dataDir);
@@ -48,7 +48,9 @@ export async function runDev(argv: readonly string[]): Promise<void> {
 /** The members remember each other's URLs, so `--tls` can be neither added nor removed later. */
 function checkTls(dir: string, tls: boolean): void {
   if (!existsSync(join(dir, 'm1')) || existsSync(join(dir, certificatesDir)) === tls) return;
-  throw new Error(`the members in ${dir} were created ${tls ? 'without' : 'with'} --tls, and must be started so again`);
+  throw new Error(
+    `the members in ${dir} were created ${tls ? 'without' : 'with'} --tls, and must be restarted the same way`,
+  );
 }
 
 function end(text: string, exitCode: number): void {
@@ -190,7 +192,7 @@ function introduction({ dataDir, auth }: DevOptions, configs: readonly MemberCon
     '',
     ...configs.map(({ name, clientUrl, peerUrl }) => `  ${name}  clients ${clientUrl}  peers ${peerUrl}`),
     '',
-    '  Look at it in a browser:',
+    '  Open the dashboard:',
     `  ${configs[0]?.clientUrl}/ui/`,
     '',
     '  Try, in another terminal:',

@@ -39,7 +39,7 @@ export const devHelp = `Usage:
     Directory for the members' data. It is kept, and the next run continues with it. By default a
     temporary directory is created, and removed at the end.
   --tls
-    Use TLS for clients and members, with certificates made on the spot. The flags for etcdctl are printed.
+    Use TLS for clients and members, with generated certificates. The flags for etcdctl are printed.
   --auth
     Create the user root with the password root, and make every client log in. With --tls, the
     printed certificate does that: its common name is root.

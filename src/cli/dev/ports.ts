@@ -12,7 +12,7 @@ export function portRefusal(port: number): Promise<string | undefined> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => {
-      resolve(error.code === 'EADDRINUSE' ? 'is in use' : `cannot be had: ${faultText(error)}`);
+      resolve(error.code === 'EADDRINUSE' ? 'is in use' : `is not available: ${faultText(error)}`);
     });
     server.listen({ host: loopback, port, exclusive: true }, () => server.close(() => resolve(undefined)));
   });

@@ -19,7 +19,7 @@ import { accessFlags, memberFlags, readAccess } from './access-flags.js';
 
 const newCommand: Command = {
   use: 'new',
-  short: 'Makes a token for a new cluster, and prints the flags that its members need',
+  short: 'Creates a token for a new cluster, and prints the flags that its members need',
   flags: [uint('size', 'Number of members of the new cluster', '3')],
   async run(args, flags, output) {
     const size = Number(flags.get('size'));
@@ -56,7 +56,7 @@ export const quorate: Command = {
   commands: [
     {
       use: 'discovery',
-      short: 'Makes and shows tokens with which the members of a new cluster find each other',
+      short: 'Creates and inspects discovery tokens for new clusters',
       flags: accessFlags,
       commands: [newCommand, statusCommand],
     },

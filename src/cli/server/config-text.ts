@@ -1,5 +1,5 @@
 /**
- * What `--check-config` prints: the configuration in force as a configuration file, with a comment on each line that
+ * What `--check-config` prints: the effective configuration as a configuration file, with a comment on each line that
  * names the source of the value.
  */
 import { isSecretName, withoutCredentials } from '../../base/redact.js';

@@ -5,8 +5,14 @@ import { fileAdvice } from './file-advice.js';
 
 test('a full disk and missing permission have a way out', () => {
   const adviceOn = (error: string) => fileAdvice(error, '/data')['what-to-do'] ?? '';
-  match(adviceOn('ENOSPC: no space left on device, write'), /^make room on the disk of \/data/);
-  match(adviceOn('open /data/member/snap/values/1.values: permission denied'), /^give all files in \/data/);
-  match(adviceOn('Permission denied: Attempting to setup locks'), /^give all files in \/data/);
+  match(adviceOn('ENOSPC: no space left on device, write'), /^free up space on the disk of \/data/);
+  match(
+    adviceOn('open /data/member/snap/values/1.values: permission denied'),
+    /^make the server's user the owner of all files in \/data/,
+  );
+  match(
+    adviceOn('Permission denied: Attempting to setup locks'),
+    /^make the server's user the owner of all files in \/data/,
+  );
   deepEqual(fileAdvice('unmatched member', '/data'), {});
 });

@@ -1,10 +1,10 @@
 /** What to do about files that a member cannot read or write. Without it, the log has only the system's few words. */
 export function fileAdvice(error: string, dataDir: string): { readonly 'what-to-do'?: string } {
   if (/no space left|quota exceeded/i.test(error))
-    return { 'what-to-do': `make room on the disk of ${dataDir}, and start again: no acknowledged write is lost` };
+    return { 'what-to-do': `free up space on the disk of ${dataDir}, and restart: no acknowledged write is lost` };
   if (/permission denied|not permitted/i.test(error))
     return {
-      'what-to-do': `give all files in ${dataDir} to the user who runs the server; see docs/how-to/recovery.md`,
+      'what-to-do': `make the server's user the owner of all files in ${dataDir}; see docs/how-to/recovery.md`,
     };
   return {};
 }

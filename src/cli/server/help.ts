@@ -21,7 +21,7 @@ export const usage = `Usage:
     Run a whole cluster on this machine to try things out. See quorate dev --help.
 
   quorate discovery new --size N
-    Make a token with which the members of a new cluster find each other. See quorate discovery --help.
+    Create a discovery token for a new cluster. See quorate discovery --help.
 
   quorate gateway start --endpoints HOST:PORT,...
     Forward connections to a cluster. See quorate gateway start --help.
@@ -37,7 +37,7 @@ export const usage = `Usage:
     Durations in the file are like "10m", or whole nanoseconds as in etcd (600000000000).
 
   quorate --check-config [flags]
-    Do not start. Report everything that is wrong, or print the configuration in force as a configuration file.
+    Do not start. Report everything that is wrong, or print the effective configuration as a configuration file.
 
 `;
 
@@ -55,7 +55,7 @@ function flagText(option: Option<unknown>): string {
 }
 
 export const help = `${entries.map(([title, group]) => `\n${title}:\n${group.map(flagText).join('')}`).join('')}
-Unsafe flags may break what the consensus protocol promises.
+Unsafe flags may break the guarantees of the consensus protocol.
 The flags of etcd 3.4 to 3.6, such as --experimental-initial-corrupt-check, are accepted too. See docs/reference/flags.md.
 `;
 
@@ -133,7 +133,7 @@ export function flagsPage(): string {
 Written by \`node tools/docs/flags.js\` from the table in \`src/cli/server/options.ts\`: do not edit.
 A flag wins over the default, an \`ETCD_*\` variable stands in for its flag (both together are refused), and \`--config-file\` replaces them all.
 Durations are Go's: \`1m30s\`, \`100ms\`; the file may also have whole nanoseconds, and etcd reads only those there.
-\`--check-config\` starts nothing: it reports what is wrong, or prints the configuration in force and what set each option.
+\`--check-config\` starts nothing: it reports what is wrong, or prints the effective configuration and what set each option.
 A member that refuses its options reports all problems at once: etcd's error first, then the others, on further lines or in the log field \`other-errors\`.
 The [options of etcd 3.4 to 3.6](#options-of-etcd-34-to-36) are accepted too.
 

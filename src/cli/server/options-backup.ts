@@ -47,7 +47,7 @@ export const backup = {
     'backup-s3-ca-file',
     '',
     text,
-    "Authorities that sign the store's certificate. Default: AWS_CA_BUNDLE, or the system's.",
+    "CA certificates for verifying the S3 endpoint. Default: AWS_CA_BUNDLE, or the system's.",
   ),
   backupS3CredentialsFile: option(
     'backup-s3-credentials-file',

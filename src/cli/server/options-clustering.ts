@@ -28,13 +28,13 @@ export const clustering = {
     'initial-cluster-state',
     'new',
     oneOf(['new', 'existing']),
-    '"new" founds a cluster, "existing" joins one. Ignored if the member already has data.',
+    '"new" creates a cluster, "existing" joins one. Ignored if the member already has data.',
   ),
   initialClusterToken: option(
     'initial-cluster-token',
     'etcd-cluster',
     text,
-    'Keeps clusters apart that were founded with the same URLs.',
+    'Distinguishes clusters that were created with the same URLs.',
   ),
   discoveryEndpoints: option(
     'discovery-endpoints',
@@ -130,7 +130,7 @@ export const clustering = {
     text,
     'URL of a token in a store with the v2 API, through which the members of a new cluster find each other.',
   ),
-  discoveryProxy: option('discovery-proxy', '', text, 'HTTP proxy on the way to that URL: http://host:port.'),
+  discoveryProxy: option('discovery-proxy', '', text, 'HTTP proxy for reaching that URL: http://host:port.'),
   discoveryFallback: option(
     'discovery-fallback',
     'exit',

@@ -69,7 +69,7 @@ export const member = {
     'backend-bbolt-freelist-type',
     '',
     text,
-    'No meaning here: it chooses a data structure of bbolt, which is not used. Accepted for compatibility.',
+    'No effect: it selects a data structure of bbolt, which is not used. Accepted for compatibility.',
   ),
   backendBatchIntervalMs: option(
     'backend-batch-interval',
@@ -120,7 +120,7 @@ export const member = {
     'socket-reuse-address',
     false,
     boolean,
-    'Listen on an address that was in use a moment ago. This is always possible, with or without the flag.',
+    'Allow binding to an address in the TIME_WAIT state. Always on, with or without the flag.',
     'socket-options.reuse-address',
   ),
   memoryMlock: option(

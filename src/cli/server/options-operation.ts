@@ -8,7 +8,7 @@ export const monitoring = {
     'enable-pprof',
     false,
     boolean,
-    'Serve profiles of the processor and the heap under /debug/pprof/. --log-level=debug does so, too.',
+    'Serve CPU and heap profiles under /debug/pprof/. --log-level=debug does so, too.',
   ),
   metrics: option('metrics', 'basic', text, '"extensive" adds latency histograms for every gRPC method.'),
   listenMetricsUrls: option(
@@ -140,7 +140,7 @@ export const recovery = {
     'scrub-interval',
     3_600_000,
     ownDuration,
-    'Rest between two background checks of all files. 0 turns them off.',
+    'Pause between background scrubs of all files. 0 turns them off.',
   ),
   hashCheckIntervalMs: option(
     'hash-check-interval',
@@ -163,12 +163,7 @@ export const recovery = {
 };
 
 export const unsafe = {
-  unsafeNoFsync: option(
-    'unsafe-no-fsync',
-    false,
-    boolean,
-    'Do not wait for the disk. A crash then loses acknowledged writes.',
-  ),
+  unsafeNoFsync: option('unsafe-no-fsync', false, boolean, 'Disable fsync. A crash then loses acknowledged writes.'),
   forceNewCluster: option(
     'force-new-cluster',
     false,

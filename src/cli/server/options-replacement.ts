@@ -18,13 +18,13 @@ export const replacement = {
     boolean,
     'If this member starts with the data of a removed member, set that aside and join again. Needs --replace-lost-member.',
   ),
-  replaceUser: option('replace-user', 'root', text, 'User with the role root as whom this member replaces itself.'),
+  replaceUser: option('replace-user', 'root', text, 'User with the root role that performs the replacement.'),
   replacePasswordFile: option('replace-password-file', '', text, 'File with the password of that user.'),
   replaceCertFile: option(
     'replace-cert-file',
     '',
     text,
-    'Client certificate with which this member replaces itself. By default --client-cert-file, or else --cert-file.',
+    'Client certificate for the replacement. By default --client-cert-file, or else --cert-file.',
   ),
   replaceKeyFile: option('replace-key-file', '', text, 'Private key of that certificate.'),
   replaceTrustedCaFile: option(

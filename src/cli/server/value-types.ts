@@ -217,7 +217,7 @@ export const wordOf = <Word extends string>(words: readonly Word[]): ValueType<W
     true,
     (given) => {
       const word = words.find((each) => each === given);
-      return word === undefined ? refused(`${quote(given)} is none of ${words.join(', ')}`) : parsed(word);
+      return word === undefined ? refused(`${quote(given)} is not one of ${words.join(', ')}`) : parsed(word);
     },
     (value) => value,
   );

@@ -17,8 +17,8 @@ const notYaml = 'error converting YAML to JSON: yaml:';
 
 /** Mistakes that Go's library does not notice: the last of several equal keys counts, and the first document. */
 const harmless: Readonly<Record<string, string>> = {
-  DUPLICATE_KEY: 'the configuration file has a key twice; the last one counts',
-  MULTIPLE_DOCS: 'only the first document in the configuration file counts',
+  DUPLICATE_KEY: 'the configuration file has a duplicate key; the last one is used',
+  MULTIPLE_DOCS: 'only the first document in the configuration file is used',
 };
 /** Rules of YAML 1.2 that Go's library does not have, and that change no value. */
 const pedantic = /^(?:Comments must be separated from other tokens|Unresolved tag)/;

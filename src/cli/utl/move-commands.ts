@@ -13,7 +13,7 @@ import { refusalOf, walDirFlag } from './stopped-directory.js';
 
 export const adoptCommand = moveCommand({
   name: 'adopt',
-  short: 'Makes a data directory for Quorate from that of a stopped Go etcd',
+  short: 'Converts the data directory of a stopped Go etcd for Quorate',
   program: 'quorate',
   move: adopt,
   flags: [on('enable-v2', 'Keep the keys and users of the v2 API')],
@@ -21,7 +21,7 @@ export const adoptCommand = moveCommand({
 
 export const exportCommand = moveCommand({
   name: 'export',
-  short: 'Makes a data directory for a Go etcd from that of a stopped Quorate member',
+  short: 'Converts the data directory of a stopped Quorate member for Go etcd',
   program: 'etcd',
   move: exportDirectory,
   flags: [],

@@ -89,7 +89,7 @@ test('a snapshot with auth enabled is restored with it, or without it if asked',
 });
 
 test('the command line is parsed as by etcdutl', async () => {
-  match((await run()).out, /^Usage:\n {2}quorateutl \[command\]\n\nAvailable Commands:\n {2}adopt {7}Makes/);
+  match((await run()).out, /^Usage:\n {2}quorateutl \[command\]\n\nAvailable Commands:\n {2}adopt {7}Converts/);
   deepEqual(await run('nope'), {
     code: 1,
     out: '',

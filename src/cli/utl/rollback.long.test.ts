@@ -107,6 +107,6 @@ test('a log elsewhere must be named', async () => {
 });
 
 test('a missing directory is not created', async () => {
-  await refuses(join(home, 'missing'), /is no data directory/);
+  await refuses(join(home, 'missing'), /is not a data directory/);
   equal(existsSync(join(home, 'missing')), false);
 });

@@ -26,7 +26,7 @@ export async function refusalOf(dataDir: string): Promise<string | undefined> {
     accessSync(join(dataDir, 'member'), constants.R_OK | constants.X_OK);
   } catch (cause) {
     const isThere = (cause as NodeJS.ErrnoException).code !== 'ENOENT';
-    return isThere ? faultText(cause) : `${dataDir} is no data directory: it has no folder "member"`;
+    return isThere ? faultText(cause) : `${dataDir} is not a data directory: it has no "member" subdirectory`;
   }
   try {
     checkFormat(dataDir);

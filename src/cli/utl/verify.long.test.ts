@@ -129,7 +129,7 @@ test('damage is named, with what to do', async () => {
   );
   const { findings } = JSON.parse((await runUtility('verify', '--data-dir', whole, '-w', 'json')).out);
   equal(findings.length, 1);
-  match((await runUtility('verify', '--data-dir', join(home, 'none'))).err, /none is no data directory/);
+  match((await runUtility('verify', '--data-dir', join(home, 'none'))).err, /none is not a data directory/);
 });
 
 test('no directory is damaged after kill -9', async () => {

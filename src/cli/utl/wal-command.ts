@@ -13,7 +13,7 @@ import { dataDirFlag, refusalOf, walDirFlag } from './stopped-directory.js';
 
 const dumpCommand: Command = {
   use: 'dump --data-dir {data dir}',
-  short: 'Prints the log of a stopped member in words, without values',
+  short: 'Prints the log of a stopped member as text, without values',
   flags: [
     dataDirFlag,
     walDirFlag,
@@ -77,7 +77,7 @@ class Printer {
 
   end(end: SegmentEnd): void {
     if (end.kind === 'torn')
-      this.#output.out(`  byte ${end.offset}: a write that never ended, and was never acknowledged\n`);
+      this.#output.out(`  byte ${end.offset}: an incomplete write that was never acknowledged\n`);
     if (end.kind === 'damaged') this.#output.out(`  byte ${end.offset}: DAMAGED: ${end.what}\n`);
   }
 }

@@ -86,8 +86,8 @@ async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
   if (replacement === undefined) throw bootstrappedBefore(verdict.kind === 'lost' ? verdict.own : own, log);
   isReplacing = true;
   if (verdict.kind === 'lost')
-    log.warn('this member has lost its data, and replaces itself', { 'lost-member-id': idToHex(verdict.own.id) });
-  else log.info('this member has no data, and joins its running cluster', { 'cluster-id': idToHex(cluster.id) });
+    log.warn('this member has lost its data and is replacing itself', { 'lost-member-id': idToHex(verdict.own.id) });
+  else log.info('this member has no data and is joining its running cluster', { 'cluster-id': idToHex(cluster.id) });
   const ask = { timeoutMs: options.requestTimeoutMs, dialing };
   // This comes before any change, so that the old member is not removed for one that cannot run in the cluster.
   const others = cluster.members.filter((member) => verdict.kind !== 'lost' || member !== verdict.own);

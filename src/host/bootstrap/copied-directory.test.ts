@@ -20,7 +20,7 @@ async function isWarned(name: string, port: number): Promise<boolean> {
   const log = new RecordingLogger();
   const member = await startMember({ name, dir, advertisePeerUrls: `http://127.0.0.1:${port}`, log });
   await member.close();
-  return log.find('this data directory is that of another member; was it copied?') !== undefined;
+  return log.find('this data directory belongs to another member; was it copied?') !== undefined;
 }
 
 test('the directory of another member', async () => {
@@ -39,7 +39,7 @@ test('a restored directory', () => {
     values.setRecord(buckets.members, utf8(String(id)), encodeMember(member));
     const log = new RecordingLogger();
     warnOfCopy({ identity, values }, { name: 'm5', advertisePeerUrls: ['http://127.0.0.1:5'] }, log);
-    return log.find('this data directory is that of another member; was it copied?') !== undefined;
+    return log.find('this data directory belongs to another member; was it copied?') !== undefined;
   };
   equal(isOthers(1n), false);
   // In a cluster, this is the directory that was restored for another member.

@@ -26,7 +26,7 @@ export function warnOfCopy(
   if (owner.peerUrls.some((url) => advertisePeerUrls.includes(url))) return;
   // The backup of a single server is often restored without a name, which then comes with the first start.
   if (store.list().length === 1 && owner.clientUrls.length === 0) return;
-  log.warn('this data directory is that of another member; was it copied?', {
+  log.warn('this data directory belongs to another member; was it copied?', {
     'member-id': idToHex(identity.memberId),
     'member-name': owner.name,
     'member-peer-urls': owner.peerUrls,

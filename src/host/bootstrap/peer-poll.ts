@@ -39,7 +39,7 @@ export async function pollPeers(start: FirstStart, options: PollOptions): Promis
     if (verdict.kind !== 'wait') return verdict;
     if (performance.now() - beganMs >= reportAtMs) {
       reportAtMs = performance.now() - beganMs + reportMs;
-      options.log.warn('this member has no data, and waits for the others to say whether it has run before', {
+      options.log.warn('this member has no data; waiting for peers to confirm whether it has run before', {
         'waiting-for': verdict.silent.map((member) => poll.reasonFor(member)),
         'what-to-do': 'start the other members; if most of them are lost for good, see docs/how-to/recovery.md',
       });
@@ -77,7 +77,7 @@ class PeerPoll {
     const hasOtherList = this.#answers.get(member)?.kind === 'empty';
     const asked = this.#others.find((other) => sharesUrl(other, member));
     const fault = asked === undefined ? 'it is not in --initial-cluster' : (this.#faults.get(asked) ?? 'no answer');
-    const why = hasOtherList ? 'it has another initial cluster, token or state' : fault;
+    const why = hasOtherList ? 'it has a different initial cluster, token or state' : fault;
     return `${member.name} (${member.peerUrls.join(', ')}): ${why}`;
   }
 

@@ -15,7 +15,7 @@ import { clusterIn } from '../../net/running-cluster.js';
 
 /** Its value is the id of the cluster that the member would found, or `none`. */
 const emptyHeader = 'x-quorate-empty-member';
-const waitingText = 'this member has no data yet, and waits for the other members';
+const waitingText = 'this member has no data yet and is waiting for its peers';
 
 /** Resolves to what the member says at any of its URLs, or to the reason why it says nothing. */
 export async function stateOf({ peerUrls }: Member, ask: RequestOptions): Promise<PeerState | string> {

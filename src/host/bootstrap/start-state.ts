@@ -65,8 +65,8 @@ export function isEmpty({ hardState, snapshot }: RecoveredLog): boolean {
 function refuseAnothersLog({ memberId }: Identity, { members }: Bootstrap, dataDir: string): void {
   if (members.some(({ id }) => id === memberId)) return;
   throw new Error(
-    `the log in ${dataDir} is empty and was made for member ${idToHex(memberId)}, which is none of the ` +
-      'first members now configured: start it as before, or remove the data directory',
+    `the log in ${dataDir} is empty and was created for member ${idToHex(memberId)}, which is not among the ` +
+      'configured initial members: start it as before, or remove the data directory',
   );
 }
 

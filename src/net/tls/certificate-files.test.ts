@@ -54,7 +54,7 @@ test('a CA that is commented out is not trusted', () => {
 });
 
 test('half of a file does not count as all of it', () => {
-  throws(() => namesIn(chain.slice(0, -40)), /^Error: my.pem contains no certificate, or something else/);
+  throws(() => namesIn(chain.slice(0, -40)), /^Error: my.pem contains no certificate, or something other/);
   throws(() => pair(chain.slice(0, -40), leaf.key), /a PEM block in my.pem is incomplete or damaged/);
 });
 

@@ -77,7 +77,7 @@ export function readCas(file: NamedFile): readonly Certificate[] {
   const { blocks, isWhole } = readPem(file.content);
   if (blocks.length === 0 || !isWhole || !blocks.every(({ label }) => label.endsWith('CERTIFICATE')))
     throw new Error(
-      `${file.name} contains no certificate, or something else than certificates${ifBinary(file.content)}`,
+      `${file.name} contains no certificate, or something other than certificates${ifBinary(file.content)}`,
     );
   return blocks.map((block) => certificateIn(block, file));
 }

@@ -33,8 +33,7 @@ const unknownCa = /^(UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|.*SELF_SIGNED_CERT)/;
 const ofContext: Readonly<Record<string, string>> = {
   ERR_SSL_CA_MD_TOO_WEAK:
     'tls: our own certificate, or an intermediate one, is signed with SHA-1 or MD5, which are insecure',
-  ERR_SSL_CA_KEY_TOO_SMALL:
-    'tls: an authority of our own certificate has an insecure key: RSA needs at least 1024 bits',
+  ERR_SSL_CA_KEY_TOO_SMALL: 'tls: a CA in our own certificate chain has an insecure key: RSA needs at least 1024 bits',
 };
 
 /** Formats the error of a handshake that a client has begun. */

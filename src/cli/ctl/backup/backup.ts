@@ -16,17 +16,17 @@ import { PrefixRestore } from './prefix-restore.js';
 
 const restoreCommand: Command = {
   use: 'restore <place> --prefix <prefix> [--revision N | --time T]',
-  short: 'Brings back the keys of one prefix from a backup',
-  long: `Brings back the keys of one prefix from a backup of --backup-to, as they were at a revision or a time. Try --dry-run first.
+  short: 'Restores the keys under a prefix from a backup',
+  long: `Restores the keys under a prefix from a backup of --backup-to, as they were at a revision or a time. Try --dry-run first.
 
-By default, only keys that are missing now are created. A key gets its lease again if that still exists, and is left out
-if it has ended. The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
+By default, only keys that are missing now are created. A key is attached to its lease if that still exists, and is skipped
+if it has expired. The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
   flags: [
     text('prefix', 'restore the keys that begin with this; "" means all'),
     on('dry-run', 'print what would happen to each key, and change nothing'),
-    on('overwrite', 'also restore keys that have another value now'),
+    on('overwrite', 'also restore keys whose value has changed'),
     on('delete', 'also delete keys of the prefix that did not exist then'),
-    on('with-leased', 'also restore keys whose lease has ended, without a lease'),
+    on('with-leased', 'also restore keys whose lease has expired, without a lease'),
     ...pointFlags,
     ...sourceFlags,
   ],

@@ -17,8 +17,8 @@ const actions = {
   delete: ['delete', 'newer key is deleted', 'newer keys are deleted'],
   keepChanged: [
     'keep',
-    'key has another value now, and is kept: --overwrite restores it',
-    'keys have another value now, and are kept: --overwrite restores them',
+    'key has changed and is kept: --overwrite restores it',
+    'keys have changed and are kept: --overwrite restores them',
   ],
   keepNewer: [
     'keep',
@@ -27,8 +27,8 @@ const actions = {
   ],
   leaseEnded: [
     'skip',
-    'key is left out because its lease has ended: --with-leased restores it without one',
-    'keys are left out because their lease has ended: --with-leased restores them without one',
+    'key is skipped because its lease has expired: --with-leased restores it without one',
+    'keys are skipped because their lease has expired: --with-leased restores them without one',
   ],
   changedMeanwhile: [
     'skip',

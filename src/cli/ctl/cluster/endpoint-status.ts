@@ -31,7 +31,7 @@ const headings = [
 export const statusCommand: Command = {
   use: 'status',
   short: 'Prints out the status of endpoints specified in `--endpoints` flag',
-  long: `Prints what each endpoint says about itself, in a line:
+  long: `Prints the status of each endpoint on one line:
 ${headings.join(', ')}.`,
   flags: [],
   run: inSession(async (session) => {

@@ -25,7 +25,7 @@ async function obstacles(session: Session): Promise<string[]> {
 
 const finalizeCommand: Command = {
   use: 'finalize',
-  short: `Raises the version of the cluster to ${newest}, which closes the way back to an older etcd`,
+  short: `Raises the version of the cluster to ${newest}, after which members cannot return to an older etcd`,
   long: `Raises the version of the cluster to ${newest}.
 
 Until then, a cluster that came from an older etcd keeps that etcd's version, so that its members can go back.
@@ -35,26 +35,26 @@ All members must run, and none may be an older etcd.`,
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('migrate finalize takes no arguments');
     const refuse = (reasons: readonly string[]) =>
-      new Failure(`the move cannot be finalized: ${visibleText(reasons.join('; '))}`, exitCode.error);
+      new Failure(`the migration cannot be finalized: ${visibleText(reasons.join('; '))}`, exitCode.error);
     const reasons = await obstacles(session);
     if (reasons.length > 0) throw refuse(reasons);
     const action = finalizeAction as DowngradeRequestDowngradeAction;
     const { version } = await session.call(maintenanceService.downgrade, { action, version: '' });
     if (version !== newest)
       throw refuse([`the cluster stays at ${version}, because its members do not all reach each other`]);
-    session.print(`The move is final: the cluster has version ${version}\n`);
+    session.print(`The migration is final: the cluster has version ${version}\n`);
   }),
 };
 
 const checkCommand: Command = {
   use: "check [-- etcd's flags]",
-  short: 'Says what stands in the way of a move from etcd, and prints the steps',
-  long: `Says what stands in the way of a move from etcd, and prints the steps for this cluster. It changes nothing.
+  short: 'Checks whether a cluster can migrate from etcd, and prints the steps',
+  long: `Checks whether a cluster can migrate from etcd, and prints the steps for this cluster. It changes nothing.
 
 It asks the running cluster, or reads the files of a stopped member if --data-dir is given. Either way, it also checks
 a member's configuration: the flags after --, the file of --config-file, and the ETCD_ variables.
 
-It exits with 0 if nothing stands in the way, with 1 if something does, and with 2 if it could not check everything.`,
+It exits with 0 if the cluster is ready, 1 if something blocks the migration, and 2 if the check was incomplete.`,
   isOwn: true,
   flags: [
     text('data-dir', 'Read this data directory of a stopped etcd instead of asking the cluster'),
@@ -66,7 +66,7 @@ It exits with 0 if nothing stands in the way, with 1 if something does, and with
 
 export const migrateCommand: Command = {
   use: 'migrate <subcommand>',
-  short: 'Commands for the move from etcd',
+  short: 'Commands for migrating from etcd',
   group: groups.maintenance,
   isOwn: true,
   flags: [],

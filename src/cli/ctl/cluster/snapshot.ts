@@ -86,14 +86,14 @@ async function receive(session: Session, file: FileHandle): Promise<string> {
     tail = known.subarray(Math.max(0, known.length - digestBytes));
   }
   if (bytes % sectorBytes !== digestBytes) throw new Error(`sha256 checksum not found [bytes: ${bytes}]`);
-  if (!digest.digest().equals(tail)) throw new Error('the snapshot was damaged on its way: its checksum is wrong');
+  if (!digest.digest().equals(tail)) throw new Error('the snapshot was corrupted in transit: checksum mismatch');
   return version;
 }
 
 /** Until etcd 3.5, these were here. etcdctl now prints its help, and scripts take that for success. */
 const movedCommand = (name: string): Command => ({
   use: `${name} <filename>`,
-  short: 'Works on files, and therefore is in quorateutl',
+  short: 'Moved to quorateutl, because it works on files',
   flags: [...formerFlags.map((flag) => text(flag, '')), on('skip-hash-check', '')],
   isOwn: true,
   isHidden: true,

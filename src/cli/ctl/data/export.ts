@@ -19,7 +19,7 @@ import { textLines } from './text-lines.js';
 export const exportCommand: Command = {
   use: 'export [prefix]',
   short: 'Prints keys and values as lines of JSON',
-  long: `Prints all pairs whose keys begin with the prefix, as they were at one moment. 'quoratectl import' reads them.
+  long: `Prints all pairs whose keys begin with the prefix, at a single revision. 'quoratectl import' reads them.
 
 $ quoratectl export config/ > config.jsonl`,
   group: groups.keyValue,
@@ -39,12 +39,12 @@ export const importCommand: Command = {
   long: `Reads lines of JSON such as {"key":"config/a","value":"1"} from the file or standard input, and puts these pairs.
 It also reads what 'etcdctl get -w json' has written.
 
-Pairs that had a lease are left out, because their lease does not exist any more: they would stay for ever.`,
+Pairs that had a lease are left out, because their lease no longer exists, so they would never expire.`,
   group: groups.keyValue,
   isOwn: true,
   flags: [
-    on('keep-existing', 'leave keys alone that exist already'),
-    on('with-leased', 'put pairs that had a lease, too, without one'),
+    on('keep-existing', 'do not overwrite existing keys'),
+    on('with-leased', 'also import pairs that had a lease, without the lease'),
   ],
   run: inSession(async (session) => {
     const [file] = session.args;

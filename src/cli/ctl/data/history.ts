@@ -47,7 +47,7 @@ async function* eventsOf(session: Session, key: string, isPrefix: boolean): Asyn
       const response = await watch.next();
       if (response !== undefined && response.compactRevision > 0) {
         startRevision = response.compactRevision;
-        session.output.err(`Older changes than revision ${startRevision} were compacted.\n`);
+        session.output.err(`Changes before revision ${startRevision} were compacted.\n`);
         continue;
       }
       // A response without events says that there are no more old ones.

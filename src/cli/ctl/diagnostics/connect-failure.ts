@@ -32,7 +32,7 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
   );
   const leaderless = asked.filter(({ isLeaderless }) => isLeaderless).map(({ endpoint }) => endpoint);
   if (leaderless.length > 0)
-    return `a member runs at ${leaderless.join(',')}, but has no leader, and tells nothing more without a quorum. Start the members that are missing. If their disks are lost, see docs/how-to/recovery.md`;
+    return `a member runs at ${leaderless.join(',')}, but has no leader, and cannot report more without a quorum. Start the members that are missing. If their disks are lost, see docs/how-to/recovery.md`;
   const expired = await expiredCertificates(session, endpoints, timeoutMs);
   if (expired.length > 0) return ['no TLS handshake succeeds.', ...expired].join('\n');
   const refusing = asked.find(failsHandshake);
@@ -44,8 +44,8 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
   }
   const serving = asked.find(({ fault }) => fault === '');
   if (serving !== undefined)
-    return `a server at ${serving.endpoint} answers HTTP, but not the calls of a client. If that port is only for metrics or HTTP, name one of --listen-client-urls. If the member is busy, raise --command-timeout`;
-  const nobody = `nobody answers at ${session.text('endpoints')}: start a member there, or name another with --endpoints`;
+    return `a server at ${serving.endpoint} answers HTTP, but not gRPC. If that port is only for metrics or HTTP, name one of --listen-client-urls. If the member is busy, raise --command-timeout`;
+  const nobody = `no response from ${session.text('endpoints')}: start a member there, or name another with --endpoints`;
   const isHeld = asked.some(({ fault }) => /timeout|deadline|aborted/.test(fault));
   return isHeld ? `${nobody}. A member that was restarted answers only once it has found a leader` : nobody;
 }

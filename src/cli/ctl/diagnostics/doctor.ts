@@ -19,10 +19,10 @@ const betweenLooksMs = 1_000;
 
 export const doctorCommand: Command = {
   use: 'doctor',
-  short: 'Says what is wrong with the cluster, and what mends it',
-  long: `Asks every member, and says what is wrong with the cluster and what mends it.
+  short: 'Diagnoses the cluster and suggests fixes',
+  long: `Queries every member, reports problems and suggests fixes.
 
-It exits with 1 if something does not work.`,
+It exits with 1 if something is broken.`,
   group: groups.maintenance,
   isOwn: true,
   flags: [],

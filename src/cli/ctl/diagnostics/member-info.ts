@@ -121,7 +121,7 @@ async function proxyFailure(session: Session, timeoutMs: number): Promise<Failur
     urls.length === 0
       ? 'Name members with --endpoints, for example those that the proxy itself was started with'
       : `Ask the members: --endpoints=${urls.join(',')}`;
-  const text = `${session.text('endpoints')} is a proxy, which does not know how the members are. ${instead}`;
+  const text = `${session.text('endpoints')} is a proxy, which does not report the status of members. ${instead}`;
   return new Failure(text, exitCode.error);
 }
 

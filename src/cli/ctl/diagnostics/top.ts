@@ -24,9 +24,9 @@ const clearBelow = '\x1b[J';
 export const topCommand: Command = {
   use: 'top',
   short: 'Shows the cluster live: leader, lag, rates, latencies',
-  long: `Shows the cluster live: who leads, how far each member is behind, how much is written, how quickly members answer.
+  long: `Shows the cluster live: the leader, each member's lag, the write rate and response times.
 
-'q' or Ctrl-C ends it. Without a terminal, it prints the state once.`,
+Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
   group: groups.maintenance,
   isOwn: true,
   flags: [],

@@ -16,7 +16,7 @@ export async function wrongEndpoint(session: Session, url: string, timeoutMs: nu
   const clientUrls = given.clientUrls ?? other.clientUrls;
   if (clientUrls !== undefined) {
     const instead = clientUrls.length === 0 ? 'Name a client URL' : `Use --endpoints=${clientUrls.join(',')}`;
-    return visibleText(`${url} is the port for other members, not the one for clients. ${instead}`);
+    return visibleText(`${url} is a peer URL, not a client URL. ${instead}`);
   }
   if (given.isSpoken || !other.isSpoken) return undefined;
   if (isSecure) return `the server at ${url} does not use TLS. Use --endpoints=${otherUrl}`;

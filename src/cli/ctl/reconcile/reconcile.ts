@@ -15,7 +15,7 @@ const membersCommand: Command = {
   long: `Removes the members whose pods a Kubernetes StatefulSet no longer has.
 
 It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale.
-Other members are left alone. With no replicas at all, nobody is removed.`,
+Other members are left alone. With zero replicas, no member is removed.`,
   isOwn: true,
   flags: [on('if-leaving', 'Do nothing unless this pod is one of them'), ...shared],
   run: inSession(async (session) => (await import('./members.js')).reconcileMembers(session)),
@@ -37,7 +37,7 @@ Afterwards, they have exactly these permissions, roles and passwords. Other role
 
 export const reconcileCommand: Command = {
   use: 'reconcile <subcommand>',
-  short: 'Brings members and users into line with a deployment',
+  short: 'Reconciles members and users with a deployment',
   group: groups.maintenance,
   isOwn: true,
   flags: [],

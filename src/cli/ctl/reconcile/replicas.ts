@@ -16,7 +16,8 @@ const attemptsMax = 3;
 
 export async function replicasOf(statefulSet: string): Promise<number> {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
-  if (!host || !port) throw new Failure('this runs in a pod, where KUBERNETES_SERVICE_HOST is set', exitCode.error);
+  if (!host || !port)
+    throw new Failure('this command must run in a pod, where KUBERNETES_SERVICE_HOST is set', exitCode.error);
   for (let attempt = 1; ; attempt++) {
     try {
       return await readScale(`https://${joinHostPort(host, Number(port))}`, statefulSet);

@@ -83,5 +83,5 @@ function listOf(value: unknown, what: string): readonly unknown[] {
 
 function nameOf(value: unknown, what: string): string {
   if (typeof value === 'string' && value !== '') return value;
-  throw new Error(`${what} must be a text that is not empty`);
+  throw new Error(`${what} must be a non-empty string`);
 }

@@ -17,7 +17,7 @@ export const diffCommand = backupSubcommand(
   {
     use: 'diff <place> --revision N | --time T',
     short: 'Prints what has changed since a point in a backup, which is what a restore would undo',
-    long: `Prints what has changed since a point in a backup: '-' before what was then, '+' before what is in the newest state.
+    long: `Prints what has changed since a point in a backup: '-' marks values at that point, '+' the newest ones.
 A restore to that point would undo these changes.`,
     flags: [
       ...pointFlags,

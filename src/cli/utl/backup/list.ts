@@ -26,7 +26,7 @@ export const listCommand = backupSubcommand(
         chains.push({ ...chain, verifiedMs: await repository.verifiedMs(chain.name) });
     if (format === 'json') output.out(`${visibleJson(JSON.stringify({ chains: chains.map(chainJson), foreign }))}\n`);
     else if (all.length === 0) output.out(`There is no backup in ${visibleText(repository.store.name)}.\n`);
-    else if (chains.length === 0) output.out('No chain has the text of --chain in its name.\n');
+    else if (chains.length === 0) output.out('No chain matches --chain.\n');
     else output.out(format === 'table' ? chainTable(chains) : visibleLines(chains.map(chainText).join('\n')));
     const advice = all.length === 0 ? await placeAdvice(repository.store) : '';
     if (advice !== '') output.err(`${visibleText(advice)}\n`);

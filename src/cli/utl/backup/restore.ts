@@ -87,7 +87,7 @@ function bumpOf({ flags, given }: Invocation): number | undefined {
     throw new BadArguments('--bump-revision is out of range');
   if (given.has('mark-compacted') && (flags.get('mark-compacted') === 'true') !== (bump !== 0))
     throw new BadArguments(
-      'the revision is marked compacted exactly if it is raised: use --bump-revision 0 for neither',
+      'the revision is marked compacted if and only if it is raised: use --bump-revision 0 for neither',
     );
   return bump;
 }

@@ -24,7 +24,7 @@ export const verifyCommand = backupSubcommand(
     const all = await requireChains(repository, (path) => foreign.push(path));
     const chains = all.filter(({ name }) => name.includes(choice.chain ?? ''));
     output.err(foreignWarning(foreign));
-    if (chains.length === 0) throw new BackupError('no chain has the text of --chain in its name');
+    if (chains.length === 0) throw new BackupError('no chain matches --chain');
     const problems = new Set<string>();
     const keyId = repository.key?.id ?? '';
     const lastOfKey = chains.findLastIndex(({ info }) => info?.keyId === keyId);

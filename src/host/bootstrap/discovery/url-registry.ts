@@ -103,7 +103,7 @@ export class UrlRegistry implements JoinableRegistry {
     url.search = query;
     const route = { proxy: this.#proxy, dialing: this.#dialing };
     const answer = await request(url.origin, { ...route, path: url.pathname + url.search, ...more });
-    if (answer.status >= 500) throw new Error(`${withoutPassword(url.href)} answers with status ${answer.status}`);
+    if (answer.status >= 500) throw new Error(`${withoutPassword(url.href)} returned status ${answer.status}`);
     return answer;
   }
 }

@@ -100,23 +100,23 @@ function jsonOf({ verdict, cluster, findings, steps }: Report): string {
 }
 
 const headings = [
-  ['obstacle', 'In the way of the move:', 'red'],
+  ['obstacle', 'Blocking the migration:', 'red'],
   ['unchecked', 'Could not be checked:', 'yellow'],
-  ['note', 'Good to know:', 'yellow'],
+  ['note', 'Notes:', 'yellow'],
 ] as const;
 
 function print(session: Session, { verdict, cluster, findings, steps }: Report): void {
   const item = (mark: string, first: string, rest: readonly string[]) =>
     `  ${mark} ${first}\n${rest.map((line) => `        ${line}\n`).join('')}`;
   const parts = cluster === undefined ? [] : [`${shown(summaryOf(cluster))}\n`];
-  if (verdict === 'ready') parts.push(`${colored('green', 'Nothing stands in the way.')}\n`);
+  if (verdict === 'ready') parts.push(`${colored('green', 'Ready to migrate.')}\n`);
   for (const [level, heading, color] of headings) {
     const items = findings.filter((each) => each.level === level).map(({ text, remedy }) => item('-', text, remedy));
     if (items.length > 0) parts.push(`${colored(color, heading)}\n${items.join('')}`);
   }
   const items = steps.map(([text, ...commands], i) => item(`${i + 1}.`, text, commands));
   if (items.length > 0)
-    parts.push(`${verdict === 'ready' ? 'Steps:' : 'Steps, once that is settled:'}\n${items.join('')}`);
+    parts.push(`${verdict === 'ready' ? 'Steps:' : 'Steps, once that is resolved:'}\n${items.join('')}`);
   session.print(parts.join('\n'));
 }
 

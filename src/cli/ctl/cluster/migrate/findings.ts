@@ -67,7 +67,7 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   const findings: Finding[] = [];
   // With v2 data, one member goes on alone anyway.
   if (needsUpgrade(cluster) && !cluster.hasV2Data && flags?.forceNewCluster !== true) {
-    const text = `The cluster has version ${shortVersion(version)}, whose members would crash beside one of Quorate.`;
+    const text = `The cluster has version ${shortVersion(version)}, whose members would crash if a Quorate member joined.`;
     findings.push(obstacle(text, `Upgrade all members to etcd ${shortVersion(joinedVersionMin)} first.`));
   }
   if (downgradeTo !== undefined) {
@@ -76,7 +76,7 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   }
   for (const { name, id } of members.filter(({ isLearner }) => isLearner)) {
     const text = `${name} is a learner. It can move in place, but no other learner can be added unless --max-learners allows it.`;
-    findings.push(note(text, `To give it a vote: quoratectl member promote ${idToHex(id)}`));
+    findings.push(note(text, `To promote it: quoratectl member promote ${idToHex(id)}`));
   }
   if (flags?.forceNewCluster === true && members.length > 1)
     findings.push(note('--force-new-cluster is set, so the member would drop all others from its cluster.'));
@@ -94,7 +94,7 @@ export function v2Findings({ hasV2Data, members }: Cluster, flags: Flags): Findi
   const found = 'There are keys or users of the v2 API';
   const leave = 'To leave them behind, move by a backup, which has none.';
   if (members.length > 1 && flags?.forceNewCluster !== true) {
-    const text = `${found}, which only a member that is alone can carry over.`;
+    const text = `${found}, which only a single-member cluster can carry over.`;
     return [obstacle(text, 'The members cannot move one by one. The steps below stop the cluster.', leave)];
   }
   if (flags?.enableV2 === false)

@@ -39,7 +39,7 @@ interface Pages {
   readonly fault: string | undefined;
 }
 
-const asRoot = 'Ask as root: --user=root, or a certificate of a user with that role.';
+const asRoot = 'Run as root: --user=root, or a certificate of a user with that role.';
 const isDenial = (text: string) => text === errors.permissionDenied.text || text === errors.userEmpty.text;
 
 export async function examineCluster(session: Session): Promise<Examination> {
@@ -48,7 +48,7 @@ export async function examineCluster(session: Session): Promise<Examination> {
   const members = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
   const denied = members.find(({ fault }) => isDenial(fault));
   if (denied !== undefined)
-    return { cluster: undefined, findings: [unchecked(`${denied.name} does not tell: ${denied.fault}.`, asRoot)] };
+    return { cluster: undefined, findings: [unchecked(`${denied.name} denied the request: ${denied.fault}.`, asRoot)] };
   const up = members.filter(({ status }) => status !== undefined);
   const pages = await Promise.all(up.map((member) => pagesOf(session, member)));
   const health = await healthFindings(session, members);
@@ -92,7 +92,7 @@ async function healthFindings(session: Session, members: readonly MemberInfo[]):
     ...data.unknown.map(({ member, fault }) =>
       unchecked(
         `The data of ${member.name} could not be compared: ${fault}.`,
-        isDenial(fault) ? asRoot : 'Give it more time: --command-timeout=5m',
+        isDenial(fault) ? asRoot : 'Retry with a longer timeout: --command-timeout=5m',
       ),
     ),
   ];
@@ -145,7 +145,7 @@ function pageFindings(pages: readonly Pages[]): Finding[] {
     ...quotaFindings(name, status?.dbSizeInUse ?? 0, quotaBytes),
     ...(fault === undefined
       ? []
-      : [unchecked(`${name} does not tell its program, quota and v2 keys over HTTP: ${fault}.`, readFiles)]),
+      : [unchecked(`${name} did not report its version, quota and v2 keys over HTTP: ${fault}.`, readFiles)]),
   ]);
   const ofEtcd = pages.filter(({ isQuorate }) => !isQuorate);
   const versions = new Set(ofEtcd.map(({ member }) => shortVersion(member.status?.version ?? '')));

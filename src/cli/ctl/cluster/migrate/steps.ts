@@ -64,7 +64,7 @@ function lastSteps({ version, stopped, members, downgradeTo }: Cluster): Step[] 
   if (kept === undefined) return [release];
   const back = isOlder(version, joinedVersionMin)
     ? `The only way back to etcd ${kept} is its original files, which lack all later writes.`
-    : `Members can go back to etcd ${kept} until you finalize the move.`;
-  const finalize = `${back} When you are sure to stay, raise the version to ${shortVersion(apiVersion)}:`;
+    : `Members can go back to etcd ${kept} until you finalize the migration.`;
+  const finalize = `${back} When you no longer need to roll back, raise the version to ${shortVersion(apiVersion)}:`;
   return [[finalize, 'quoratectl migrate finalize'], release];
 }

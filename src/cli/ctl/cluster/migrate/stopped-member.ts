@@ -60,7 +60,7 @@ export async function examineMember(member: StoppedMember): Promise<Examination>
   if (!isGoDataDir(dataDir)) {
     if (verify({ ...member, progress() {} }).values === undefined)
       return only(unchecked(`${dataDir} has neither etcd's database nor readable values of Quorate.`));
-    return only(note(`${dataDir} is a data directory of Quorate already.`));
+    return only(note(`${dataDir} is already a Quorate data directory.`));
   }
   const walDir = logFolderOf(member);
   if (!logExists(walDir)) return only(obstacle(`There is no log in ${walDir}.`, 'Name the --wal-dir that etcd had.'));
@@ -163,7 +163,7 @@ function alarmFindings(records: MemoryValues, store: MembershipStore): Finding[]
   return new AlarmStore(records).list(AlarmType.NONE).map(({ memberId, alarm }) => {
     const name = store.list().find(({ id }) => id === memberId)?.name || idToHex(memberId);
     const text = `${name} has raised the alarm ${alarm === AlarmType.NOSPACE ? 'NOSPACE' : 'CORRUPT'}: the cluster refuses writes.`;
-    return obstacle(text, 'Start etcd again, and do what this says: quoratectl doctor');
+    return obstacle(text, 'Restart etcd, and follow the advice of: quoratectl doctor');
   });
 }
 

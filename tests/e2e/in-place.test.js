@@ -207,7 +207,7 @@ for (const program of ['etcd-3.5', 'etcd-3.6']) {
     match((await ctl('migrate', 'finalize')).stderr, /cannot be finalized: m1 still runs etcd 3/);
     await untilAccepted('the member to be removed', () => etcd.cluster.remove(id));
     equal(await clusterVersionAt(first), versionOf(program));
-    match((await ctl('migrate', 'finalize')).stdout, /The move is final/);
+    match((await ctl('migrate', 'finalize')).stdout, /The migration is final/);
     equal(await clusterVersionAt(first), '3.7.0');
     match((await ctl('doctor')).stdout, /All is well/);
   });

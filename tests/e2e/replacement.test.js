@@ -17,7 +17,7 @@ import { waitFor } from '../harness/wait.js';
 /** @typedef {[Member, Member, Member]} Three */
 
 const replacing = ['--replace-lost-member'];
-const waiting = 'waits for the others to say whether it has run before';
+const waiting = 'waiting for peers to confirm whether it has run before';
 const promoted = 'promoted this member';
 
 /** @param {Member} member */

@@ -150,7 +150,7 @@ test('a crowd that says nothing leaves descriptors for others', async () => {
   const { log, port } = await gatewayTo([at(await echo('a'))], { descriptorsMax: 200 });
   const crowd = await Promise.all(Array.from({ length: 100 }, () => dial(port)));
   equal(await ask(port, ' customer'), 'a customer');
-  ok(log.find('closed connections, for the other file descriptors are reserved'));
+  ok(log.find('closed connections because the remaining file descriptors are reserved'));
   for (const socket of crowd) socket.destroy();
 });
 

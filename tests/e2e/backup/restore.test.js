@@ -202,7 +202,7 @@ test('quoratectl previews and restores a prefix within the limits of transaction
 
   match(
     await restore(),
-    /150 missing keys are created\n +1 key has another.*\n +1 key is not in.*\n +1 key is left out/,
+    /150 missing keys are created\n +1 key has changed.*\n +1 key is not in.*\n +1 key is skipped/,
   );
   equal((await etcd.get('app/1'))?.text(), 'now');
   match(

@@ -40,8 +40,8 @@ for (const program of ['quorate', 'etcd'])
     const cases = [
       [secure.endpoint, `expects TLS. Use --endpoints=${secure.url} with --cacert`],
       [`https://${plain.endpoint}`, `does not use TLS. Use --endpoints=${plain.url}\n`],
-      [plain.peerUrl, `the port for other members.* Use --endpoints=${plain.url}\n`],
-      [`127.0.0.1:${plain.metricsPort}`, 'answers HTTP, but not the calls of a client'],
+      [plain.peerUrl, `is a peer URL.* Use --endpoints=${plain.url}\n`],
+      [`127.0.0.1:${plain.metricsPort}`, 'answers HTTP, but not gRPC'],
     ];
     await Promise.all(
       cases.map(async ([endpoint, text]) => {

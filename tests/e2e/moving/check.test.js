@@ -40,7 +40,7 @@ for (const [program, version] of Object.entries({ 'etcd-3.4': 3.4, 'etcd-3.5': 3
     const said = await check(ready, at(member), ...tls, '--user=root:secret');
     ok(said.startsWith(`1 member, cluster version ${version}.`), said);
     equal(said.includes('migrate finalize'), version < 3.7);
-    match(await check(incomplete, at(member), ...tls), /permission denied.*\n.*Ask as root/);
+    match(await check(incomplete, at(member), ...tls), /permission denied.*\n.*Run as root/);
     match(await check(incomplete, filesOf(member)), /is in use by a Go etcd/);
     await member.stop('SIGKILL');
     const before = hashesOf(member.dataDir);
@@ -67,7 +67,7 @@ test('the steps follow a move, and a silent member is in its way', async (t) => 
   const { names } = await order();
   ok(names.length === 2 && !names.includes(follower.name));
   await follower.stop();
-  match(await check(ready, filesOf(follower)), /of Quorate already/);
+  match(await check(ready, filesOf(follower)), /already a Quorate data directory/);
 });
 
 test('a learner is in the way only until it has started', async (t) => {
@@ -123,7 +123,7 @@ test('v2 keys of a lone member need --enable-v2, also when they are not served',
 test('v2 keys keep a cluster from moving one by one', async (t) => {
   const [member] = (await startCluster(t, { programs: ['etcd-3.5', 'etcd-3.5'], flags: ['--enable-v2'] })).members;
   ok((await fetch(`${member.url}/v2/keys/network?value=precious`, { method: 'PUT' })).ok);
-  match(await check(blocked, at(member)), /only a member that is alone.*--force-new-cluster/s);
+  match(await check(blocked, at(member)), /only a single-member cluster.*--force-new-cluster/s);
   await member.stop();
   await check(blocked, filesOf(member), '--', '--enable-v2');
   await check(ready, filesOf(member), '--', '--enable-v2', '--force-new-cluster');
@@ -191,9 +191,9 @@ test('a disk without room', { skip: process.getuid() !== 0 }, async (t) => {
 
 test('nothing to check', async (t) => {
   const dir = tempDir(t);
-  match(await check(incomplete, `--data-dir=${dir}`), /is no data directory/);
+  match(await check(incomplete, `--data-dir=${dir}`), /is not a data directory/);
   deepEqual(readdirSync(dir), []);
   const nobody = [`--endpoints=127.0.0.1:${await freePort()}`, '--command-timeout=1s'];
-  match(await check(incomplete, ...nobody), /nobody answers.*add --data-dir/s);
+  match(await check(incomplete, ...nobody), /no response from.*add --data-dir/s);
   match(await check(128, dir), /takes a directory with --data-dir/);
 });

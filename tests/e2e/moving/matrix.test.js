@@ -183,7 +183,7 @@ async function moveInAndOut(t, program, size, { move, keepsIds }) {
   const members = await checkMembers(cluster);
   const state = await cluster.ask((etcd) => stateOf(etcd, revision));
   ok(state.hasAuth && state.users.length === 3 && state.leases.length === 2);
-  match(await outputOf(cluster.ctl('migrate', 'check')), /Nothing stands in the way/);
+  match(await outputOf(cluster.ctl('migrate', 'check')), /Ready to migrate/);
   for (const next of ['quorate', program]) {
     await cluster.ask(() => writes.put(0));
     await move(cluster, next, writes);

@@ -143,7 +143,7 @@ const walks = {
     ['Check first', 'In place', 'Back in place'],
     async (t, check, forth, back) => {
       const operator = await Operator.withEtcd(t, '3.5');
-      match(await operator.follow(check), /^1 member, cluster version 3.5.\n\nNothing stands in the way/);
+      match(await operator.follow(check), /^1 member, cluster version 3.5.\n\nReady to migrate/);
       await operator.changeInPlace(forth, 'quorate');
       await operator.changeInPlace(back, 'etcd');
     },

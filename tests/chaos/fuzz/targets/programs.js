@@ -229,7 +229,7 @@ export const targets = {
     refusal: (error) =>
       error instanceof BackupError ||
       error instanceof Unservable ||
-      /holds no password|list peer URLs/.test(error.message),
+      /contains no password|list peer URLs/.test(error.message),
     ...smallFiles,
   },
   'v2-answers': { words: [...jsonTokens, '"nodes":[{'], ...v2Answers },

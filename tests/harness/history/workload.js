@@ -15,7 +15,7 @@ import { defer } from '../scope.js';
 import { waitFor } from '../wait.js';
 import { Endpoint } from './endpoint.js';
 import { History } from './history.js';
-import { Judge } from './judge.js';
+import { Checker } from './checker.js';
 import { changeOf, Load, prefix } from './load.js';
 import { Watcher } from './watcher.js';
 
@@ -157,7 +157,7 @@ export class Workload {
     await Promise.all([witness, ...this.#watchers].map((watcher) => reach(watcher, final)));
     witness.close();
     const events = witness.events.filter(({ revision }) => revision <= final);
-    const judge = new Judge(this.history, this.#base, events);
+    const judge = new Checker(this.history, this.#base, events);
     judge.problems.push(...witness.problems);
     judge.judge();
     for (const watcher of this.#watchers) {

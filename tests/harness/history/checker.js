@@ -6,7 +6,7 @@
  * that was acknowledged before the request started, and before everything that was requested after the response
  * arrived.
  */
-export class Judge {
+export class Checker {
   problems = [];
   /** The revision of each write that was applied. */
   #revisions = new Map();

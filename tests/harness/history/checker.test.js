@@ -7,7 +7,7 @@
 import { deepEqual, notDeepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { History } from './history.js';
-import { Judge } from './judge.js';
+import { Checker } from './checker.js';
 
 const base = { revision: 1, keys: new Map() };
 const event = (revision, key, id, version) => ({ revision, key, id, version });
@@ -79,7 +79,7 @@ function problemsOf(tell) {
   const story = honest();
   const last = tell(story);
   if (typeof last === 'function') last(story);
-  const judge = new Judge(story.history, base, story.events);
+  const judge = new Checker(story.history, base, story.events);
   judge.judge();
   judge.watcher('a watcher', story.watched);
   return judge.problems;

@@ -1,186 +1,328 @@
+// @ts-check
 /**
- * Checks after a round that every response was correct, in linear time.
+ * Checks that every response in a history was correct, without a search.
  *
- * The revision orders all changes. A new watch of the whole history returns them in that order. A response that
- * contains a revision therefore has a place in this order. Linearizability means that the place comes after everything
- * that was acknowledged before the request started, and before everything that was requested after the response
- * arrived.
+ * The revision orders all changes, and a watch of everything returns them in that order. The checker replays these
+ * events on a model. Each response names a revision, so it can be compared with what the model answers there. The
+ * history is linearizable if, in addition, no call is placed before a revision that was known when it began.
  */
+import { isDeepStrictEqual } from 'node:util';
+import { isInRange, sameEvent, sameKeyValue, show, valuesOf } from './messages.js';
+import { Model } from './model.js';
+
+/** @import { Call, History } from './history.js' */
+/** @import { Event, KeyValue, Response } from './messages.js' */
+
+/**
+ * @typedef {object} Watch What a watcher asked for and received. By default, it asked for all that is checked.
+ * @property {string} name
+ * @property {readonly Event[]} events
+ * @property {import('./messages.js').KeyRange} [range]
+ * @property {number} [from] The first revision.
+ * @property {number} [till] The last revision that it must have received.
+ * @property {{ from: number, to: number }[]} [gaps] Revisions that were compacted before it got them, without `to`.
+ * @property {boolean} [prevKv]
+ * @property {boolean} [noPut]
+ * @property {boolean} [noDelete]
+ */
+
 export class Checker {
+  /** @type {string[]} */
   problems = [];
-  /** The revision of each write that was applied. */
-  #revisions = new Map();
-  /** Changes in order, by key. */
-  #changes = new Map();
+  /** @type {Map<Call, number>} The revision of each write that is known to be applied. */
+  applied = new Map();
+  /** The causes of revisions that no response mentions. */
+  counts = { unanswered: 0, expired: 0, revoked: 0 };
+  /** @type {Event[]} With their true previous values. */
+  #events = [];
+  #history;
+  #model;
+  #knownAt;
+  /** @type {Map<string | undefined, Call>} */
+  #writers = new Map();
+  #unknown;
 
-  /** `base` is the state before the first of `events`: the revision, and { id, revision, version } by key. */
-  constructor(history, base, events) {
-    this.history = history;
-    this.base = base;
-    this.events = events;
-    for (const [key, state] of base.keys) this.#changes.set(key, [state]);
+  /**
+   * Checks the calls. `problems` holds the result, and grows with `watch` and `state`.
+   *
+   * @param {History} history
+   * @param {readonly Event[]} events All changes after the model's revision, in order.
+   * @param {{ model?: Model, final?: number, isShared?: boolean }} [options] The model is advanced to `final`, by
+   *   default the last event's revision. `isShared` if others write keys that are not recorded, so revisions are missing.
+   */
+  constructor(history, events, { model = new Model(), final, isShared = false } = {}) {
+    this.#history = history;
+    this.#model = model;
+    this.final = final ?? events.at(-1)?.kv.modRevision ?? model.revision;
+    const calls = [...history.writes.values(), ...history.reads];
+    this.#knownAt = knowledgeOf(calls, history.seenMs, model.revision);
+    this.#unknown = calls.filter(({ outcome }) => outcome === 'unknown');
+    for (const call of calls) for (const value of valuesOf(call.request)) this.#writers.set(value, call);
+    this.#replay(this.#byRevision(events), this.#place(calls), isShared);
+    for (const problem of history.problems) this.problems.push(problem);
   }
 
-  /** The last revision that is checked. */
-  get final() {
-    return this.events.at(-1)?.revision ?? this.base.revision;
-  }
-
-  /** The ids of writes that were applied. */
-  get came() {
-    return this.#revisions;
-  }
-
-  /** Returns the state with which the next round starts. */
-  nextBase() {
-    const keys = [...this.#changes].map(([key, changes]) => [key, changes.at(-1)]);
-    return { revision: this.final, keys: new Map(keys) };
-  }
-
-  judge() {
-    this.#orderOfEvents();
-    this.#writes();
-    this.#realTime();
-    this.#reads();
-    for (const words of new Set(this.history.strange)) this.problems.push(words);
-    return this.problems;
+  /** @param {readonly Event[]} events */
+  #byRevision(events) {
+    let last = this.#model.revision + 1;
+    for (const { kv } of events) {
+      if (kv.modRevision < last) this.problems.push(`revision ${kv.modRevision} comes after ${last}`);
+      last = kv.modRevision;
+    }
+    return eventsByRevision(events);
   }
 
   /**
-   * Checks that no revision is missing, that each write is applied once and as a whole, and that each key's version
-   * increases by one.
+   * Sorts the answered calls by the state that they must have seen. A change sees the revision before its own.
+   *
+   * @param {readonly Call[]} calls
    */
-  #orderOfEvents() {
-    let revision = this.base.revision;
-    for (const event of this.events) {
-      if (event.revision !== revision && event.revision !== revision + 1) {
-        this.#problem(`after revision ${revision} comes ${event.revision}`);
-      }
-      revision = event.revision;
-      const before = this.#revisions.get(event.id);
-      if (before !== undefined && before !== revision) {
-        this.#problem(`write ${event.id} came true twice, at ${before} and ${revision}`);
-      }
-      this.#revisions.set(event.id, revision);
-      const changes = this.#changes.get(event.key) ?? [];
-      this.#changes.set(event.key, changes);
-      const version = (changes.at(-1)?.version ?? 0) + 1;
-      if (event.version !== version) {
-        this.#problem(`${event.key} has version ${event.version} at ${revision}, not ${version}`);
-      }
-      changes.push(event);
+  #place(calls) {
+    /** @type {Map<number, Call[]>} */
+    const places = new Map();
+    for (const call of calls) {
+      if (call.response === undefined) continue;
+      const { revision } = call.response.header;
+      const { serializable, revision: past } = call.request.requestRange ?? {};
+      const seen = isChange(call) ? revision - 1 : revision;
+      if (!serializable) this.#checkRealTime(call, seen);
+      if (past !== undefined && past > revision) this.#report(call, `was answered at the earlier revision ${revision}`);
+      append(places, past ?? seen, call);
     }
-    const whole = new Map();
-    for (const { id, key } of this.events) whole.set(id, [...(whole.get(id) ?? []), key]);
-    for (const [id, keys] of whole) {
-      const asked = this.history.writes.get(id)?.keys;
-      if (asked === undefined) this.#problem(`nobody asked for write ${id} of ${keys}`);
-      else if (asked.join() !== keys.sort().join()) this.#problem(`write ${id} put ${keys}, not ${asked}`);
-    }
+    return places;
   }
 
-  #writes() {
-    for (const { id, outcome, revision, member, keys, reason } of this.history.writes.values()) {
-      const at = this.#revisions.get(id);
-      const who = `write ${id} of ${keys} through member ${member}`;
-      if (outcome === 'refused' && at !== undefined) {
-        this.#problem(`${who} was refused (${reason}), but came true at ${at}`);
-      }
-      if (outcome !== 'acknowledged') continue;
-      if (at === undefined) this.#problem(`${who} was acknowledged at ${revision}, but is lost`);
-      else if (at !== revision) this.#problem(`${who} was acknowledged at ${revision}, but is at ${at}`);
+  /**
+   * @param {Call} call
+   * @param {number} seen
+   */
+  #checkRealTime(call, seen) {
+    const known = this.#knownAt(call.beganMs);
+    if (seen < known) this.#report(call, `saw revision ${seen}, though ${known} was known before it began`);
+  }
+
+  /**
+   * @param {Map<number, Event[]>} revisions
+   * @param {Map<number, Call[]>} places
+   * @param {boolean} isShared
+   */
+  #replay(revisions, places, isShared) {
+    const model = this.#model;
+    for (;;) {
+      const calls = places.get(model.revision) ?? [];
+      places.delete(model.revision);
+      const next = model.revision + 1;
+      const events = (next <= this.final && revisions.get(next)) || [];
+      for (const call of calls) this.#checkResponse(call, events);
+      const [change, other] = calls.filter(isChange);
+      if (change && other) this.#report(other, `has the same revision ${next} as call ${change.id}`);
+      if (next > this.final) break;
+      if (change !== undefined) this.applied.set(change, next);
+      else if (events.length > 0) this.#explain(events);
+      if (events.length === 0 && !isShared) this.problems.push(`no watcher has seen revision ${next}`);
+      this.#events.push(...model.advance(events));
+    }
+    for (const call of [...places.values()].flat()) {
+      const { revision } = call.response?.header ?? {};
+      this.#report(call, `was answered at revision ${revision}, which is lost: the history ends at ${this.final}`);
     }
   }
 
   /**
-   * Checks that each operation comes after all those that ended before it started, and before all those that started
-   * after it ended.
+   * @param {Call} call
+   * @param {readonly Event[]} next The events of the next revision.
    */
-  #realTime() {
-    const marks = [];
-    for (const write of this.history.writes.values()) {
-      const revision = this.#revisions.get(write.id);
-      if (revision === undefined) continue;
-      marks.push({ at: write.begun, revision, least: true, words: `write ${write.id}` });
-      if (write.outcome === 'acknowledged') marks.push({ at: write.ended, revision });
-    }
-    for (const { begun, ended, revision, key, member } of this.history.reads) {
-      marks.push({ at: begun, revision: revision + 1, least: true, words: `a read of ${key} by member ${member}` });
-      marks.push({ at: ended, revision });
-    }
-    marks.sort((a, b) => a.at - b.at);
-    let known = this.base.revision;
-    for (const { least, revision, words } of marks) {
-      if (!least) known = Math.max(known, revision);
-      else if (revision <= known)
-        this.#problem(`${words} is of ${revision}, though ${known} was answered before it began`);
-    }
-    this.#nothingEarly();
+  #checkResponse(call, next) {
+    const { revision } = this.#model;
+    const { response, events } = this.#model.predict(call.request);
+    // The header of a read of the past has the current revision.
+    const expected = call.request.requestRange ? { ...response, header: call.response?.header } : response;
+    if (!isDeepStrictEqual(call.response, expected))
+      this.#report(call, `got ${show(call.response)} at revision ${revision}, not ${show(expected)}`);
+    if (!isChange(call) || sameEvents(events, next)) return;
+    this.#report(call, `was acknowledged at ${revision + 1}, but is lost: watchers saw ${show(next)}`);
   }
 
-  /** Checks that no response contains a write that had not been requested yet. */
-  #nothingEarly() {
-    const latestBegin = [];
-    let latest = 0;
-    for (const { id, revision } of this.events) {
-      latest = Math.max(latest, this.history.writes.get(id)?.begun ?? 0);
-      latestBegin[revision - this.base.revision] = latest;
+  /**
+   * Finds the cause of a revision that no response mentions: a write whose response was lost, or the end of a lease.
+   *
+   * @param {readonly Event[]} events
+   */
+  #explain(events) {
+    const { revision } = this.#model;
+    const causes = (/** @type {Call} */ call) =>
+      call.outcome === 'unknown' &&
+      !this.applied.has(call) &&
+      sameEvents(this.#model.predict(call.request).events, events);
+    const writers = events.flatMap(({ kv }) => this.#writers.get(kv.value) ?? []);
+    const writer = writers.find(causes);
+    if (writer !== undefined) {
+      this.applied.set(writer, revision + 1);
+      this.#checkRealTime(writer, revision);
     }
-    const ends = [...this.history.reads, ...[...this.history.writes.values()].filter(isAcknowledged)];
-    for (const { ended, revision, key, keys } of ends) {
-      const begun = latestBegin[revision - this.base.revision] ?? 0;
-      if (begun > ended)
-        this.#problem(`an answer about ${key ?? keys} at ${revision} foresaw a write that began later`);
-    }
-  }
-
-  #reads() {
-    for (const { key, member, revision, found } of this.history.reads) {
-      if (revision > this.final) this.#problem(`member ${member} read ${key} at ${revision}, a revision that is lost`);
-      const right = lastUpTo(this.#changes.get(key) ?? [], revision);
-      if (right?.id === found?.id && right?.revision === found?.revision && right?.version === found?.version) continue;
-      this.#problem(`member ${member} read ${key} at ${revision} as ${told(found)}, not ${told(right)}`);
+    // Without a value of its own, as in a deletion, several calls may fit. None of them counts as applied.
+    if (writer ?? this.#unknown.some((call) => this.#knownAt(call.beganMs) <= revision && causes(call))) {
+      this.counts.unanswered++;
+    } else if (!this.#endsLease(events)) {
+      const what = `revision ${revision + 1}, ${show(events)}`;
+      const [suspect] = writers;
+      if (suspect === undefined) this.problems.push(`nobody asked for ${what}`);
+      else if (this.applied.has(suspect)) this.#report(suspect, `was applied again in ${what}`);
+      else this.#report(suspect, `is ${suspect.outcome} (${suspect.reason ?? 'no error'}), which does not fit ${what}`);
     }
   }
 
-  /** Checks that a watcher received all events from the first revision on, once each and in order. */
-  watcher(name, events) {
-    const found = events.filter(({ revision }) => revision <= this.final);
-    for (let i = 0; i < Math.max(found.length, this.events.length); i++) {
-      if (told(found[i]) === told(this.events[i]) && found[i]?.key === this.events[i]?.key) continue;
-      this.#problem(`${name} was told ${told(found[i])} where ${told(this.events[i])} comes`);
-      return;
+  /**
+   * When a lease ends, exactly its keys are deleted, in order.
+   *
+   * @param {readonly Event[]} events
+   */
+  #endsLease(events) {
+    const revision = this.#model.revision + 1;
+    const id = this.#model.scan({ key: events[0]?.kv.key ?? '' })[0]?.lease;
+    if (id === undefined) return false;
+    const attached = this.#model.scan().filter(({ lease }) => lease === id);
+    const deletions = attached.map(({ key }) => ({ type: 1, kv: { key, modRevision: revision } }));
+    if (!sameEvents(deletions, events)) return false;
+    const lease = this.#history.leases.get(id);
+    const seenMs = this.#history.seenMs.get(revision) ?? 0;
+    if (lease === undefined) this.problems.push(`revision ${revision} ends lease ${id}, which nobody was granted`);
+    else if (seenMs >= (lease.revokedFromMs ?? Number.POSITIVE_INFINITY)) this.counts.revoked++;
+    else if (seenMs >= lease.aliveUntilMs) this.counts.expired++;
+    else this.problems.push(`lease ${id} ended at ${revision}, ${Math.round(lease.aliveUntilMs - seenMs)} ms early`);
+    return true;
+  }
+
+  /**
+   * Checks that a watcher received each event that it asked for once and in order, with the previous value if and only
+   * if it asked for that.
+   *
+   * @param {Watch} watch
+   * @param {number} [compacted] The newest compaction, which may have removed previous values.
+   */
+  watch(watch, compacted = 0) {
+    const { name, events, till = this.final } = watch;
+    const wanted = this.#events.filter((event) => event.kv.modRevision <= till && wants(watch, event));
+    const received = events.slice(0, events.findLastIndex(({ kv }) => kv.modRevision <= till) + 1);
+    for (let i = 0; i < Math.max(wanted.length, received.length); i++) {
+      const [got, expected] = [received[i], wanted[i]];
+      if (!got || !sameEvent(got, expected))
+        return void this.problems.push(`${name} got ${show(got)}, not ${show(expected)}`);
+      const previous = watch.prevKv ? expected?.prevKv : undefined;
+      if (sameKeyValue(got.prevKv, previous) || (!got.prevKv && got.kv.modRevision <= compacted)) continue;
+      this.problems.push(`${name} got ${show(got)}, but the previous value must be ${show(previous)}`);
     }
   }
 
-  /** Compares a member's keys at the last revision, as { id, revision, version } by key. */
-  state(name, keys) {
-    const all = new Set([...keys.keys(), ...this.#changes.keys()]);
-    for (const key of all) {
-      const right = lastUpTo(this.#changes.get(key) ?? [], this.final);
-      if (told(right) !== told(keys.get(key))) {
-        this.#problem(`${name} holds ${key} as ${told(keys.get(key))}, not ${told(right)}`);
-      }
+  /**
+   * Compares a member's keys at the final revision.
+   *
+   * @param {string} name
+   * @param {readonly KeyValue[]} kvs
+   */
+  state(name, kvs) {
+    const [held, expected] = [byKey(kvs), byKey(this.#model.scan())];
+    for (const key of new Set([...held.keys(), ...expected.keys()])) {
+      if (sameKeyValue(held.get(key), expected.get(key))) continue;
+      this.problems.push(`${name} holds ${key} as ${show(held.get(key))}, not ${show(expected.get(key))}`);
     }
   }
 
-  #problem(words) {
-    this.problems.push(words);
+  /**
+   * @param {Call} call
+   * @param {string} problem
+   */
+  #report({ id, via, request }, problem) {
+    this.problems.push(`call ${id} through ${via}, ${show(request)}, ${problem}`);
   }
 }
 
-const isAcknowledged = ({ outcome }) => outcome === 'acknowledged';
-const told = (change) =>
-  change === undefined ? 'nothing' : `write ${change.id} (revision ${change.revision}, version ${change.version})`;
+/**
+ * Joins the events of watchers of all keys, of which none may have seen every revision.
+ *
+ * @param {readonly Watch[]} watches
+ */
+export function mergeEvents(watches) {
+  const revisions = new Map(watches.flatMap(({ events }) => [...eventsByRevision(events)]));
+  return [...revisions].sort(([a], [b]) => a - b).flatMap(([, events]) => events);
+}
 
-/** Binary search. Changes are sorted by revision. */
-function lastUpTo(changes, revision) {
-  let low = 0;
-  let high = changes.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (changes[middle].revision <= revision) low = middle + 1;
-    else high = middle;
-  }
-  return changes[low - 1];
+/** @param {readonly Event[]} events */
+function eventsByRevision(events) {
+  /** @type {Map<number, Event[]>} */
+  const revisions = new Map();
+  for (const event of events) append(revisions, event.kv.modRevision, event);
+  return revisions;
+}
+
+/**
+ * Returns a function that tells the highest revision that any client had received before a time.
+ *
+ * @param {readonly Call[]} calls
+ * @param {ReadonlyMap<number, number>} seenMs
+ * @param {number} base
+ */
+function knowledgeOf(calls, seenMs, base) {
+  const marks = [
+    ...calls.flatMap(({ endedMs, response }) => (response ? { ms: endedMs, revision: response.header.revision } : [])),
+    ...[...seenMs].map(([revision, ms]) => ({ ms, revision })),
+  ].sort((a, b) => a.ms - b.ms);
+  for (const [i, mark] of marks.entries()) mark.revision = Math.max(mark.revision, marks[i - 1]?.revision ?? base);
+  return (/** @type {number} */ ms) => {
+    let [low, high] = [0, marks.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if ((marks[middle]?.ms ?? ms) < ms) low = middle + 1;
+      else high = middle;
+    }
+    return marks[low - 1]?.revision ?? base;
+  };
+}
+
+/**
+ * Whether the response says that the call made a revision.
+ *
+ * @param {Call} call
+ */
+const isChange = ({ request, response }) => request.requestPut !== undefined || hasChanged(response);
+
+/**
+ * @param {Partial<Response> | undefined} response
+ * @returns {boolean}
+ */
+function hasChanged({ deleted, responses = [] } = {}) {
+  const inner = (/** @type {Partial<Response>} */ each) =>
+    each.responsePut !== undefined || hasChanged(each.responseDeleteRange ?? each.responseTxn);
+  return deleted !== undefined || responses.some(inner);
+}
+
+/**
+ * @param {Watch} watch
+ * @param {Event} event
+ */
+function wants({ range, from = 0, gaps = [], noPut, noDelete }, { type, kv: { key, modRevision } }) {
+  if (type === 1 ? noDelete : noPut) return false;
+  if (modRevision < from || gaps.some((gap) => modRevision >= gap.from && modRevision < gap.to)) return false;
+  return range === undefined || isInRange(key, range);
+}
+
+/**
+ * @param {readonly Event[]} a
+ * @param {readonly Event[]} b
+ */
+const sameEvents = (a, b) => a.length === b.length && a.every((event, i) => sameEvent(event, b[i]));
+
+/** @param {readonly KeyValue[]} kvs */
+const byKey = (kvs) => new Map(kvs.map((kv) => [kv.key, kv]));
+
+/**
+ * @template T
+ * @param {Map<number, T[]>} lists
+ * @param {number} key
+ * @param {T} item
+ */
+function append(lists, key, item) {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
 }

@@ -1,119 +1,122 @@
-/**
- * Records what clients did and which responses they got, in a single order.
- *
- * The start and the end of each call get consecutive numbers. If the end of one call has a lower number than the start
- * of another, then the first call really ended before the second one started.
- */
-import { grpcCode } from '../../../dist/wire/grpc/service.js';
+// @ts-check
+/** Records what clients asked, which responses they got, and when. No two puts may carry the same value. */
 
-/** Errors which guarantee that a write was not and will not be applied. After any other error the result is unknown. */
-const certain = new Set(['etcdserver: no leader', 'etcdserver: too many requests', 'not sent']);
-/** Codes that a cluster with failed members may return. Any other code is a fault in itself. */
-const expected = new Set([
-  grpcCode.unavailable,
-  grpcCode.deadlineExceeded,
-  grpcCode.canceled,
-  grpcCode.resourceExhausted,
-]);
+/** @import { Request, Response } from './messages.js' */
+
+/**
+ * @typedef {object} Call
+ * @property {number} id
+ * @property {string} via The member or the client, for messages.
+ * @property {Request} request
+ * @property {number} beganMs
+ * @property {number} endedMs
+ * @property {'acknowledged' | 'refused' | 'unknown'} outcome An unknown write may still be applied, at any time.
+ * @property {Response} [response]
+ * @property {string} [reason] The error.
+ */
 
 export class History {
-  /** Writes by id. Values begin with this id. */
+  /** @type {Map<number, Call>} All calls but ranges, by id. */
   writes = new Map();
+  /** @type {Call[]} The ranges that were answered. */
   reads = [];
-  /** Descriptions of responses that no failure explains. */
-  strange = [];
+  /** @type {Set<string>} What the clients have found themselves, such as errors that no failure explains. */
+  problems = new Set();
+  /** @type {Map<number, number>} When a watcher first saw each revision. */
+  seenMs = new Map();
+  /** @type {Map<string, { aliveUntilMs: number, revokedFromMs?: number }>} The earliest end of each lease, by id. */
+  leases = new Map();
   /** The highest revision of an acknowledged write. */
   acknowledgedRevision = 0;
-  #now = 0;
   #lastId = 0;
-  /** Sorted by the time of acknowledgement. */
+  #lastMs = 0;
+  /** @type {Call[]} Sorted by the time of acknowledgement. */
   #acknowledged = [];
-  #roundBegan = 0;
+  #firstIdOfRound = 1;
 
-  beginWrite(keys, member) {
-    const write = {
-      id: ++this.#lastId,
-      keys,
-      member,
-      begun: ++this.#now,
-      ended: Number.POSITIVE_INFINITY,
-      beganMs: performance.now(),
-      endedMs: Number.POSITIVE_INFINITY,
-      outcome: 'unknown',
-      revision: 0,
-      reason: '',
-    };
-    this.writes.set(write.id, write);
-    return write;
+  /**
+   * Times are those of `performance.now()`, unless the calls were recorded elsewhere.
+   *
+   * @param {Request} request
+   * @param {string} via
+   */
+  begin(request, via, beganMs = this.#now()) {
+    /** @type {Call} */
+    const call = { id: ++this.#lastId, via, request, beganMs, endedMs: Number.POSITIVE_INFINITY, outcome: 'unknown' };
+    if (request.requestRange === undefined) this.writes.set(call.id, call);
+    return call;
   }
 
-  acknowledged(write, revision) {
-    this.#end(write);
-    write.outcome = 'acknowledged';
-    write.revision = revision;
-    this.acknowledgedRevision = Math.max(this.acknowledgedRevision, revision);
-    this.#acknowledged.push(write);
+  /**
+   * @param {Call} call
+   * @param {Response} response
+   */
+  answered(call, response, endedMs = this.#now()) {
+    Object.assign(call, { outcome: 'acknowledged', response, endedMs });
+    if (call.request.requestRange !== undefined) return void this.reads.push(call);
+    this.acknowledgedRevision = Math.max(this.acknowledgedRevision, response.header.revision);
+    this.#acknowledged.push(call);
   }
 
-  /** Returns the first acknowledged write that started after the given time. */
+  /**
+   * @param {Call} call
+   * @param {string} reason
+   * @param {{ isRefused: boolean }} error `isRefused` if it guarantees that the request was not and will not be applied.
+   */
+  failed(call, reason, { isRefused }) {
+    Object.assign(call, { outcome: isRefused ? 'refused' : 'unknown', reason });
+  }
+
+  /**
+   * Notes that a watcher has received a revision.
+   *
+   * @param {number} revision
+   */
+  saw(revision, atMs = this.#now()) {
+    this.seenMs.set(revision, Math.min(atMs, this.seenMs.get(revision) ?? atMs));
+  }
+
+  /**
+   * Returns the first acknowledged write that started after the given time.
+   *
+   * @param {number} sinceMs
+   */
   firstAcknowledged(sinceMs) {
-    let first;
-    for (let i = this.#acknowledged.length - 1; i >= 0 && this.#acknowledged[i].endedMs >= sinceMs; i--) {
-      if (this.#acknowledged[i].beganMs >= sinceMs) first = this.#acknowledged[i];
-    }
-    return first;
+    const since = this.#acknowledged.slice(this.#acknowledged.findLastIndex(({ endedMs }) => endedMs < sinceMs) + 1);
+    return since.find(({ beganMs }) => beganMs >= sinceMs);
+  }
+
+  /** The longest time between two acknowledged writes. */
+  get longestGapMs() {
+    const times = this.#acknowledged.map(({ endedMs }) => endedMs).sort((a, b) => a - b);
+    return times.reduce((longest, ms, i) => Math.max(longest, ms - (times[i - 1] ?? ms)), 0);
   }
 
   /** Counts this round's operations by their outcome. */
   counts() {
     const outcomes = { acknowledged: 0, refused: 0, unknown: 0 };
-    for (const { begun, outcome } of this.writes.values()) if (begun > this.#roundBegan) outcomes[outcome]++;
+    for (const { id, outcome } of this.writes.values()) if (id >= this.#firstIdOfRound) outcomes[outcome]++;
     return { ...outcomes, reads: this.reads.length };
   }
 
-  failed(write, code, text) {
-    this.#end(write);
-    write.outcome = certain.has(text) ? 'refused' : 'unknown';
-    write.reason = text;
-    this.#note(code, text);
-    // The write may still be applied, at any time.
-    if (write.outcome === 'unknown') write.ended = Number.POSITIVE_INFINITY;
-  }
-
-  #end(operation) {
-    operation.ended = ++this.#now;
-    operation.endedMs = performance.now();
-  }
-
-  beginRead(key, member) {
-    return { key, member, begun: ++this.#now, ended: 0, beganMs: performance.now(), endedMs: 0 };
-  }
-
-  /** `found` is { id, modRevision, version }, or undefined if the key did not exist. */
-  answered(read, revision, found) {
-    this.#end(read);
-    this.reads.push({ ...read, revision, found });
-  }
-
-  readFailed(code, text) {
-    this.#note(code, text);
-  }
-
-  #note(code, text) {
-    if (!expected.has(code) && !certain.has(text)) this.strange.push(`refused with code ${code}: ${text}`);
-  }
-
   /**
-   * Starts the next round. Writes with an unknown result that have not been applied yet may still be applied in a later
-   * round. `came` holds those that have been.
+   * Starts the next round. Unknown writes that have not been applied yet are kept.
+   *
+   * @param {ReadonlyMap<Call, unknown>} applied
    */
-  nextRound(came) {
-    for (const [id, write] of this.writes) {
-      if (write.outcome !== 'unknown' || came.has(id)) this.writes.delete(id);
-    }
+  nextRound(applied) {
+    for (const [id, write] of this.writes)
+      if (write.outcome !== 'unknown' || applied.has(write)) this.writes.delete(id);
     this.reads = [];
-    this.strange = [];
+    this.problems.clear();
+    this.seenMs.clear();
     this.#acknowledged = [];
-    this.#roundBegan = this.#now;
+    this.#firstIdOfRound = this.#lastId + 1;
+  }
+
+  /** Never returns a time twice, so that times keep the order of what happened. */
+  #now() {
+    this.#lastMs = Math.max(performance.now(), this.#lastMs + 1e-6);
+    return this.#lastMs;
   }
 }

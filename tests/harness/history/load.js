@@ -5,9 +5,10 @@
  * A client whose call times out continues with a new request on another member. No request is repeated.
  */
 import { fromBinary } from '@bufbuild/protobuf';
-import { text, utf8 } from '../../../dist/base/bytes.js';
+import { utf8 } from '../../../dist/base/bytes.js';
 import { KV } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { grpcCode } from '../../../dist/wire/grpc/service.js';
+import { plain, plainResponse } from './messages.js';
 
 export const prefix = 'failures/';
 const keyCount = 200;
@@ -29,8 +30,18 @@ const txnOneIn = 10;
 /** Limits on calls in flight, so that a stalled cluster does not get all of them at once when it recovers. */
 const writersMax = 300;
 const readersMax = 100;
+/** Errors which guarantee that a write was not and will not be applied. After any other error the result is unknown. */
+const refusals = new Set(['etcdserver: no leader', 'etcdserver: too many requests', 'not sent']);
+/** Codes that a cluster with failed members may return. Any other code is a fault in itself. */
+const expected = new Set([
+  grpcCode.unavailable,
+  grpcCode.deadlineExceeded,
+  grpcCode.canceled,
+  grpcCode.resourceExhausted,
+]);
 
 export class Load {
+  #lastValue = 0;
   #writing = 0;
   #reading = 0;
   #owedWrites = 0;
@@ -78,51 +89,36 @@ export class Load {
   }
 
   #write() {
-    const { history, random } = this;
-    const endpoint = this.#endpoint();
+    const { random } = this;
     const first = random.below(keyCount);
     const isTxn = random.oneIn(txnOneIn);
     const keys = (isTxn ? [first, (first + 1) % keyCount] : [first]).map(keyOf).sort();
-    const write = history.beginWrite(keys, endpoint.index);
-    const value = utf8(`${write.id} ${filling}`);
-    const puts = keys.map((key) => ({ key: utf8(key), value }));
+    const puts = keys.map((key) => ({ key: utf8(key), value: utf8(`${++this.#lastValue} ${filling}`) }));
     const [method, request] = isTxn ? [KV.method.txn, txnOf(puts)] : [KV.method.put, puts[0]];
     this.#writing++;
-    this.#call(endpoint, method, request, {
-      done: () => {
-        this.#writing--;
-        this.#tellIfIdle();
-      },
-      answered: ({ header }) => history.acknowledged(write, Number(header.revision)),
-      failed: (code, reason) => history.failed(write, code, reason),
-    });
+    this.#call(method, request, () => this.#writing--);
   }
 
   #read() {
-    const { history, random } = this;
-    const endpoint = this.#endpoint();
-    const key = keyOf(random.below(keyCount));
-    const read = history.beginRead(key, endpoint.index);
     this.#reading++;
-    this.#call(
-      endpoint,
-      KV.method.range,
-      { key: utf8(key) },
-      {
-        done: () => {
-          this.#reading--;
-          this.#tellIfIdle();
-        },
-        answered: ({ header, kvs }) => history.answered(read, Number(header.revision), kvs.map(changeOf)[0]),
-        failed: (code, reason) => history.readFailed(code, reason),
-      },
-    );
+    this.#call(KV.method.range, { key: utf8(keyOf(this.random.below(keyCount))) }, () => this.#reading--);
   }
 
-  #call(endpoint, method, request, { done, answered, failed }) {
+  #call(method, request, onEnd) {
+    const { history } = this;
+    const endpoint = this.#endpoint();
+    const call = history.begin({ [`request${method.name}`]: plain(request) }, `member ${endpoint.index}`);
     let response;
-    const beganMs = performance.now();
-    const took = () => this.#took(beganMs);
+    const took = () => this.#took(call.beganMs);
+    const done = () => {
+      onEnd();
+      this.#tellIfIdle();
+    };
+    const failed = (code, reason) => {
+      const isRefused = refusals.has(reason);
+      history.failed(call, reason, { isRefused });
+      if (!isRefused && !expected.has(code)) history.problems.add(`refused with code ${code}: ${reason}`);
+    };
     const events = {
       message(_call, bytes, start, end) {
         response = fromBinary(method.output, bytes.slice(start, end));
@@ -130,7 +126,7 @@ export class Load {
       ended(_call, code, reason) {
         if (code === grpcCode.ok) {
           took();
-          answered(response);
+          history.answered(call, plainResponse(response));
         } else {
           failed(code, reason);
           endpoint.suspect();
@@ -162,13 +158,3 @@ export class Load {
 
 const keyOf = (number) => `${prefix}${String(number).padStart(3, '0')}`;
 const txnOf = (puts) => ({ success: puts.map((value) => ({ request: { case: 'requestPut', value } })) });
-
-/** Converts a key-value to the judge's form. Values begin with the id of their write. */
-export function changeOf({ key, value, modRevision, version }) {
-  return {
-    key: text(key),
-    id: Number.parseInt(text(value), 10),
-    revision: Number(modRevision),
-    version: Number(version),
-  };
-}

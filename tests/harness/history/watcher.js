@@ -3,7 +3,8 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../../dist/base/bytes.js';
 import { Watch, WatchRequestSchema } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { encoded } from './endpoint.js';
-import { changeOf, prefix } from './load.js';
+import { prefix } from './load.js';
+import { plain } from './messages.js';
 
 const pauseMs = 20;
 
@@ -64,14 +65,14 @@ export class Watcher {
       this.problems.push(`${this.name} was cancelled: ${cancelReason} (compacted at ${compactRevision})`);
       return this.#call.cancel();
     }
-    const changes = events.map(({ kv }) => changeOf(kv));
+    const changes = plain(events);
     if (changes.length === 0) return;
     // A revision arrives in one piece and only once.
-    if (changes[0].revision <= this.revision) {
-      this.problems.push(`${this.name} was told of ${changes[0].revision} after ${this.revision}`);
+    if (changes[0].kv.modRevision <= this.revision) {
+      this.problems.push(`${this.name} was told of ${changes[0].kv.modRevision} after ${this.revision}`);
     }
     this.events.push(...changes);
-    this.revision = changes.at(-1).revision;
+    this.revision = changes.at(-1).kv.modRevision;
   }
 
   /** Cancels the current watch, which starts a new one. */
@@ -81,7 +82,7 @@ export class Watcher {
 
   /** Drops events that have been checked. */
   nextRound(final) {
-    this.events = this.events.filter(({ revision }) => revision > final);
+    this.events = this.events.filter(({ kv }) => kv.modRevision > final);
     this.problems = [];
   }
 

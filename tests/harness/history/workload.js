@@ -7,16 +7,18 @@
  * event once and in order, and that all members are in the same state. The cluster must be empty at first, without TLS
  * or users.
  */
-import { text, utf8 } from '../../../dist/base/bytes.js';
+import { utf8 } from '../../../dist/base/bytes.js';
 import { Random } from '../../../dist/base/random.js';
 import { Dialer } from '../../../dist/client/connection.js';
 import { KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { defer } from '../scope.js';
 import { waitFor } from '../wait.js';
+import { Checker } from './checker.js';
 import { Endpoint } from './endpoint.js';
 import { History } from './history.js';
-import { Checker } from './checker.js';
-import { changeOf, Load, prefix } from './load.js';
+import { Load, prefix } from './load.js';
+import { plain } from './messages.js';
+import { Model } from './model.js';
 import { Watcher } from './watcher.js';
 
 /** @import { RangeResponse } from '../../../dist/gen/etcdserverpb/rpc_pb.js' */
@@ -34,7 +36,7 @@ const calmWritesMin = 400;
 export class Workload {
   history = new History();
   /** The state at the end of the previous round. */
-  #base = { revision: 1, keys: new Map() };
+  #model = new Model();
   /** @type {string[]} */
   #crashes = [];
   #cluster;
@@ -53,7 +55,7 @@ export class Workload {
   constructor(scope, cluster, { random = new Random(1), rates = { puts: 2000, gets: 500 }, compacts = true } = {}) {
     const dialer = new Dialer();
     const endpoints = cluster.members.map(({ port }, i) => new Endpoint(dialer, i, port, connectionsEach));
-    const { revision } = this.#base;
+    const { revision } = this.#model;
     this.#cluster = cluster;
     this.#compacts = compacts;
     this.#random = random;
@@ -85,12 +87,11 @@ export class Workload {
       await this.#load.stop();
     }
     await this.#restartCrashed();
-    const judge = await this.#check();
-    const result = { problems: [...judge.problems, ...this.#crashes.splice(0)], counts: this.history.counts() };
-    this.#base = judge.nextBase();
-    this.history.nextRound(judge.came);
-    for (const watcher of this.#watchers) watcher.nextRound(judge.final);
-    if (this.#compacts) await this.#compact(judge.final);
+    const checker = await this.#check();
+    const result = { problems: [...checker.problems, ...this.#crashes.splice(0)], counts: this.history.counts() };
+    this.history.nextRound(checker.applied);
+    for (const watcher of this.#watchers) watcher.nextRound(checker.final);
+    if (this.#compacts) await this.#compact(checker.final);
     return result;
   }
 
@@ -153,21 +154,20 @@ export class Workload {
   /** Takes a new watch of the whole round as the truth, and compares everything else with it. */
   async #check() {
     const final = await this.#finalRevision();
-    const witness = new Watcher('the witness', () => this.#random.pick(this.#endpoints), this.#base.revision);
+    const witness = new Watcher('the witness', () => this.#random.pick(this.#endpoints), this.#model.revision);
     await Promise.all([witness, ...this.#watchers].map((watcher) => reach(watcher, final)));
     witness.close();
-    const events = witness.events.filter(({ revision }) => revision <= final);
-    const judge = new Checker(this.history, this.#base, events);
-    judge.problems.push(...witness.problems);
-    judge.judge();
+    const events = witness.events.filter(({ kv }) => kv.modRevision <= final);
+    const checker = new Checker(this.history, events, { model: this.#model });
+    checker.problems.push(...witness.problems);
     for (const watcher of this.#watchers) {
-      judge.watcher(watcher.name, watcher.events);
-      judge.problems.push(...watcher.problems);
+      checker.watch(watcher);
+      checker.problems.push(...watcher.problems);
     }
     await this.caughtUp(final);
     const hashes = [];
     for (const endpoint of this.#endpoints) {
-      judge.state(`member ${endpoint.index}`, await stateOf(endpoint, final));
+      checker.state(`member ${endpoint.index}`, await stateOf(endpoint, final));
       const { hash, compactRevision } = await endpoint.call(
         Maintenance.method.hashKV,
         { revision: BigInt(final) },
@@ -175,17 +175,17 @@ export class Workload {
       );
       hashes.push(`${hash} (compacted at ${compactRevision})`);
     }
-    if (new Set(hashes).size > 1) judge.problems.push(`at ${final} the members' hashes are ${hashes.join(', ')}`);
-    return judge;
+    if (new Set(hashes).size > 1) checker.problems.push(`at ${final} the members' hashes are ${hashes.join(', ')}`);
+    return checker;
   }
 
   /** Determined by a linearizable read, so no acknowledged write has a higher revision. */
   async #finalRevision() {
-    const read = this.history.beginRead('', 0);
+    const read = this.history.begin({ requestRange: { key: 'final' } }, 'any member');
     const revision = await this.#waitFor('a linearizable read', () =>
       revisionOf(this.#random.pick(this.#endpoints), { serializable: false }),
     );
-    this.history.answered(read, revision, undefined);
+    this.history.answered(read, { header: { revision } });
     return revision;
   }
 
@@ -234,5 +234,5 @@ async function stateOf(endpoint, revision) {
   const range = { key: utf8(prefix), rangeEnd: utf8(`${prefix.slice(0, -1)}0`), serializable: true };
   /** @type {RangeResponse} */
   const { kvs } = await endpoint.call(KV.method.range, { ...range, revision: BigInt(revision) }, callTimeoutMs);
-  return new Map(kvs.map((kv) => [text(kv.key), changeOf(kv)]));
+  return plain(kvs);
 }

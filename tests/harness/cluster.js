@@ -21,7 +21,7 @@ const pollTimeoutMs = 2000;
  * Starts the members and waits until all of them serve.
  *
  * @param {Scope} scope
- * @param {ClusterOptions & Pick<MemberOptions, 'dir' | 'flags' | 'certificates'>} [options]
+ * @param {ClusterOptions & Pick<MemberOptions, 'dir' | 'flags' | 'env' | 'certificates'>} [options]
  * @returns {Promise<Cluster>}
  */
 export async function startCluster(scope, options = {}) {
@@ -37,12 +37,7 @@ export async function startCluster(scope, options = {}) {
   const links = faultyLinks ? await Links.start(proxies) : undefined;
   defer(scope, () => links?.close());
   const cluster = new Cluster(members, links);
-  const initialCluster = members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
-  for (const member of members) {
-    member.initialCluster = initialCluster;
-    cluster.start(member);
-  }
-  await Promise.all(members.map((member) => member.ready()));
+  await cluster.boot();
   return cluster;
 }
 
@@ -50,8 +45,8 @@ export class Cluster {
   #links;
 
   /**
-   * @param {readonly Member[]} members
-   * @param {Links | undefined} links
+   * @param {Member[]} members
+   * @param {Links} [links]
    */
   constructor(members, links) {
     this.members = members;
@@ -61,6 +56,41 @@ export class Cluster {
   get links() {
     if (this.#links === undefined) throw new Error('links can be disturbed only in a cluster with faultyLinks: true');
     return this.#links;
+  }
+
+  get urls() {
+    return this.members.map(({ url }) => url);
+  }
+
+  /** Starts all members as a new cluster, and waits until they serve. */
+  async boot() {
+    for (const member of this.members) {
+      member.initialCluster = this.#initialCluster();
+      this.start(member);
+    }
+    await Promise.all(this.members.map((member) => member.ready()));
+  }
+
+  /**
+   * Starts a member without data that has been added through the API, or that takes the place of one that was removed.
+   *
+   * @param {Member} member
+   * @param {string} [initialCluster] By default, all members.
+   */
+  join(member, initialCluster) {
+    if (!this.members.includes(member)) this.members.push(member);
+    member.initialCluster = initialCluster ?? this.#initialCluster();
+    member.flags = [...new Set([...member.flags, '--initial-cluster-state=existing'])];
+    return this.start(member);
+  }
+
+  #initialCluster() {
+    return this.members.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join();
+  }
+
+  /** @param {NodeJS.Signals} [signal] */
+  stop(signal) {
+    return Promise.all(this.members.map((member) => member.stop(signal)));
   }
 
   /**

@@ -1,21 +1,18 @@
 /**
  * `node tests/e2e/client/cluster.js`: our client with clusters whose members fail.
  *
- * Clusters of both kinds, with and without TLS and users. While clients write and read, members are paused, killed and
- * stopped. Reads must not fail, and see what was written before. Each write has a key of its own, so its version shows
- * whether it was applied twice.
+ * Clusters of both kinds, with and without TLS and users. While clients write and read, the leader is paused, killed and
+ * stopped. No read may fail, and the history must be correct: no write is lost or applied twice, and no read is stale.
  */
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { startCluster } from '../../../bench/cluster.js';
-import { text, utf8 } from '../../../dist/base/bytes.js';
-import { Channel } from '../../../dist/client/channel/channel.js';
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
 import { connect } from '../../../dist/client/index.js';
-import { kvService, maintenanceService } from '../../../dist/gen/api.js';
 import { grpcCode } from '../../../dist/wire/grpc/service.js';
 import { Certificates } from '../../harness/certificates.js';
-import { Verdict } from '../../harness/verdict.js';
+import { startCluster } from '../../harness/cluster.js';
+import { defer, tempDir } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
+import { Recorder } from './recorder.js';
 import { enableAuth } from './sure-changes.js';
 
 const workers = 20;
@@ -25,59 +22,37 @@ const writesEach = 200;
 const writeTimeoutMs = 2_000;
 const expected = new Set([grpcCode.unavailable, grpcCode.deadlineExceeded]);
 /** Nothing that works takes this long, even on a busy machine. */
-const patienceMs = 180_000;
-const patient = { requestTimeoutMs: patienceMs, dialTimeoutMs: patienceMs, keepaliveTimeoutMs: 1_000 };
+const timeouts = { requestTimeoutMs: 180_000, dialTimeoutMs: 180_000, keepaliveTimeoutMs: 1_000 };
 const root = { user: 'root', password: 'secret' };
-
-const work = mkdtempSync(join(tmpdir(), 'quorate-client-cluster-'));
-mkdirSync(join(work, 'certificates'));
-const certificates = new Certificates(join(work, 'certificates'));
-certificates.issue('server', { hosts: ['127.0.0.1'] });
-
-const path = (name) => certificates.path(name);
-const serverTls = { cert: path('server.crt'), key: path('server.key') };
-const clientTls = { ca: path('authority.crt'), cert: path('good.crt'), key: path('good.key') };
 
 /** Writes and reads until it is told to stop. */
 class Load {
-  acknowledged = new Set();
-  /** Errors of writes, which may have been applied or not. */
-  failures = [];
-  problems = [];
-  #channel;
+  recorder = new Recorder('load/');
+  #acknowledged = 0;
   #isOver = false;
 
-  constructor(channel) {
-    this.#channel = channel;
-    this.done = Promise.all(Array.from({ length: workers }, (_, worker) => this.#work(worker)));
+  constructor(etcd) {
+    this.done = Promise.all(Array.from({ length: workers }, (_, worker) => this.#work(etcd, worker)));
   }
 
-  async #work(worker) {
+  async #work(etcd, worker) {
+    const { problems } = this.recorder.history;
     for (let i = 0; !this.#isOver; i++) {
-      const name = `load/${worker}/${i}`;
+      const name = `${worker}/${i}`;
       try {
-        await this.#channel.call(kvService.put, { key: utf8(name) }, { timeoutMs: writeTimeoutMs });
-        this.acknowledged.add(name);
-      } catch (cause) {
-        this.failures.push(cause);
+        await this.recorder.put(etcd, name, { timeoutMs: writeTimeoutMs });
+      } catch ({ code, message }) {
+        if (!expected.has(code)) problems.add(`unexpected error of a write: ${message}`);
         continue;
       }
-      await this.#check(name);
+      this.#acknowledged++;
+      await this.recorder.get(etcd, name).catch(({ message }) => problems.add(`a read has failed: ${message}`));
     }
   }
 
-  async #check(name) {
-    try {
-      const { kvs } = await this.#channel.call(kvService.range, { key: utf8(name) });
-      if (kvs.length !== 1) this.problems.push(`${name} was written, but not read`);
-    } catch (cause) {
-      this.problems.push(`a read has failed: ${cause.message}`);
-    }
-  }
-
-  async more() {
-    const wanted = this.acknowledged.size + writesEach;
-    while (this.acknowledged.size < wanted) await new Promise((resolve) => setTimeout(resolve, 10));
+  more() {
+    const wanted = this.#acknowledged + writesEach;
+    return waitFor(`${writesEach} more writes`, () => this.#acknowledged >= wanted);
   }
 
   stop() {
@@ -86,72 +61,39 @@ class Load {
   }
 }
 
-const statusOf = (channel, { endpoint }) => channel.call(maintenanceService.status, {}, { endpoint });
-
-async function leaderOf(channel, members) {
-  for (;;) {
-    for (const member of members) {
-      const { leader, header } = await statusOf(channel, member);
-      if (leader === header.memberId) return member;
-    }
-  }
-}
-
-async function survive(channel, { members }) {
-  const load = new Load(channel);
+async function disturb(cluster, load) {
   await load.more();
-  const paused = await leaderOf(channel, members);
-  process.kill(paused.pid, 'SIGSTOP');
+  const paused = await cluster.leader();
+  paused.pause();
   await load.more();
-  process.kill(paused.pid, 'SIGCONT');
+  paused.resume();
   for (const signal of ['SIGKILL', 'SIGTERM']) {
-    const stopped = await leaderOf(channel, members);
+    const stopped = await cluster.leader();
     await stopped.stop(signal);
     await load.more();
-    await stopped.start(async () => true);
-    await statusOf(channel, stopped);
+    await cluster.start(stopped).ready();
   }
   await load.more();
-  await load.stop();
-  return load;
 }
 
-async function judge(channel, { acknowledged, failures, problems }) {
-  const { kvs } = await channel.call(kvService.range, { key: utf8('load/'), rangeEnd: utf8('load0') });
-  const versions = new Map(kvs.map(({ key, version }) => [text(key), version]));
-  for (const name of acknowledged) if (!versions.has(name)) problems.push(`${name} was acknowledged, but is lost`);
-  for (const [name, version] of versions) if (version !== 1) problems.push(`${name} was applied ${version} times`);
-  for (const { code, message } of failures)
-    if (!expected.has(code)) problems.push(`unexpected error of a write: ${message}`);
-  return [...new Set(problems)];
-}
-
-const verdict = new Verdict();
-for (const [kind, isSecure] of [
+for (const [program, isSecure] of [
   ['etcd', false],
   ['etcd', true],
   ['quorate', true],
 ]) {
-  const cluster = await startCluster(kind, {
-    dir: join(work, `${kind}-${isSecure}`),
-    ready: async () => true,
-    ...(isSecure && { tls: serverTls, flags: ['--client-cert-auth', `--trusted-ca-file=${clientTls.ca}`] }),
+  test(`our client gets through failures of ${program}${isSecure ? ' with TLS and users' : ''}`, async (t) => {
+    const certificates = isSecure ? new Certificates(tempDir(t)) : undefined;
+    const cluster = await startCluster(t, { programs: [program, program, program], certificates });
+    if (isSecure) await enableAuth(cluster.members[0].connect(), root);
+    const etcd = connect(cluster.urls, {
+      ...timeouts,
+      ...(isSecure && { tls: certificates.client('good'), auth: root }),
+    });
+    defer(t, () => etcd.close());
+    const load = new Load(etcd);
+    await disturb(cluster, load).finally(() => load.stop());
+    const { problems } = await load.recorder.check(etcd);
+    t.diagnostic(JSON.stringify(load.recorder.history.counts()));
+    deepEqual(problems.slice(0, 20), []);
   });
-  const options = { ...patient, endpoints: cluster.endpoint, ...(isSecure && { tls: clientTls }) };
-  if (isSecure) {
-    const etcd = connect(cluster.endpoint, options);
-    await enableAuth(etcd, root);
-    await etcd.close();
-  }
-  const channel = new Channel(isSecure ? { ...options, ...root } : options);
-  const load = await survive(channel, cluster);
-  const problems = await judge(channel, load);
-  channel.close();
-  await cluster.stop('SIGKILL');
-  const what = `${kind}${isSecure ? ' with TLS and users' : ''}`;
-  const counts = `${load.acknowledged.size} writes, ${load.failures.length} with an unknown outcome`;
-  verdict.add(`${what}: ${counts}`, problems);
 }
-
-rmSync(work, { recursive: true, force: true });
-verdict.end('client cluster');

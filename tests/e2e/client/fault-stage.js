@@ -1,11 +1,11 @@
 /** Three members behind relays, with TLS and users, and everything that can happen to them. */
-import { mkdirSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { rmSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { startCluster } from '../../../bench/cluster.js';
 import { connect } from '../../../dist/client/index.js';
 import { Relay } from '../../../dist/testing/relay.js';
 import { Certificates } from '../../harness/certificates.js';
+import { startCluster } from '../../harness/cluster.js';
+import { defer, tempDir } from '../../harness/scope.js';
 import { enableAuth, surely } from './sure-changes.js';
 
 const root = { user: 'root', password: 'secret' };
@@ -18,34 +18,23 @@ export class FaultStage {
   #certificates;
   #cluster;
   #relays;
-  #dir;
-  /** Makes the names of new roles and directories unique. */
+  /** Makes the names of new roles unique. */
   #lastNumber = 0;
   #admin;
 
-  static async open(kind, { dir }) {
+  static async open(scope, kind) {
     const stage = new FaultStage();
-    stage.#dir = dir;
-    mkdirSync(join(dir, 'certificates'), { recursive: true });
-    stage.#certificates = new Certificates(join(dir, 'certificates'));
-    stage.#issue();
-    const tls = { cert: stage.#certificates.path('server.crt'), key: stage.#certificates.path('server.key') };
+    const certificates = new Certificates(tempDir(scope));
+    stage.#certificates = certificates;
     // On a busy machine, members with the usual times would hold one election after the other.
     // There, a login takes seconds, and its token must live until it is used.
-    const times = ['--heartbeat-interval=200', '--election-timeout=2000', '--auth-token-ttl=60'];
-    const flagsOf = ({ port }) =>
-      kind === 'etcd' ? [...times, `--advertise-client-urls=https://127.0.0.1:${port}`, '--log-level=fatal'] : times;
-    stage.#cluster = await startCluster(kind, {
-      dir,
-      tls,
-      ready: async () => true,
-      memberOptions: (_i, ports) => ({ flags: flagsOf(ports) }),
-    });
-    stage.#relays = await Promise.all(stage.members.map(({ port }) => Relay.to(`http://127.0.0.1:${port}`)));
-    await stage.#enableAuth();
+    const flags = ['--heartbeat-interval=200', '--election-timeout=2000', '--auth-token-ttl=60'];
+    stage.#cluster = await startCluster(scope, { programs: [kind, kind, kind], certificates, flags });
+    stage.#relays = await Promise.all(stage.members.map(({ url }) => Relay.to(url)));
+    await enableAuth(stage.members[0].connect(), root);
     // Those who repair the cluster do not depend on what is broken.
-    const direct = stage.members.map(({ port }) => `https://127.0.0.1:${port}`);
-    stage.#admin = connect(direct, { ...patient, auth: root, tls: stage.#tls });
+    stage.#admin = connect(stage.#cluster.urls, { ...patient, auth: root, tls: certificates.client('good') });
+    for (const each of [...stage.#relays, stage.#admin]) defer(scope, () => each.close());
     return stage;
   }
 
@@ -53,14 +42,10 @@ export class FaultStage {
     return this.#cluster.members;
   }
 
-  get #tls() {
-    return { ca: this.#certificates.path('authority.crt') };
-  }
-
   /** A client that reaches the members through the relays. */
   client() {
-    const urls = this.#relays.map(({ url }) => url.replace('http:', 'https:'));
-    return connect(urls, { ...patient, auth: root, tls: this.#tls, keepaliveTimeoutMs: 1_000 });
+    const urls = this.#relays.map(({ url }) => url);
+    return connect(urls, { ...patient, auth: root, tls: this.#certificates.client('good'), keepaliveTimeoutMs: 1_000 });
   }
 
   /** The index of the member that most connections lead to. */
@@ -69,36 +54,22 @@ export class FaultStage {
     return counts.indexOf(Math.max(...counts));
   }
 
-  async #enableAuth() {
-    const etcd = connect(
-      this.members.map(({ port }) => `https://127.0.0.1:${port}`),
-      { ...patient, tls: this.#tls },
-    );
-    await enableAuth(etcd, root);
-    await etcd.close();
-  }
-
-  #issue() {
-    this.#certificates.issue('server', { hosts: ['127.0.0.1'] });
-  }
-
   /** Each breaks something while `users` go on, and mends it again. */
   faults = {
     killed: async (users, at) => {
       await this.members[at].stop('SIGKILL');
       await users.goOn();
-      await this.members[at].start(async () => true);
+      this.#cluster.start(this.members[at]);
     },
     hung: async (users, at) => {
-      const { pid } = this.members[at];
-      process.kill(pid, 'SIGSTOP');
-      await users.goOn().finally(() => process.kill(pid, 'SIGCONT'));
+      this.members[at].pause();
+      await users.goOn().finally(() => this.members[at].resume());
     },
     'not heard': (users, at) => this.#cut(users, at, 'mute'),
     'cut off': (users, at) => this.#cut(users, at, 'stick'),
     replaced: (users, at) => this.#replace(users, at),
     'with a new certificate': async (users, at) => {
-      this.#issue();
+      for (const { name } of this.members) this.#certificates.issue(name, { hosts: ['127.0.0.1'] });
       this.#relays[at].cut();
       await users.goOn();
     },
@@ -119,11 +90,10 @@ export class FaultStage {
   /** Another member takes the place, the name and the addresses of this one. */
   async #replace(users, at) {
     const member = this.members[at];
-    const { name, peerPort } = member.options;
+    const { name, peerUrl } = member;
     const old = (await this.#admin.cluster.members()).find((other) => other.name === name);
     await member.stop('SIGKILL');
     const { cluster } = this.#admin;
-    const peerUrl = `http://127.0.0.1:${peerPort}`;
     // The others may refuse for a while, or not answer, because the last leader has just gone.
     await this.#untilMembers(
       (members) => members.every(({ id }) => id !== old.id),
@@ -134,10 +104,8 @@ export class FaultStage {
       (members) => members.some(({ peerUrls }) => peerUrls.includes(peerUrl)),
       () => cluster.add([peerUrl], { timeoutMs: changeMs }),
     );
-    rmSync(member.options.dir, { recursive: true });
-    member.options.dir = join(this.#dir, `${name}-${++this.#lastNumber}`);
-    member.options.flags = [...new Set([...member.options.flags, '--initial-cluster-state=existing'])];
-    await member.start(async () => true);
+    rmSync(member.dataDir, { recursive: true });
+    this.#cluster.join(member);
   }
 
   #untilMembers(areRight, change) {
@@ -149,14 +117,7 @@ export class FaultStage {
 
   /** Waits until all members take part again, so that the next fault leaves a quorum. */
   async settle() {
-    for (const { port } of this.members)
-      await untilDone(() => this.#admin.get('settled', { endpoint: `https://127.0.0.1:${port}` }));
-  }
-
-  async close() {
-    await this.#admin.close();
-    for (const relay of this.#relays) relay.close();
-    await this.#cluster.stop('SIGKILL');
+    for (const endpoint of this.#cluster.urls) await untilDone(() => this.#admin.get('settled', { endpoint }));
   }
 }
 

@@ -1,6 +1,6 @@
 /** Programs that use the client while members fail, and what must hold for them. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { surely } from './sure-changes.js';
+import { eventOf, Recorder } from './recorder.js';
 
 /** Nothing that works takes this long, even on a busy machine. */
 const patienceMs = 600_000;
@@ -21,10 +21,9 @@ export class FaultUsers {
   #open;
   #watches = [];
   #logs = [];
-  /** The revisions of all writes that were acknowledged, by value. */
-  #acknowledged = new Map();
-  #refused = new Set();
-  #lastRevision = 0;
+  #recorder = new Recorder('log/');
+  #isWriting = false;
+  #writer;
   #holder;
   #isOver = false;
   #work = [];
@@ -53,21 +52,21 @@ export class FaultUsers {
     this.mirror = this.#open().mirror({ prefix: 'log/' });
     this.mirror.on('error', (cause) => this.problems.push(`the mirror has ended: ${cause.stack}`));
     await this.mirror.ready;
-    this.#work.push(this.#write(this.#open()), this.#lease(this.#open()));
+    this.#startWriter();
+    this.#work.push(this.#lease(this.#open()));
     for (let i = 0; i < 2; i++) this.#work.push(this.#lock(this.#open()));
   }
 
-  /** Each write has a value of its own. */
+  #startWriter() {
+    this.#isWriting = true;
+    this.#writer = this.#write(this.#open());
+    this.#work.push(this.#writer);
+  }
+
   async #write(etcd) {
-    for (let i = 0; !this.#isOver; i++) {
-      try {
-        const { revision } = await etcd.put(`log/${i % 20}`, `${i}`, { timeoutMs: writeMs });
-        this.#acknowledged.set(`${i}`, revision);
-        this.#lastRevision = revision;
-        this.writes++;
-      } catch (cause) {
-        if (!cause.is?.('outcomeUnknown')) this.#refused.add(`${i}`);
-      }
+    for (let i = 0; this.#isWriting && !this.#isOver; i++) {
+      // The history has the errors.
+      if (await this.#recorder.put(etcd, `${i % 20}`, { timeoutMs: writeMs }).catch(() => false)) this.writes++;
       await sleep(20);
     }
   }
@@ -121,7 +120,7 @@ export class FaultUsers {
   async goOn() {
     const { writes, turns } = this;
     await this.#until('the writer', () => this.writes >= writes + writesEach);
-    const revision = this.#lastRevision;
+    const revision = this.#recorder.history.acknowledgedRevision;
     const limit = { timeoutMs: patienceMs };
     const late = (who) => () => Promise.reject(new Error(`${who} is stuck before revision ${revision}`));
     await Promise.all([
@@ -137,28 +136,15 @@ export class FaultUsers {
   }
 
   /** Compares what everybody has seen with what is in the cluster. */
-  async judge() {
-    const judge = this.#open();
-    const { revision } = await surely(() => judge.put('log/last', 'last'));
-    const history = [];
-    const watch = judge.watch({ prefix: 'log/' }, { revision: 1 });
-    this.#work.push(collect(watch, history));
-    for (const each of [watch, ...this.#watches, this.mirror]) await each.reached(revision, { timeoutMs: patienceMs });
-    const upTo = (log) => log.filter((change) => change.revision <= revision).map(({ text }) => text);
-    const expected = upTo(history);
-    this.#logs.forEach((log, i) => {
-      const seen = upTo(log);
-      const at = seen.findIndex((text, j) => text !== expected[j]);
-      if (at >= 0 || seen.length !== expected.length)
-        this.problems.push(`watch ${i} has ${seen.length} of ${expected.length} changes, and differs at ${at}`);
-    });
-    const values = new Map(history.map(({ value }) => [value, 0]));
-    for (const { value } of history) values.set(value, values.get(value) + 1);
-    for (const [value, written] of this.#acknowledged)
-      if (written <= revision && values.get(value) !== 1)
-        this.problems.push(`write ${value} was applied ${values.get(value) ?? 0} times`);
-    for (const value of this.#refused)
-      if (values.has(value)) this.problems.push(`write ${value} was applied, but was said to be refused`);
+  async check() {
+    this.#isWriting = false;
+    await this.#writer;
+    const checker = await this.#recorder.check(this.#open());
+    for (const each of [...this.#watches, this.mirror]) await each.reached(checker.final, { timeoutMs: patienceMs });
+    for (const [i, events] of this.#logs.entries()) checker.watch({ name: `watch ${i}`, events });
+    this.problems.push(...checker.problems);
+    // `close` must find the writer at work, too.
+    this.#startWriter();
   }
 
   /** Closes all clients in the middle of their work. */
@@ -173,6 +159,5 @@ export class FaultUsers {
 }
 
 async function collect(watch, log) {
-  for await (const { revision, key, pair } of watch)
-    log.push({ revision, value: pair?.text(), text: `${revision} ${key} ${pair?.text()}` });
+  for await (const change of watch) log.push(eventOf(change));
 }

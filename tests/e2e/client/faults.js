@@ -7,9 +7,8 @@
  * must tell truly whether it may have been applied. In the end, all clients are closed, and this process must end by
  * itself.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { deepEqual } from 'node:assert/strict';
+import { after, test } from 'node:test';
 import { Random } from '../../../dist/base/random.js';
 import { FaultStage } from './fault-stage.js';
 import { FaultUsers } from './fault-users.js';
@@ -17,12 +16,19 @@ import { FaultUsers } from './fault-users.js';
 const [, , roundsGiven, kindGiven, seedGiven = `${Date.now() % 1_000_000}`] = process.argv;
 const exitMsMax = 30_000;
 
-const work = mkdtempSync(join(tmpdir(), 'quorate-faults-'));
+for (const kind of kindGiven === undefined ? ['etcd', 'quorate'] : [kindGiven])
+  test(`our client gets through faults of ${kind}, seed ${seedGiven}`, (t) => run(t, kind));
 
-/** Resolves to a list of what went wrong. */
-async function run(kind) {
+after(() => {
+  setTimeout(() => {
+    console.log(`FAILED  something keeps this process alive: ${process.getActiveResourcesInfo()}`);
+    process.exit(1);
+  }, exitMsMax).unref();
+});
+
+async function run(t, kind) {
   const random = new Random(Number(seedGiven));
-  const stage = await FaultStage.open(kind, { dir: join(work, kind) });
+  const stage = await FaultStage.open(t, kind);
   const users = new FaultUsers(() => stage.client(), { mayRevokeEarly: kind === 'etcd' });
   const names = Object.keys(stage.faults);
   const rounds = Number(roundsGiven ?? names.length);
@@ -38,31 +44,14 @@ async function run(kind) {
       await stage.settle();
       console.log(`  ${kind} ${round + 1}/${rounds}: member ${at} ${name}, ${Date.now() - began} ms`);
     }
-    await users.judge();
+    await users.check();
   } catch (cause) {
     users.problems.push(cause.stack);
   }
   await users.close();
-  await stage.close();
   const { writes, turns, leases, revokedEarly } = users;
   console.log(
     `  ${writes} writes, ${turns} turns of a lock, ${leases} leases, ${revokedEarly} of them revoked too early`,
   );
-  return users.problems;
+  deepEqual(users.problems.slice(0, 10), []);
 }
-
-let failed = 0;
-const kinds = kindGiven === undefined ? ['etcd', 'quorate'] : [kindGiven];
-for (const kind of kinds) {
-  const problems = await run(kind);
-  console.log(`${problems.length === 0 ? 'ok    ' : 'FAILED'}  ${kind}, seed ${seedGiven}`);
-  for (const problem of problems.slice(0, 10)) console.log(`  ${problem}`);
-  if (problems.length > 0) failed++;
-}
-rmSync(work, { recursive: true, force: true });
-console.log(`client faults: ${kinds.length - failed} passed, ${failed} failed`);
-process.exitCode = failed === 0 ? 0 : 1;
-setTimeout(() => {
-  console.log(`FAILED  something keeps this process alive: ${process.getActiveResourcesInfo()}`);
-  process.exit(1);
-}, exitMsMax).unref();

@@ -7,7 +7,7 @@ const ownerPauseMs = 20;
 const ownerLooksMax = 10;
 
 /** The state of each direction between two members: whether bytes pass, and with what delay. */
-const ways = places.map(() => places.map(() => ({ open: true, delayMs: 0 })));
+const ways = [];
 const pipes = new Set();
 /** Connections whose caller is not known yet: where each leads to, and how many looks at it are left. */
 const strangers = new Map();
@@ -136,6 +136,11 @@ async function identify() {
 const orders = {
   pids(list) {
     pids = list;
+    // A member that joins later has no proxy, but it dials those of the others.
+    for (const from of list.keys()) {
+      ways[from] ??= [];
+      for (const to of list.keys()) ways[from][to] ??= { open: true, delayMs: 0 };
+    }
   },
   blackhole({ from, to }) {
     ways[from][to].open = false;

@@ -17,10 +17,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { getOnce } from '../../../bench/load/get-once.js';
-import { freePort, startServer } from '../../../bench/servers.js';
 import { Random } from '../../../dist/base/random.js';
 import { Client } from '../../harness/client.js';
+import { Member } from '../../harness/member.js';
+import { processScope } from '../../harness/scope.js';
 import { check } from './check.js';
 import { Ledger } from './ledger.js';
 import { tearTail } from './tear.js';
@@ -41,17 +41,17 @@ const loadMsMax = 1200;
 const random = new Random(Number(options.seed));
 const writers = Array.from({ length: Number(options.writers) }, (_, i) => new Writer(i, random.fork()));
 const ledger = new Ledger();
-const dataDir = mkdtempSync(join(tmpdir(), 'quorate-crash-'));
-const port = await freePort();
-const peerPort = await freePort();
+const dir = mkdtempSync(join(tmpdir(), 'quorate-crash-'));
+const server = await Member.create(processScope, { program: options.kind, dir });
+const { port, dataDir } = server;
 
 let passed = 0;
 let failed = 0;
-let server = await start();
+await start();
 for (let round = 1; round <= Number(options.rounds); round++) {
   const story = [];
-  const problems = await crash(server, round % 3 === 0, story);
-  server = await start();
+  const problems = await crash(server.process, round % 3 === 0, story);
+  await start();
   const client = await Client.connect(port);
   problems.push(...(await check(client, writers, ledger)));
   client.close();
@@ -62,8 +62,8 @@ for (let round = 1; round <= Number(options.rounds); round++) {
   else failed++;
 }
 await server.stop();
-if (failed === 0 && !options.keep) rmSync(dataDir, { recursive: true, force: true });
-else console.log(`data kept in ${dataDir}; seed ${options.seed}`);
+if (failed === 0 && !options.keep) rmSync(dir, { recursive: true, force: true });
+else console.log(`data kept in ${dir}; seed ${options.seed}`);
 console.log(`crash: ${passed} passed, ${failed} failed`);
 process.exit(failed === 0 ? 0 : 1);
 
@@ -71,13 +71,8 @@ process.exit(failed === 0 ? 0 : 1);
  * Most rounds use few entries between snapshots, so that snapshots are frequent and old log files are often released.
  */
 function start() {
-  return startServer(options.kind, {
-    dir: dataDir,
-    port,
-    peerPort,
-    flags: [`--snapshot-count=${random.pick([500, 500, 10_000])}`],
-    ready: (at) => getOnce('127.0.0.1', at),
-  });
+  server.flags = [`--snapshot-count=${random.pick([500, 500, 10_000])}`, '--quota-backend-bytes=8589934592'];
+  return server.start().ready();
 }
 
 /**
@@ -91,7 +86,7 @@ async function crash(running, torn, story) {
   const loads = [ledger.run(client, random.fork()), ...writers.map((writer) => writer.run(client, ledger))];
   const over = Promise.allSettled(loads);
   const loadMs = 50 + random.below(loadMsMax);
-  const early = await Promise.race([running.gone, new Promise((resolve) => setTimeout(resolve, loadMs, 'running'))]);
+  const early = await Promise.race([running.exited, new Promise((resolve) => setTimeout(resolve, loadMs, 'running'))]);
   if (torn) {
     ledger.stopped = true;
     await over;
@@ -103,7 +98,7 @@ async function crash(running, torn, story) {
   story.push(`${acknowledged() - before} writes acknowledged in ${loadMs} ms`);
   if (torn && tearTail(dataDir, random)) story.push('torn tail');
   const problems = ends.filter(({ status }) => status === 'rejected').map(({ reason }) => `refused: ${reason.message}`);
-  if (early !== 'running') problems.push(`the server ended by itself with ${early}: ${running.output}`);
+  if (early !== 'running') problems.push(`the server ended by itself with ${early}: ${running.tail}`);
   return problems;
 }
 

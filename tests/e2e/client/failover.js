@@ -1,7 +1,7 @@
 /** A watch, a mirror and a lock on a cluster whose members are killed one after the other. */
-import { join } from 'node:path';
-import { startCluster } from '../../../bench/cluster.js';
 import { connect } from '../../../dist/client/index.js';
+import { startCluster } from '../../harness/cluster.js';
+import { processScope } from '../../harness/scope.js';
 import { surely } from './sure-changes.js';
 
 const rounds = 2;
@@ -10,12 +10,9 @@ const putsInRound = 100;
 const patient = { dialTimeoutMs: 180_000, requestTimeoutMs: 180_000 };
 
 /** Resolves to a list of what went wrong. */
-export async function failover(kind, dir) {
-  const cluster = await startCluster(kind, {
-    dir: join(dir, `${kind}-cluster`),
-    flags: ['--log-level=fatal'],
-  });
-  const { members, endpoint: urls } = cluster;
+export async function failover(kind) {
+  const cluster = await startCluster(processScope, { programs: [kind, kind, kind] });
+  const { members, urls } = cluster;
   const [writer, reader] = [connect(urls, patient), connect(urls, patient)];
   const watch = reader.watch({ prefix: 'put/' }, { revision: 1 });
   const mirror = reader.mirror({ prefix: 'put/' });
@@ -32,7 +29,7 @@ export async function failover(kind, dir) {
       // Nobody knows whether a put was applied whose answer is lost. The watch must agree with the history either way.
       await writer.put(`put/${i % 10}`, `${round} ${i}`).catch(() => {});
     }
-    await victim.start();
+    await victim.start().ready();
   }
   await firstTurn;
   ends.isOver = true;

@@ -7,10 +7,10 @@ import { spawn } from 'node:child_process';
 import { mkdirSync, openSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { freePort } from '../../../bench/servers.js';
 import { utf8 } from '../../../dist/base/bytes.js';
 import { UnaryClient } from '../../../dist/client/unary.js';
 import { Cluster, KV } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { freePort } from '../../harness/member.js';
 import { pageOf } from '../../harness/page.js';
 
 const patienceMs = 300_000;

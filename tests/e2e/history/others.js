@@ -3,15 +3,16 @@
  * since the last report.
  */
 
-import { rangeOf, rangePath } from '../../../bench/load/work.js';
 import { utf8 } from '../../../dist/base/bytes.js';
 import { UnaryClient } from '../../../dist/client/unary.js';
+import { RangeRequestSchema } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { encoded } from '../../harness/history/endpoint.js';
 
 const pauseMs = 1;
 const patienceMs = 600_000;
 
 const client = await UnaryClient.dial(`http://127.0.0.1:${process.argv[2]}`);
-const request = rangeOf(utf8('other'));
+const request = encoded(RangeRequestSchema, { key: utf8('other') });
 let longestMs = 0;
 let beganMs = 0;
 process.on('message', () => {
@@ -24,7 +25,7 @@ process.send('ready');
 for (;;) {
   beganMs = performance.now();
   // The wait counts even if the server gave up on the read.
-  await client.call(rangePath, request, patienceMs).catch(() => {});
+  await client.call('/etcdserverpb.KV/Range', request, patienceMs).catch(() => {});
   longestMs = Math.max(longestMs, performance.now() - beganMs);
   beganMs = 0;
   await new Promise((resolve) => setTimeout(resolve, pauseMs));

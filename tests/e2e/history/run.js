@@ -11,13 +11,10 @@
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fromBinary } from '@bufbuild/protobuf';
 import { residentMiB } from '../../../bench/load/server-process.js';
-import { freePort, startServer } from '../../../bench/servers.js';
 import { utf8 } from '../../../dist/base/bytes.js';
 import { UnaryClient } from '../../../dist/client/unary.js';
 import { KV, Maintenance, Watch, WatchRequestSchema } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
@@ -26,6 +23,8 @@ import { CallHead } from '../../../dist/wire/grpc/client.js';
 import { grpcCode } from '../../../dist/wire/grpc/service.js';
 import { root } from '../../../tools/run.js';
 import { encoded } from '../../harness/history/endpoint.js';
+import { startMember } from '../../harness/member.js';
+import { processScope } from '../../harness/scope.js';
 import { answeredMeanwhile } from './defragmentation.js';
 
 const key = utf8('key');
@@ -57,10 +56,9 @@ function expect(holds, fault) {
 }
 
 async function measure(kind) {
-  const dir = mkdtempSync(join(tmpdir(), 'quorate-history-'));
-  const at = { dir: join(dir, 'data'), port: await freePort(), peerPort: await freePort() };
-  const server = await startServer(kind, at);
-  const client = await UnaryClient.dial(`http://127.0.0.1:${at.port}`);
+  const flags = ['--log-level=error', '--quota-backend-bytes=8589934592'];
+  const server = await startMember(processScope, { program: kind, flags });
+  const client = await UnaryClient.dial(server.url);
   const call = async (method, request) => {
     const path = `/${method.parent.typeName}/${method.name}`;
     const bytes = encoded(method.input, request);
@@ -73,7 +71,7 @@ async function measure(kind) {
       }
     }
   };
-  const others = fork(join(root, 'tests', 'e2e', 'history', 'others.js'), [String(at.port)]);
+  const others = fork(join(root, 'tests', 'e2e', 'history', 'others.js'), [String(server.port)]);
   await once(others, 'message');
   const step = async (name, work) => {
     others.send('look');
@@ -83,7 +81,7 @@ async function measure(kind) {
     const tookMs = performance.now() - beganMs;
     others.send('look');
     const [waitedMs] = await once(others, 'message');
-    const memory = `${Math.round(residentMiB(String(server.pid)))} MiB`;
+    const memory = `${Math.round(residentMiB(String(server.process.pid)))} MiB`;
     console.log(
       `${kind.padEnd(8)} ${name.padEnd(34)} ${tookMs.toFixed(0).padStart(8)} ms   others waited ${waitedMs.toFixed(1).padStart(7)} ms at most   ${memory}`,
     );
@@ -92,20 +90,18 @@ async function measure(kind) {
   };
   await steps({ call, client, step, kind });
   await deletion({ call, client, step });
-  const answered = await answeredMeanwhile({ call, port: at.port, step, mustAnswer: kind === 'quorate' });
+  const answered = await answeredMeanwhile({ call, port: server.port, step, mustAnswer: kind === 'quorate' });
   for (const [name, count] of Object.entries(answered))
     expect(kind === 'etcd' || count > 0, `${name} was not answered during the defragmentation`);
   console.log(`${kind.padEnd(8)} ${'answered meanwhile'.padEnd(34)} ${JSON.stringify(answered)}`);
   others.disconnect();
   client.close();
   const beganMs = performance.now();
-  await server.stop();
-  await server.start();
+  await server.restart();
   console.log(
     `${kind.padEnd(8)} ${'stop and start'.padEnd(34)} ${(performance.now() - beganMs).toFixed(0).padStart(8)} ms`,
   );
   await server.stop();
-  rmSync(dir, { recursive: true, force: true });
 }
 
 async function steps({ call, client, step, kind }) {

@@ -1,9 +1,9 @@
 /** A member with TLS and users. */
-import { mkdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { freePort, startServer } from '../../../bench/servers.js';
+import { readFileSync } from 'node:fs';
 import { connect } from '../../../dist/client/index.js';
 import { Certificates } from '../../harness/certificates.js';
+import { Member } from '../../harness/member.js';
+import { processScope, tempDir } from '../../harness/scope.js';
 
 const admin = { user: 'root', password: 'secret' };
 
@@ -11,19 +11,18 @@ const admin = { user: 'root', password: 'secret' };
  * `access` is what clients need: the URL, what `connect` needs for a user who may read and write all keys but nothing
  * else, and the credentials of root.
  */
-export async function startSecured(kind, { dir }) {
-  mkdirSync(join(dir, 'certificates'), { recursive: true });
-  const certificates = new Certificates(join(dir, 'certificates'));
-  certificates.issue('server', { hosts: ['127.0.0.1'] });
-  const port = await freePort();
-  const server = await startServer(kind, {
-    ...{ dir: join(dir, 'data'), port, peerPort: await freePort() },
-    // Shorter times allow shorter leases.
-    flags: ['--heartbeat-interval=20', '--election-timeout=200'],
-    tls: { cert: certificates.path('server.crt'), key: certificates.path('server.key') },
-    ready: async () => true,
-  });
-  const url = `https://127.0.0.1:${port}`;
+export async function startSecured(kind) {
+  const certificates = new Certificates(tempDir(processScope));
+  const server = await Member.create(processScope, { program: kind, certificates });
+  // Clients need no certificate. Shorter times allow shorter leases.
+  server.flags = [
+    '--client-cert-auth=false',
+    '--trusted-ca-file=',
+    '--heartbeat-interval=20',
+    '--election-timeout=200',
+  ];
+  await server.start().ready();
+  const { url } = server;
   const tls = { ca: readFileSync(certificates.path('authority.crt'), 'utf8') };
   const etcd = connect(url, { tls, requestTimeoutMs: 0, dialTimeoutMs: 120_000 });
   await etcd.auth.addRole('root');

@@ -6,14 +6,14 @@
  * members are killed and paused. And the recipes' own tests run against a Go etcd.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { freePort, startServer } from '../../../bench/servers.js';
+import { startMember } from '../../harness/member.js';
 import { ownTests } from '../../harness/own-tests.js';
 import { goProgram } from '../../harness/programs.js';
+import { processScope } from '../../harness/scope.js';
 import { Verdict } from '../../harness/verdict.js';
 import { crowd } from './crowd.js';
 import { storm } from './storm.js';
@@ -21,7 +21,6 @@ import { storm } from './storm.js';
 const { values } = parseArgs({ options: { rounds: { type: 'string', default: '3' } } });
 const ownFolders = ['fleet', 'messages', 'schedules', 'services', 'tasks'].map((folder) => join('recipes', folder));
 const here = fileURLToPath(new URL('.', import.meta.url));
-const work = mkdtempSync(join(tmpdir(), 'quorate-services-'));
 
 function run(command, args, cwd) {
   const { status } = spawnSync(command, args, { cwd, stdio: 'inherit' });
@@ -33,15 +32,15 @@ const { naming } = await import('./naming.js');
 
 const verdict = new Verdict();
 for (const kind of ['etcd', 'quorate']) {
-  const port = await freePort();
-  const options = { dir: join(work, kind), port, peerPort: await freePort() };
-  const server = await startServer(kind, options);
-  verdict.add(`one registry for Go and Node, on ${kind}`, await naming(goProgram('cluster/naming'), port));
-  verdict.add(`a thousand instances and a hundred clients, on ${kind}`, await crowd(server));
+  const server = await startMember(processScope, { program: kind });
+  verdict.add(`one registry for Go and Node, on ${kind}`, await naming(goProgram('cluster/naming'), server.port));
+  verdict.add(
+    `a thousand instances and a hundred clients, on ${kind}`,
+    await crowd({ port: server.port, pid: server.process.pid }),
+  );
   await server.stop();
-  const problems = await storm(kind, { dir: work, rounds: Number(values.rounds) });
+  const problems = await storm(kind, { rounds: Number(values.rounds) });
   verdict.add(`nothing is lost while processes and members fail, on ${kind}`, problems);
 }
 verdict.add("the recipes' own tests with a Go etcd", await ownTests(ownFolders, { TESTED_ETCD: goProgram('etcd') }));
-rmSync(work, { recursive: true, force: true });
 verdict.end('services');

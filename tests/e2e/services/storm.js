@@ -6,12 +6,12 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { startCluster } from '../../../bench/cluster.js';
 import { connect } from '../../../dist/client/index.js';
 import { tasks, topic } from '../../../dist/recipes/index.js';
+import { startCluster } from '../../harness/cluster.js';
+import { processScope } from '../../harness/scope.js';
 
 const program = fileURLToPath(new URL('crew.js', import.meta.url));
 const processes = 4;
@@ -73,17 +73,17 @@ const troubles = [
       const { memberId } = await etcd.maintenance.status({ endpoint: `http://${member.endpoint}` });
       if (memberId !== leaderId) continue;
       await member.stop('SIGKILL');
-      return () => member.start();
+      return () => member.start().ready();
     }
     return undefined;
   },
 ];
 
 /** Resolves to a list of what went wrong. */
-export async function storm(kind, { dir, rounds }) {
-  const cluster = await startCluster(kind, { dir: join(dir, `${kind}-storm`) });
-  const etcd = connect(cluster.endpoint, patient);
-  const crew = new Crew(cluster.endpoint);
+export async function storm(kind, { rounds }) {
+  const cluster = await startCluster(processScope, { programs: [kind, kind, kind] });
+  const etcd = connect(cluster.urls, patient);
+  const crew = new Crew(cluster.urls.join());
   const squares = tasks(etcd, 'storm/tasks');
   const wrongs = [];
 

@@ -7,18 +7,16 @@
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { getOnce } from '../../../bench/load/get-once.js';
 import { residentMiB } from '../../../bench/load/server-process.js';
-import { freePort, startServer } from '../../../bench/servers.js';
 import { utf8 } from '../../../dist/base/bytes.js';
 import { KV, Compare_CompareTarget as Target } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { root } from '../../../tools/run.js';
 import { Client } from '../../harness/client.js';
+import { startMember } from '../../harness/member.js';
+import { processScope } from '../../harness/scope.js';
 
 const { values: options } = parseArgs({
   options: {
@@ -100,7 +98,7 @@ class Turns {
     const wanted = new RegExp(`^turn ${++this.#asked}: (\\S+) ms`, 'm');
     process.kill(this.#server.pid, 'SIGUSR2');
     for (;;) {
-      const found = wanted.exec(this.#server.output);
+      const found = wanted.exec(this.#server.tail);
       if (found !== null) return Number(found[1]);
       await sleep(20);
     }
@@ -108,15 +106,14 @@ class Turns {
 }
 
 async function measure(kind) {
-  const dir = mkdtempSync(join(tmpdir(), 'quorate-turns-'));
-  const port = await freePort();
-  const server = await startServer(kind, {
-    ...{ dir, port, peerPort: await freePort() },
-    ready: (at) => getOnce('127.0.0.1', at),
-    nodeFlags: [`--import=${join(root, 'tests', 'e2e', 'turns', 'turn-cost.js')}`],
+  const server = await startMember(processScope, {
+    program: kind,
+    flags: ['--log-level=error', '--quota-backend-bytes=8589934592'],
+    env: { NODE_OPTIONS: `--import=${new URL('turn-cost.js', import.meta.url)}` },
   });
+  const { port } = server;
   const client = await Client.connect(port);
-  const turns = kind === 'quorate' ? new Turns(server) : undefined;
+  const turns = kind === 'quorate' ? new Turns(server.process) : undefined;
   await turns?.longestMs();
   await fill(client);
   const prober = fork(join(root, 'tests', 'e2e', 'turns', 'prober.js'), [String(port)]);
@@ -128,7 +125,7 @@ async function measure(kind) {
   await sleep(restMs);
   const rest = await probe();
   const filledMs = await turns?.longestMs();
-  const baseMiB = residentMiB(String(server.pid));
+  const baseMiB = residentMiB(String(server.process.pid));
   const waited = rest.linearizable.toFixed(0);
   console.log(`\n${kind}, ${keyCount} keys, ${Math.round(baseMiB)} MiB; at rest a get waits ${waited} ms at most`);
   if (turns) console.log(`  the longest turn while filling took ${filledMs} ms`);
@@ -152,11 +149,10 @@ async function measure(kind) {
         `${serializable.toFixed(0)} ms${turns ? `; longest turn ${turnMs} ms` : ''}${losses}${how}`,
     );
   }
-  console.log(`  memory ${Math.round(baseMiB)} -> ${Math.round(residentMiB(String(server.pid)))} MiB`);
+  console.log(`  memory ${Math.round(baseMiB)} -> ${Math.round(residentMiB(String(server.process.pid)))} MiB`);
   prober.kill();
   client.close();
   await server.stop();
-  rmSync(dir, { recursive: true, force: true });
   return isGood;
 }
 

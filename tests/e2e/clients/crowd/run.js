@@ -7,13 +7,13 @@
  * reported. `--endpoint HOST:PORT` tests a server that already runs, such as a Go etcd.
  */
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { freePort, startServer } from '../../../../bench/servers.js';
+import { startMember } from '../../../harness/member.js';
 import { goProgram } from '../../../harness/programs.js';
+import { processScope } from '../../../harness/scope.js';
 
 const callsAtOnce = '1000';
 const rounds = '10';
@@ -67,11 +67,8 @@ const { values: options, positionals: wanted } = parseArgs({
   options: { endpoint: { type: 'string' } },
   allowPositionals: true,
 });
-const dir = mkdtempSync(join(tmpdir(), 'quorate-crowd-'));
 const server =
-  options.endpoint === undefined
-    ? await startServer('quorate', { dir, port: await freePort(), peerPort: await freePort() })
-    : undefined;
+  options.endpoint === undefined ? await startMember(processScope, { flags: ['--log-level=error'] }) : undefined;
 const endpoint = options.endpoint ?? server.endpoint;
 const counts = { passed: 0, failed: 0, skipped: 0 };
 for (const [name, library] of Object.entries(libraries)) {
@@ -81,7 +78,6 @@ for (const [name, library] of Object.entries(libraries)) {
   console.log(`${name}: ${outcome}`);
 }
 await server?.stop();
-rmSync(dir, { recursive: true, force: true });
 console.log(`crowds: ${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);
 process.exit(counts.failed === 0 ? 0 : 1);
 

@@ -18,13 +18,11 @@
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { getOnce } from '../../../../bench/load/get-once.js';
-import { freePort, startServer } from '../../../../bench/servers.js';
 import { root } from '../../../../tools/run.js';
+import { startMember } from '../../../harness/member.js';
+import { processScope } from '../../../harness/scope.js';
 import { Attacker } from './attacker.js';
 import { crowd } from './crowd.js';
 import { floods } from './floods.js';
@@ -57,14 +55,8 @@ const { values: options, positionals: wanted } = parseArgs({
   options: { 'judge-times': { type: 'boolean', default: false } },
   allowPositionals: true,
 });
-const dir = mkdtempSync(join(tmpdir(), 'quorate-floods-'));
-const port = await freePort();
-const server = await startServer('quorate', {
-  dir,
-  port,
-  peerPort: await freePort(),
-  ready: (at) => getOnce('127.0.0.1', at),
-});
+const server = await startMember(processScope, { flags: ['--log-level=error', '--quota-backend-bytes=8589934592'] });
+const { port } = server;
 const decoy = fork(join(root, 'tests', 'e2e', 'limits', 'floods', 'decoy.js'));
 const [decoyPort] = await once(decoy, 'message');
 const load = await SteadyLoad.connect(port);
@@ -84,7 +76,6 @@ if (slow.length > 0) await slowFloods(slow);
 load.close();
 decoy.disconnect();
 await server.stop();
-rmSync(dir, { recursive: true, force: true });
 console.log(`floods: ${passed} passed, ${failed} failed`);
 process.exit(failed === 0 ? 0 : 1);
 
@@ -106,7 +97,7 @@ async function quickFlood(name) {
   const flood = floods.quick[name];
   const attacker = await Attacker.start(port, 'quick', name);
   const elsewhere = await Attacker.start(decoyPort, 'quick', name);
-  const memory = new Memory(server.pid);
+  const memory = new Memory(server.process.pid);
   const quiet = [];
   const decoyed = [];
   const disturbed = [];
@@ -135,7 +126,7 @@ async function quickFlood(name) {
 /** Runs all slow floods at once, because each takes the server's whole timeout. */
 async function slowFloods(names) {
   const attackers = await Promise.all(names.map((name) => Attacker.start(port, 'slow', name)));
-  const memory = new Memory(server.pid);
+  const memory = new Memory(server.process.pid);
   const quiet = [];
   const disturbed = [];
   for (let i = 0; i < roundsMin; i++) quiet.push(await load.window(windowMs));

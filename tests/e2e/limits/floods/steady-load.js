@@ -4,12 +4,12 @@
  * A latency counts from when its call was due, so that a server that stalls is charged for all that came to stand in line.
  */
 
-import { readFlags } from '../../../../bench/load/flags.js';
-import { Latencies } from '../../../../bench/load/latencies.js';
-import { workOf } from '../../../../bench/load/work.js';
+import { utf8 } from '../../../../dist/base/bytes.js';
 import { Dialer } from '../../../../dist/client/connection.js';
+import { KV } from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { CallHead } from '../../../../dist/wire/grpc/client.js';
 import { grpcCode } from '../../../../dist/wire/grpc/service.js';
+import { encoded } from '../../../harness/history/endpoint.js';
 
 const connectionCount = 4;
 /** Calls begun each second, in groups of five for each of the four connections. */
@@ -25,7 +25,7 @@ export class SteadyLoad {
   #dialer = new Dialer();
   #connections = [];
   #kinds = [];
-  #latencies = new Latencies();
+  #latencies = [];
   /** Of the paced ones, and of all. */
   #calls = 0;
   #made = 0;
@@ -37,9 +37,12 @@ export class SteadyLoad {
     const load = new SteadyLoad();
     const target = { host: '127.0.0.1', port, onGone: (reason) => load.errors.push(reason) };
     for (let i = 0; i < connectionCount; i++) load.#connections.push(await load.#dialer.dial(target));
-    for (const work of ['put', 'get', 'get']) {
-      const { path, request } = workOf(readFlags([`--work=${work}`, '--value-bytes=64']));
-      load.#kinds.push({ head: new CallHead(path, `127.0.0.1:${port}`), request });
+    for (const method of [KV.method.put, KV.method.range, KV.method.range]) {
+      const value = new Uint8Array(64).fill(120);
+      const requests = Array.from({ length: keys }, (_, i) =>
+        encoded(method.input, { key: utf8(`steady/${i}`), value }),
+      );
+      load.#kinds.push({ head: new CallHead(`/etcdserverpb.KV/${method.name}`, `127.0.0.1:${port}`), requests });
     }
     load.timer = setInterval(() => load.#begin(), 2);
     return load;
@@ -60,7 +63,7 @@ export class SteadyLoad {
     while (this.#calls < due) {
       const dueMs = this.#sinceMs + (Math.ceil((this.#calls + 1) / groupSize) * groupSize * 1000) / perSecond;
       const latencies = this.#latencies;
-      if (this.#waiting.size < waitingMax) this.#call(() => latencies.add((performance.now() - dueMs) * 1000));
+      if (this.#waiting.size < waitingMax) this.#call(() => latencies.push(performance.now() - dueMs));
       this.#calls++;
     }
   }
@@ -68,8 +71,8 @@ export class SteadyLoad {
   #call(done) {
     const number = this.#made++;
     this.#waiting.add(number);
-    const { head, request } = this.#kinds[number % this.#kinds.length];
-    this.#connections[number % connectionCount].call(head, request.aim(number % keys), {
+    const { head, requests } = this.#kinds[number % this.#kinds.length];
+    this.#connections[number % connectionCount].call(head, requests[number % keys], {
       message() {},
       ended: (_call, code, text) => {
         this.#waiting.delete(number);
@@ -81,10 +84,10 @@ export class SteadyLoad {
 
   /** The p99 in milliseconds of what ends in the next `ms`. */
   async window(ms) {
-    this.#latencies = new Latencies();
+    this.#latencies = [];
     const latencies = this.#latencies;
     await new Promise((resolve) => setTimeout(resolve, ms));
-    return latencies.atMicros(0.99) / 1000;
+    return latencies.toSorted((a, b) => a - b)[Math.ceil(0.99 * latencies.length) - 1] ?? 0;
   }
 
   /** Whether every call that was made until now is answered in the end. */

@@ -11,7 +11,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { backupLog, bucketPlace, folderPlace, untilSaved } from '../tests/e2e/backup/places.js';
+import { backupLog, bucketPlace, folderPlace, untilSaved } from '../tests/harness/backup-places.js';
 import { startCluster } from '../tests/harness/cluster.js';
 import { startMember } from '../tests/harness/member.js';
 import { TestProcess } from '../tests/harness/processes.js';

@@ -11,8 +11,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
+import { cpuSeconds, residentMiB } from '../tests/harness/resource-usage.js';
 import { Latencies } from './load/latencies.js';
-import { cpuSeconds, residentMiB } from './load/server-process.js';
 import { withServer } from './measure.js';
 
 const { values } = parseArgs({

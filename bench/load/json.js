@@ -7,10 +7,10 @@ import { connect } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../dist/base/random.js';
+import { cpuSeconds, residentMiB } from '../../tests/harness/resource-usage.js';
 import { readFlags } from './flags.js';
 import { Latencies } from './latencies.js';
 import { keyPrefix } from './request.js';
-import { cpuSeconds, residentMiB } from './server-process.js';
 
 const digits = 9;
 const headEnd = '\r\n\r\n';

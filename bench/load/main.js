@@ -10,9 +10,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Dialer } from '../../dist/client/connection.js';
 import { CallHead } from '../../dist/wire/grpc/client.js';
 import { grpcCode } from '../../dist/wire/grpc/service.js';
+import { cpuSeconds, residentMiB } from '../../tests/harness/resource-usage.js';
 import { readFlags } from './flags.js';
 import { Load } from './load.js';
-import { cpuSeconds, residentMiB } from './server-process.js';
 import { putPath, workOf } from './work.js';
 
 /** SIGTERM ends the measurement early and prints the results so far. */

@@ -6,11 +6,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { headOf, readChains } from '../../../dist/backup/chain.js';
-import { startCluster } from '../../harness/cluster.js';
-import { startMember } from '../../harness/member.js';
-import { outputOf } from '../../harness/processes.js';
-import { tempDir } from '../../harness/scope.js';
-import { waitFor } from '../../harness/wait.js';
 import {
   activeOf,
   backupLog,
@@ -21,7 +16,12 @@ import {
   restoresLike,
   untilSaved,
   untilVerified,
-} from './places.js';
+} from '../../harness/backup-places.js';
+import { startCluster } from '../../harness/cluster.js';
+import { startMember } from '../../harness/member.js';
+import { outputOf } from '../../harness/processes.js';
+import { tempDir } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
 
 const quick = ['--backup-interval=100ms', '--backup-verify-interval=0'];
 const newChainLine = (member, reason) =>

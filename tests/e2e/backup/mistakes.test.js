@@ -4,12 +4,12 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { startMember as embedMember } from '../../../dist/index.js';
+import { ctlCommand, ctlJson, folderPlace, untilSaved } from '../../harness/backup-places.js';
 import { Member, startMember } from '../../harness/member.js';
 import { run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
-import { ctlCommand, ctlJson, folderPlace, untilSaved } from './places.js';
 
 const quick = ['--backup-interval=100ms', '--backup-verify-interval=0'];
 const ctl = async (member, ...args) => (await run(ctlCommand(member, ...args))).stdout;

@@ -8,11 +8,11 @@ import { test } from 'node:test';
 import { historiesOf, readChains } from '../../../dist/backup/chain.js';
 import { Random } from '../../../dist/base/random.js';
 import { damageLog, damageValues, falsify, filesOf } from '../../chaos/live-damage.js';
+import { backupLog, folderPlace, Place, restoresLike, untilSaved } from '../../harness/backup-places.js';
 import { startCluster } from '../../harness/cluster.js';
 import { startMember } from '../../harness/member.js';
 import { SmallDisk } from '../../harness/small-disk.js';
 import { waitFor } from '../../harness/wait.js';
-import { backupLog, folderPlace, Place, restoresLike, untilSaved } from './places.js';
 
 const unverified = '--backup-verify-interval=0';
 const quick = ['--backup-interval=100ms', unverified];

@@ -14,13 +14,21 @@ import { readChains } from '../../../dist/backup/chain.js';
 import { wholeOf } from '../../../dist/backup/store/object-store.js';
 import { startMember as embedMember } from '../../../dist/index.js';
 import { server, testCa } from '../../../dist/net/fixtures/tls-files.js';
+import {
+  bucketPlace,
+  contentOf,
+  ctlCommand,
+  ctlJson,
+  folderPlace,
+  untilSaved,
+  untilVerified,
+} from '../../harness/backup-places.js';
 import { Member, startMember } from '../../harness/member.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { startSeaweed } from '../../harness/seaweedfs.js';
 import { waitFor } from '../../harness/wait.js';
-import { bucketPlace, contentOf, ctlCommand, ctlJson, folderPlace, untilSaved, untilVerified } from './places.js';
 
 const quick = ['--backup-interval=100ms', '--backup-verify-interval=0'];
 const ctl = (member, ...args) => outputOf(ctlCommand(member, ...args));

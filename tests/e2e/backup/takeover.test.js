@@ -12,11 +12,19 @@ import { readChains } from '../../../dist/backup/chain.js';
 import { wholeOf } from '../../../dist/backup/store/object-store.js';
 import { Random } from '../../../dist/base/random.js';
 import { connect } from '../../../dist/client/index.js';
+import {
+  activeOf,
+  bucketPlace,
+  contentOf,
+  ctlJson,
+  folderPlace,
+  untilSaved,
+  untilVerified,
+} from '../../harness/backup-places.js';
 import { startCluster } from '../../harness/cluster.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { startSeaweed } from '../../harness/seaweedfs.js';
 import { waitFor } from '../../harness/wait.js';
-import { activeOf, bucketPlace, contentOf, ctlJson, folderPlace, untilSaved, untilVerified } from './places.js';
 
 const awayMs = 1000 * Number(process.env.BACKUP_AWAY_SECONDS ?? 60);
 const restores = Number(process.env.BACKUP_RESTORES ?? 20);

@@ -14,7 +14,6 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { fromBinary } from '@bufbuild/protobuf';
-import { residentMiB } from '../../../bench/load/server-process.js';
 import { utf8 } from '../../../dist/base/bytes.js';
 import { UnaryClient } from '../../../dist/client/unary.js';
 import { KV, Maintenance, Watch, WatchRequestSchema } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
@@ -24,6 +23,7 @@ import { grpcCode } from '../../../dist/wire/grpc/service.js';
 import { root } from '../../../tools/run.js';
 import { encoded } from '../../harness/history/endpoint.js';
 import { startMember } from '../../harness/member.js';
+import { residentMiB } from '../../harness/resource-usage.js';
 import { processScope } from '../../harness/scope.js';
 import { answeredMeanwhile } from './defragmentation.js';
 

@@ -10,12 +10,12 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { residentMiB } from '../../../bench/load/server-process.js';
 import { utf8 } from '../../../dist/base/bytes.js';
 import { KV, Compare_CompareTarget as Target } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { root } from '../../../tools/run.js';
 import { Client } from '../../harness/client.js';
 import { startMember } from '../../harness/member.js';
+import { residentMiB } from '../../harness/resource-usage.js';
 import { processScope } from '../../harness/scope.js';
 
 const { values: options } = parseArgs({

@@ -1,6 +1,6 @@
 /** A server's resident memory before an attack, at its maximum, and after a rest. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { residentMiB } from '../../../../bench/load/server-process.js';
+import { residentMiB } from '../../../harness/resource-usage.js';
 
 const marginMiB = 32;
 /** A busy machine collects garbage late. */

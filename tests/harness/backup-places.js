@@ -3,16 +3,16 @@
 import { deepEqual } from 'node:assert/strict';
 import { mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
-import { openRepository } from '../../../dist/backup/repository.js';
-import { Member } from '../../harness/member.js';
-import { outputOf, run } from '../../harness/processes.js';
-import { commandOf } from '../../harness/programs.js';
-import { defer, tempDir } from '../../harness/scope.js';
-import { waitFor } from '../../harness/wait.js';
+import { openRepository } from '../../dist/backup/repository.js';
+import { Member } from './member.js';
+import { outputOf, run } from './processes.js';
+import { commandOf } from './programs.js';
+import { defer, tempDir } from './scope.js';
+import { waitFor } from './wait.js';
 
-/** @import { Etcd } from '../../../dist/client/index.js' */
-/** @import { Scope } from '../../harness/scope.js' */
-/** @import { startSeaweed } from '../../harness/seaweedfs.js' */
+/** @import { Etcd } from '../../dist/client/index.js' */
+/** @import { Scope } from './scope.js' */
+/** @import { startSeaweed } from './seaweedfs.js' */
 
 // No test may reach a store that the person who runs it has configured.
 for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name];

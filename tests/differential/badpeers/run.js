@@ -2,10 +2,21 @@
  * `node tests/differential/badpeers/run.js [--seed 1] [--only requests|messages|streams|snapshots|removed|starts]
  * [--verbose]`
  *
- * Each part has a cluster of its own and mostly waits, so several parts run at the same time.
+ * `tests/go/cluster/badpeers` sends the invalid input, and controls a loaded cluster through the commands below. Each part
+ * has a cluster of its own and mostly waits, so several parts run at the same time.
  */
+import { deepEqual, equal } from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { json } from 'node:stream/consumers';
+import { describe, test } from 'node:test';
 import { parseArgs } from 'node:util';
-import { buildSuite, end, play } from '../../harness/go-cluster.js';
+import { LoadedCluster } from '../../harness/loaded-cluster/loaded-cluster.js';
+import { addMember, removeMember } from '../../harness/loaded-cluster/membership.js';
+import { needSnapshot } from '../../harness/loaded-cluster/snapshots.js';
+import { startProcess } from '../../harness/processes.js';
+import { commandOf, goProgram } from '../../harness/programs.js';
+import { defer, tempDir } from '../../harness/scope.js';
 
 const { values: options } = parseArgs({
   options: {
@@ -15,18 +26,73 @@ const { values: options } = parseArgs({
     verbose: { type: 'boolean', default: false },
   },
 });
+const { seed, verbose } = options;
+const programs = [`-etcd=${goProgram('etcd')}`, `-quorate=${commandOf('quorate')[1]}`];
 
-const work = buildSuite('badpeers');
-const parts = options.only.split(',');
-let passed = 0;
-let failed = 0;
-async function playOn() {
-  for (let part = parts.shift(); part !== undefined; part = parts.shift()) {
-    const flags = [`-seed=${options.seed}`, `-only=${part}`];
-    if (options.verbose) flags.push('-verbose');
-    if (await play(work, 'badpeers', part, flags)) passed++;
-    else failed++;
+describe('invalid input from peers', { concurrency: Number(options.atOnce) }, () => {
+  for (const part of options.only.split(',')) {
+    test(part, async (t) => {
+      const flags = ['--initial-cluster-token=bad-peers'];
+      const cluster = await LoadedCluster.open(t, { seed: Number(seed), flags, verbose });
+      const url = await serve(t, commandsOf(cluster));
+      const args = [`-harness=${url}`, `-dir=${tempDir(t)}`, `-part=${part}`, `-seed=${seed}`, `-verbose=${verbose}`];
+      const child = startProcess(t, commandOf('cluster/badpeers', ...programs, ...args), { echo: true, group: true });
+      const code = await child.exited;
+      t.diagnostic(cluster.summary);
+      deepEqual(cluster.problems.slice(0, 40), []);
+      equal(code, 0, child.tail);
+    });
   }
+});
+
+function commandsOf(cluster) {
+  const nodes = {};
+  let unsettled;
+  return {
+    async create(kind) {
+      const node = await cluster.create(kind === 'go' ? 'etcd' : kind);
+      const { name, endpoint, peerPort, dataDir, logFile } = node.member;
+      nodes[name] = node;
+      const peer = `127.0.0.1:${peerPort}`;
+      return { name, client: endpoint, peer, advertised: peer, dataDir, logPath: logFile };
+    },
+    async boot(peerUrls) {
+      for (const [name, url] of Object.entries(peerUrls)) nodes[name].member.peerUrl = url;
+      await cluster.boot(Object.values(nodes));
+      for (const { name } of cluster.nodes) await cluster.use(name);
+      await cluster.load.command('start', { workers: 8, rate: 100, keep: 200 });
+    },
+    async status(name) {
+      const { header, leader, raftTerm } = await cluster.waitFor(`the status of ${name}`, () => nodes[name].status());
+      return { id: `${header.memberId}`, leader: `${leader}`, raftTerm: `${raftTerm}` };
+    },
+    leader: async () => (await cluster.leader()).name,
+    moveLeader: (name) => cluster.moveLeader(nodes[name]),
+    kill: (name) => cluster.stop(nodes[name], 'SIGKILL'),
+    restart: (name) => cluster.restart(nodes[name]),
+    add: (name) => addMember(cluster, nodes[name]),
+    remove: (name) => removeMember(cluster, nodes[name]),
+    needSnapshot: (victim, sender) =>
+      needSnapshot(cluster, { victim: nodes[victim], sender: nodes[sender], signal: 'SIGKILL' }),
+    unsettle() {
+      unsettled = cluster.timeline.open('handover');
+    },
+    settle: (spreadMs) => cluster.timeline.close(unsettled, spreadMs),
+    verify: () => cluster.verify(),
+  };
 }
-await Promise.all(Array.from({ length: Number(options.atOnce) }, playOn));
-end(work, 'bad-peers', passed, failed);
+
+/** A command is a POST to its name, with its arguments as JSON. */
+async function serve(t, commands) {
+  const server = createServer(async (request, response) => {
+    response.setHeader('connection', 'close');
+    try {
+      response.end(JSON.stringify(await commands[request.url.slice(1)](...(await json(request)))));
+    } catch (error) {
+      response.writeHead(500).end(error.stack);
+    }
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  defer(t, () => server.close());
+  return `http://127.0.0.1:${server.address().port}`;
+}

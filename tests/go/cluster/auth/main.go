@@ -14,7 +14,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
-	shared "quorate.dev/tests/cluster"
 	"quorate.dev/tests/cluster/fleet"
 )
 
@@ -61,7 +60,7 @@ func main() {
 		rules: newRules(*seed),
 	}
 	// A new member soon needs a snapshot, because the log no longer has the first entries.
-	c.fleet.Flags = append(shared.MemberFlags(), "--strict-reconfig-check=false", "--bcrypt-cost=4", "--auth-token="+*tokens)
+	c.fleet.Flags = append(fleet.MemberFlags(), "--strict-reconfig-check=false", "--bcrypt-cost=4", "--auth-token="+*tokens)
 	c.fleet.Guard()
 	defer c.fleet.KillAll()
 	var all []*fleet.Member

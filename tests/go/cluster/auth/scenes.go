@@ -10,7 +10,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	shared "quorate.dev/tests/cluster"
 	"quorate.dev/tests/cluster/fleet"
 )
 
@@ -183,7 +182,7 @@ func (c *cluster) rejoin(kind fleet.Kind) {
 		panic(err)
 	}
 	c.awaitServing(victim)
-	received, err := (&shared.Node{Member: victim}).Metric("etcd_network_snapshot_receive_success")
+	received, err := victim.Metric("etcd_network_snapshot_receive_success")
 	if err != nil || received == 0 {
 		c.wrong("%s has received no snapshot (%v)", victim, err)
 	}

@@ -6,111 +6,75 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
-	"time"
 
-	"quorate.dev/tests/cluster"
 	"quorate.dev/tests/cluster/fleet"
-	"quorate.dev/tests/cluster/load"
-	"quorate.dev/tests/cluster/story"
+	"quorate.dev/tests/cluster/report"
 )
 
 var (
+	harness = flag.String("harness", "", "the URL that controls the cluster")
 	etcd    = flag.String("etcd", "", "the Go program")
 	script  = flag.String("quorate", "", "Quorate's script")
-	dir     = flag.String("dir", "", "directory for data and logs")
-	only    = flag.String("only", "", "one part alone")
-	seed    = flag.Uint64("seed", 1, "seed of the load and of the invalid input")
+	dir     = flag.String("dir", "", "directory for members outside of the cluster")
+	part    = flag.String("part", "", "the part to run")
+	seed    = flag.Uint64("seed", 1, "seed of the invalid input")
 	verbose = flag.Bool("verbose", false, "print every step")
 )
 
-type part struct {
-	name string
-	play func(*run) error
+var parts = map[string]func(*run) error{
+	"requests": requests, "messages": messages, "streams": streams, "snapshots": snapshots, "removed": removed, "starts": starts,
 }
 
 // run is one part with its own cluster: by default one Go member and two Quorate members.
 type run struct {
 	f       *fleet.Fleet
-	s       *story.Story
-	c       *cluster.Cluster
-	goNode  *cluster.Node
-	ourNode *cluster.Node
+	s       *report.Report
+	c       *Cluster
+	goNode  *Node
+	ourNode *Node
 	// kept holds responses by request.
 	kept map[string][]string
 }
 
 func main() {
 	flag.Parse()
-	s := story.New(*verbose)
-	began := time.Now()
-	f := &fleet.Fleet{Etcd: *etcd, Script: *script, Token: "bad-peers", Flags: cluster.MemberFlags()}
-	f.Guard()
-	go func() {
-		<-s.Over
-		finish(f, s, began)
-	}()
-	for _, p := range []part{
-		{"requests", requests},
-		{"messages", messages},
-		{"streams", streams},
-		{"snapshots", snapshots},
-		{"removed", removed},
-		{"starts", starts},
-	} {
-		if *only != "" && *only != p.name {
-			continue
-		}
-		before := s.Wrongs()
-		f.Dir = filepath.Join(*dir, p.name)
-		if err := os.MkdirAll(f.Dir, 0o755); err != nil {
-			panic(err)
-		}
-		if err := p.play(&run{f: f, s: s, kept: map[string][]string{}}); err != nil {
-			s.Wrong("%s: %v", p.name, err)
-		}
-		f.KillAll()
-		fmt.Printf("  %s: %d wrong, %.1f s so far\n", p.name, s.Wrongs()-before, time.Since(began).Seconds())
+	play := parts[*part]
+	if play == nil {
+		fmt.Printf("unknown part %q\n", *part)
+		os.Exit(2)
 	}
-	finish(f, s, began)
-}
-
-func finish(f *fleet.Fleet, s *story.Story, began time.Time) {
+	f := &fleet.Fleet{Etcd: *etcd, Script: *script, Dir: *dir, Token: "bad-peers", Flags: fleet.MemberFlags()}
+	f.Guard()
+	r := &run{f: f, s: report.New(*verbose), c: &Cluster{fleet: f}, kept: map[string][]string{}}
+	if err := play(r); err != nil {
+		r.s.Wrong("%v", err)
+	}
 	f.KillAll()
-	fmt.Printf("  %s\n", s.Figures())
-	fmt.Printf("bad peers: %d wrong, in %.1f s\n", s.Wrongs(), time.Since(began).Seconds())
-	if s.Wrongs() > 0 {
+	problems, counts := r.s.Results()
+	fmt.Printf("  %s: %v\n", *part, counts)
+	if len(problems) > 0 {
 		os.Exit(1)
 	}
-	os.Exit(0)
 }
 
-// boot starts a cluster under a light load.
+// boot starts a cluster under a light load. Each part ends with Verify: the invalid input must leave no trace in the data.
 func (r *run) boot(kinds ...fleet.Kind) error { return r.bootWith(nil, kinds...) }
 
-func (r *run) bootWith(before func(*cluster.Node) error, kinds ...fleet.Kind) error {
-	l := load.New(r.s, *seed)
-	r.c = cluster.New(r.f, r.s, l, *seed)
-	r.c.Before = before
-	if err := r.c.Boot(kinds); err != nil {
-		return err
-	}
-	for _, node := range r.c.Nodes() {
-		l.Add(node.Target)
-		l.WatchAll(node.Target)
-		if node.Kind == fleet.Go {
+// bootWith calls `before` with each member before it starts, which may put a proxy in front of it.
+func (r *run) bootWith(before func(*Node) error, kinds ...fleet.Kind) error {
+	for _, kind := range kinds {
+		node, err := r.c.Create(kind)
+		if err == nil && before != nil {
+			err = before(node)
+		}
+		if err != nil {
+			return err
+		}
+		if kind == fleet.Go {
 			r.goNode = node
 		} else {
 			r.ourNode = node
 		}
 	}
-	l.Start(8, 100)
-	return nil
-}
-
-// verdict checks that the invalid input has left no trace in the data.
-func (r *run) verdict() {
-	r.c.Verdict()
-	r.s.Judge()
-	r.c.StopAll()
+	return r.c.Boot()
 }

@@ -9,9 +9,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"quorate.dev/tests/cluster"
 	"quorate.dev/tests/cluster/fleet"
-	"quorate.dev/tests/cluster/story"
 )
 
 // messages sends forged messages with absurdly large numbers to Quorate members, in the name of another member. Go
@@ -25,17 +23,19 @@ func messages(r *run) error {
 		return err
 	}
 	// Forged messages may make members follow the wrong leader for a moment.
-	window := r.s.Begin(story.Handover, "")
-	for _, leads := range []bool{true, false} {
-		for _, huge := range []uint64{1 << 31, 1<<53 - 1, 1 << 53, 1<<63 - 1, 1<<64 - 1} {
-			if err := r.forge(id, leads, huge); err != nil {
-				return err
+	if err := r.c.Unsettled(2*time.Second, func() error {
+		for _, leads := range []bool{true, false} {
+			for _, huge := range []uint64{1 << 31, 1<<53 - 1, 1 << 53, 1<<63 - 1, 1<<64 - 1} {
+				if err := r.forge(id, leads, huge); err != nil {
+					return err
+				}
 			}
 		}
+		return nil
+	}); err != nil {
+		return err
 	}
-	window.End(2 * time.Second)
-	r.verdict()
-	return nil
+	return r.c.Verify()
 }
 
 // forge sends one message of each type with one huge number, to a Quorate member that leads or follows.
@@ -47,7 +47,7 @@ func (r *run) forge(clusterID string, leads bool, huge uint64) error {
 	if err := r.c.MoveLeader(leader); err != nil {
 		return err
 	}
-	status, err := r.ourNode.Status(patience)
+	status, err := r.ourNode.Status()
 	if err != nil {
 		return err
 	}
@@ -85,11 +85,11 @@ func (r *run) forge(clusterID string, leads bool, huge uint64) error {
 			}
 		}
 	}
-	return r.alive()
+	return r.c.AwaitLeader()
 }
 
 // post sends a message. The member may accept or reject it.
-func (r *run) post(clusterID string, to *cluster.Node, m *raftpb.Message) error {
+func (r *run) post(clusterID string, to *Node, m *raftpb.Message) error {
 	asked, err := http.NewRequest("POST", to.PeerURL()+"/raft", bytes.NewReader(marshal(m)))
 	if err != nil {
 		return err
@@ -103,15 +103,4 @@ func (r *run) post(clusterID string, to *cluster.Node, m *raftpb.Message) error 
 	}
 	r.s.Count(fmt.Sprintf("forged messages answered %d", got.StatusCode), 1)
 	return got.Body.Close()
-}
-
-// alive checks that every member still runs and that the cluster has a leader.
-func (r *run) alive() error {
-	for _, node := range r.c.Nodes() {
-		if !node.Running() {
-			return fmt.Errorf("%s has ended", node)
-		}
-	}
-	_, err := r.c.Leader()
-	return err
 }

@@ -13,13 +13,12 @@ import (
 	"strings"
 	"sync"
 
-	"quorate.dev/tests/cluster"
 	"quorate.dev/tests/cluster/fleet"
 )
 
 // proxy stands in front of a member's peer port and corrupts traffic on request.
 type proxy struct {
-	node *cluster.Node
+	node *Node
 
 	mu sync.Mutex
 	// Each fault corrupts one snapshot post or one stream.
@@ -38,7 +37,7 @@ type fault struct {
 }
 
 // stand puts a proxy in front of a member that has not been started.
-func stand(node *cluster.Node) (*proxy, error) {
+func stand(node *Node) (*proxy, error) {
 	p := &proxy{node: node}
 	target, err := url.Parse(node.PeerURL())
 	if err != nil {

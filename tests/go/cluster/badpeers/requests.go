@@ -13,7 +13,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"quorate.dev/tests/cluster"
 	"quorate.dev/tests/cluster/fleet"
 )
 
@@ -29,13 +28,13 @@ type request struct {
 	headers            map[string]string
 	body               []byte
 	// of returns a body and headers that name the member itself.
-	of func(*cluster.Node) ([]byte, map[string]string)
+	of func(*Node) ([]byte, map[string]string)
 	// mask removes the parts of the response that may differ.
 	mask func(string) string
 }
 
 // answer returns the parts of a response that can be compared.
-func (r *run) answer(node *cluster.Node, q request) string {
+func (r *run) answer(node *Node, q request) string {
 	body, headers := q.body, map[string]string{}
 	for name, value := range q.headers {
 		headers[name] = value
@@ -199,15 +198,14 @@ func requests(r *run) error {
 		r.compare(request{name: "hashkv of " + body, method: "GET", path: "/members/hashkv", headers: good, body: []byte(body), mask: maskRevisions})
 	}
 	r.bodies(good)
-	r.verdict()
-	return nil
+	return r.c.Verify()
 }
 
 // leases sends requests that only a leader can answer to a member of each kind, first while it leads and then while it
 // follows.
 func (r *run) leases(good map[string]string) error {
 	// For the last two turns the third member leads, and the other two are asked as followers.
-	for _, turn := range [][2]*cluster.Node{{r.goNode, r.goNode}, {r.ourNode, r.ourNode}, {r.c.Nodes()[0], r.goNode}, {r.c.Nodes()[0], r.ourNode}} {
+	for _, turn := range [][2]*Node{{r.goNode, r.goNode}, {r.ourNode, r.ourNode}, {r.c.Nodes()[0], r.goNode}, {r.c.Nodes()[0], r.ourNode}} {
 		var answers map[string]string
 		if err := r.whileLeads(turn[0], func() { answers = r.leaseAnswers(turn[1], good) }); err != nil {
 			return err
@@ -233,17 +231,17 @@ func (r *run) leases(good map[string]string) error {
 }
 
 // whileLeads calls `ask` while the given member leads. If another one has led meanwhile, it calls it again.
-func (r *run) whileLeads(leader *cluster.Node, ask func()) error {
+func (r *run) whileLeads(leader *Node, ask func()) error {
 	for {
 		if err := r.c.MoveLeader(leader); err != nil {
 			return err
 		}
-		before, err := leader.Status(patience)
+		before, err := leader.Status()
 		if err != nil {
 			return err
 		}
 		ask()
-		after, err := leader.Status(patience)
+		after, err := leader.Status()
 		if err != nil {
 			return err
 		}
@@ -253,7 +251,7 @@ func (r *run) whileLeads(leader *cluster.Node, ask func()) error {
 	}
 }
 
-func (r *run) leaseAnswers(asked *cluster.Node, good map[string]string) map[string]string {
+func (r *run) leaseAnswers(asked *Node, good map[string]string) map[string]string {
 	answers := map[string]string{}
 	for _, path := range []string{"/leases", "/leases/internal"} {
 		for _, body := range [][]byte{{}, []byte("garbage"), {0x08, 0xff, 0xff}, nil, bytes.Repeat([]byte{1}, 100_000)} {
@@ -286,8 +284,8 @@ func maskRevisions(text string) string {
 func (r *run) bodies(good map[string]string) {
 	random := rand.New(rand.NewPCG(*seed, 77))
 	sender := r.c.Nodes()[0].ID
-	message := func(change func(*raftpb.Message)) func(*cluster.Node) ([]byte, map[string]string) {
-		return func(node *cluster.Node) ([]byte, map[string]string) {
+	message := func(change func(*raftpb.Message)) func(*Node) ([]byte, map[string]string) {
+		return func(node *Node) ([]byte, map[string]string) {
 			m := &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), To: proto.Uint64(node.ID), From: proto.Uint64(sender), Term: proto.Uint64(1)}
 			change(m)
 			return marshal(m), nil
@@ -296,7 +294,7 @@ func (r *run) bodies(good map[string]string) {
 	posts := []request{
 		{name: "empty"},
 		{name: "garbage", body: []byte("this is no message")},
-		{name: "cut", of: func(node *cluster.Node) ([]byte, map[string]string) {
+		{name: "cut", of: func(node *Node) ([]byte, map[string]string) {
 			body, _ := message(func(*raftpb.Message) {})(node)
 			return body[:len(body)-1], nil
 		}},
@@ -323,8 +321,8 @@ func (r *run) bodies(good map[string]string) {
 		q.method, q.path, q.headers = "POST", "/raft", good
 		r.compare(q)
 	}
-	snap := func(change func(*raftpb.Message)) func(*cluster.Node) ([]byte, map[string]string) {
-		return func(node *cluster.Node) ([]byte, map[string]string) {
+	snap := func(change func(*raftpb.Message)) func(*Node) ([]byte, map[string]string) {
+		return func(node *Node) ([]byte, map[string]string) {
 			body, _ := message(change)(node)
 			return sized(body), nil
 		}

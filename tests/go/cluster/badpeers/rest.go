@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -10,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"quorate.dev/tests/cluster"
 	"quorate.dev/tests/cluster/fleet"
 )
 
@@ -22,17 +22,14 @@ func removed(r *run) error {
 	}
 	nodes := r.c.Nodes()
 	said := map[string][]string{}
-	for _, node := range []*cluster.Node{nodes[1], nodes[2]} {
-		away := r.c.Stop(node, syscall.SIGKILL)
-		if err := r.c.Expel(node); err != nil {
+	for _, node := range []*Node{nodes[1], nodes[2]} {
+		if err := errors.Join(r.c.Kill(node), r.c.Remove(node)); err != nil {
 			return err
 		}
-		r.c.Forget(node)
-		away.End(2 * time.Second)
 		said["removed while it was stopped: "+string(node.Kind)] = r.comeBack(node)
 	}
 	for _, kind := range []fleet.Kind{fleet.Go, fleet.Quorate} {
-		joined, err := r.c.Add(kind, false)
+		joined, err := r.c.Add(kind)
 		if err != nil {
 			return err
 		}
@@ -57,13 +54,12 @@ func removed(r *run) error {
 		}
 		r.s.Count("ends of removed members compared", 1)
 	}
-	r.verdict()
-	return nil
+	return r.c.Verify()
 }
 
 // comeBack starts a removed member on its old data. It returns how the process ended, and which of the significant
 // lines it logged.
-func (r *run) comeBack(node *cluster.Node) []string {
+func (r *run) comeBack(node *Node) []string {
 	before := len(node.Log())
 	if err := node.Start(fleet.InitialCluster([]*fleet.Member{node.Member}), "existing"); err != nil {
 		return []string{err.Error()}
@@ -132,8 +128,7 @@ func starts(r *run) error {
 	}
 	r.wrongToken(list, client, peer)
 	r.twoOnOne(nodes)
-	r.verdict()
-	return nil
+	return r.c.Verify()
 }
 
 func address() string { return fleetAddress() }
@@ -248,7 +243,7 @@ func saidOfToken(member *fleet.Member) (said []string) {
 
 // twoOnOne starts a second process on the data directory of a running member. The process must wait, log that it waits,
 // and change nothing.
-func (r *run) twoOnOne(nodes []*cluster.Node) {
+func (r *run) twoOnOne(nodes []*Node) {
 	said := map[fleet.Kind]string{}
 	seconds := []*fleet.Member{}
 	for _, node := range nodes[:2] {

@@ -3,25 +3,23 @@ package main
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"syscall"
 	"time"
 
-	"quorate.dev/tests/cluster"
 	"quorate.dev/tests/cluster/fleet"
-	"quorate.dev/tests/cluster/story"
 )
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
 // behindProxies boots a cluster with a proxy in front of each member.
-func (r *run) behindProxies(kinds ...fleet.Kind) (map[*cluster.Node]*proxy, error) {
-	proxies := map[*cluster.Node]*proxy{}
-	err := r.bootWith(func(node *cluster.Node) error {
+func (r *run) behindProxies(kinds ...fleet.Kind) (map[*Node]*proxy, error) {
+	proxies := map[*Node]*proxy{}
+	err := r.bootWith(func(node *Node) error {
 		p, err := stand(node)
 		proxies[node] = p
 		return err
@@ -37,7 +35,6 @@ func streams(r *run) error {
 		return err
 	}
 	random := rand.New(rand.NewPCG(*seed, 78))
-	window := r.s.Begin(story.Handover, "")
 	var spoiling []fault
 	for range 8 {
 		spoiling = append(spoiling, fault{cutAfter(int64(random.IntN(4000))), false}, fault{cutAfter(int64(random.IntN(40))), false})
@@ -58,14 +55,20 @@ func streams(r *run) error {
 	} {
 		spoiling = append([]fault{{garbage(noise), true}}, spoiling...)
 	}
+	if err := r.c.Unsettled(5*time.Second, func() error { return r.spoilStreams(proxies, spoiling) }); err != nil {
+		return err
+	}
+	return r.c.Verify()
+}
+
+func (r *run) spoilStreams(proxies map[*Node]*proxy, spoiling []fault) error {
 	for _, p := range proxies {
 		p.fragile = hex(r.goNode.ID)
 		p.spoil(nil, slices.Clone(spoiling))
 	}
 	// Faults only apply to new streams, so the members are stopped in turn to make all of them reconnect.
 	for _, node := range r.c.Nodes() {
-		away := r.c.Stop(node, syscall.SIGKILL)
-		if err := r.c.Back(node, away); err != nil {
+		if err := errors.Join(r.c.Kill(node), r.c.Restart(node)); err != nil {
 			return err
 		}
 	}
@@ -87,12 +90,7 @@ func streams(r *run) error {
 	}
 	// Until the members notice, they keep writing into the closed streams.
 	time.Sleep(time.Second)
-	if _, err := r.c.Leader(); err != nil {
-		return err
-	}
-	window.End(5 * time.Second)
-	r.verdict()
-	return nil
+	return r.c.AwaitLeader()
 }
 
 // snapshots corrupts every snapshot sent to a member that needs one. The member must reject them all, and accept the
@@ -130,18 +128,15 @@ func snapshots(r *run) error {
 		spoiling = append(spoiling, fault{way, false})
 	}
 	victim := r.ourNode
-	for _, sender := range []*cluster.Node{r.goNode, r.c.Nodes()[0]} {
-		window := r.s.Begin(story.Handover, "")
+	for _, sender := range []*Node{r.goNode, r.c.Nodes()[0]} {
 		proxies[victim].spoil(slices.Clone(spoiling), nil)
-		if err := r.c.NeedSnapshot(victim, sender, syscall.SIGKILL); err != nil {
+		if err := r.c.Unsettled(2*time.Second, func() error { return r.c.NeedSnapshot(victim, sender) }); err != nil {
 			return fmt.Errorf("from %s: %w", sender, err)
 		}
 		if left := proxies[victim].left(); left > 0 {
 			r.s.Wrong("%s accepted snapshot %d from %s, which was corrupted", victim, len(spoiling)-left, sender)
 		}
 		r.s.Count("snapshots spoiled", len(spoiling))
-		window.End(2 * time.Second)
 	}
-	r.verdict()
-	return nil
+	return r.c.Verify()
 }

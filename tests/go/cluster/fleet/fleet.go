@@ -3,12 +3,15 @@ package fleet
 
 import (
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -29,6 +32,14 @@ func (k Kind) Other() Kind {
 		return Quorate
 	}
 	return Go
+}
+
+// ElectionTimeout is longer than usual, because on a busy machine leaders would often lose their followers.
+const ElectionTimeout = 3 * time.Second
+
+// MemberFlags make elections rare and snapshots frequent, like those of tests/harness/loaded-cluster.
+func MemberFlags() []string {
+	return []string{fmt.Sprintf("--election-timeout=%d", ElectionTimeout.Milliseconds()), "--snapshot-count=100", "--snapshot-catchup-entries=50"}
 }
 
 // Fleet holds all processes of a run and the location of their data.
@@ -288,4 +299,28 @@ func Kinds(text string) ([]Kind, error) {
 		kinds = append(kinds, kind)
 	}
 	return kinds, nil
+}
+
+// Metric returns the sum of a metric over all its labels.
+func (m *Member) Metric(name string) (float64, error) {
+	answer, err := http.Get(m.ClientURL() + "/metrics")
+	if err != nil {
+		return 0, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	if err != nil {
+		return 0, err
+	}
+	sum := 0.0
+	for _, line := range strings.Split(string(body), "\n") {
+		if strings.HasPrefix(line, name+"{") || strings.HasPrefix(line, name+" ") {
+			value, err := strconv.ParseFloat(line[strings.LastIndex(line, " ")+1:], 64)
+			if err != nil {
+				return 0, err
+			}
+			sum += value
+		}
+	}
+	return sum, nil
 }

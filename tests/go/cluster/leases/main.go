@@ -11,8 +11,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc/status"
+
 	"quorate.dev/tests/cluster/fleet"
-	"quorate.dev/tests/cluster/story"
 )
 
 var (
@@ -196,7 +197,7 @@ func write(request func(context.Context) error) error {
 	defer cancel()
 	for {
 		err := request(ctx)
-		if !story.IsLeaderless(err) || ctx.Err() != nil {
+		if !isLeaderless(err) || ctx.Err() != nil {
 			return err
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -242,4 +243,15 @@ func (c *cluster) leadBy(kind fleet.Kind) {
 	if !led {
 		c.wrong("no member of %s leads", kind)
 	}
+}
+
+// isLeaderless reports whether a call failed because the leader changed. The request may have succeeded all the same.
+func isLeaderless(err error) bool {
+	switch status.Convert(err).Message() {
+	case "etcdserver: leader changed", "etcdserver: no leader", "etcdserver: request timed out", "raft proposal dropped",
+		"etcdserver: request timed out, possibly due to previous leader failure",
+		"etcdserver: request timed out, possibly due to connection lost":
+		return true
+	}
+	return false
 }

@@ -12,7 +12,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"quorate.dev/tests/cluster/fleet"
-	"quorate.dev/tests/cluster/story"
 )
 
 // patience is long because the machine may be busy. The test checks that a lease ends and that it does not end early,
@@ -135,7 +134,7 @@ func (c *cluster) keep(m *fleet.Member, key string) (time.Time, error) {
 	for {
 		id, alive := c.grant(m, keptSeconds, key)
 		renewed, err := c.renew(m, id, &alive)
-		if err == nil || time.Now().Before(alive) && !story.IsLeaderless(err) {
+		if err == nil || time.Now().Before(alive) && !isLeaderless(err) {
 			return renewed, err
 		}
 	}

@@ -1,15 +1,15 @@
-package load
+package main
 
 import (
 	"context"
+	"strconv"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/status"
 
-	"quorate.dev/tests/cluster/history"
-	"quorate.dev/tests/cluster/story"
+	"quorate.dev/tests/cluster/fleet"
 )
 
 const (
@@ -64,13 +64,13 @@ func (w *worker) grant(t *Target) {
 		w.load.mu.Unlock()
 		return
 	}
-	lease := &history.Lease{ID: answer.ID, TTL: time.Duration(answer.TTL) * time.Second, AliveUntil: from.Add(time.Duration(answer.TTL) * time.Second)}
+	lease := &Lease{ID: answer.ID, TTL: time.Duration(answer.TTL) * time.Second, AliveUntil: from.Add(time.Duration(answer.TTL) * time.Second)}
 	w.leases = append(w.leases, lease)
 	l := w.load
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.leases[lease.ID] != nil {
-		l.Story.Wrong("lease %x was granted twice", lease.ID)
+		l.Report.Wrong("lease %x was granted twice", lease.ID)
 	}
 	l.leases[lease.ID] = lease
 	l.leaseIDs = append(l.leaseIDs, lease.ID)
@@ -81,7 +81,7 @@ func (w *worker) grant(t *Target) {
 }
 
 // keepAlive reports whether the lease is still usable.
-func (w *worker) keepAlive(t *Target, lease *history.Lease) bool {
+func (w *worker) keepAlive(t *Target, lease *Lease) bool {
 	from := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
 	defer cancel()
@@ -93,16 +93,16 @@ func (w *worker) keepAlive(t *Target, lease *history.Lease) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if answer.TTL != int64(lease.TTL/time.Second) {
-		l.Story.Wrong("lease %x of %s was renewed for %d s on %s", lease.ID, lease.TTL, answer.TTL, t.Name)
+		l.Report.Wrong("lease %x of %s was renewed for %d s on %s", lease.ID, lease.TTL, answer.TTL, t.Name)
 	}
 	if !lease.RevokedFrom.IsZero() {
-		l.Story.Wrong("lease %x was renewed on %s after its revocation", lease.ID, t.Name)
+		l.Report.Wrong("lease %x was renewed on %s after its revocation", lease.ID, t.Name)
 	}
 	lease.AliveUntil = from.Add(lease.TTL)
 	return true
 }
 
-func (w *worker) timeToLive(t *Target, lease *history.Lease) {
+func (w *worker) timeToLive(t *Target, lease *Lease) {
 	from := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
 	defer cancel()
@@ -115,14 +115,14 @@ func (w *worker) timeToLive(t *Target, lease *history.Lease) {
 		return
 	}
 	if answer.GrantedTTL != int64(lease.TTL/time.Second) || answer.TTL > LongestTTL(answer.GrantedTTL) || answer.TTL < 0 {
-		w.load.Story.Wrong("lease %x of %s has, according to %s, %d of %d s left", lease.ID, lease.TTL, t.Name, answer.TTL, answer.GrantedTTL)
+		w.load.Report.Wrong("lease %x of %s has, according to %s, %d of %d s left", lease.ID, lease.TTL, t.Name, answer.TTL, answer.GrantedTTL)
 	}
 }
 
 // LongestTTL returns how many seconds a lease can have left. A new leader adds an election timeout.
-func LongestTTL(granted int64) int64 { return granted + int64(ElectionTimeout/time.Second) }
+func LongestTTL(granted int64) int64 { return granted + int64(fleet.ElectionTimeout/time.Second) }
 
-func (w *worker) revoke(t *Target, lease *history.Lease) {
+func (w *worker) revoke(t *Target, lease *Lease) {
 	from := time.Now()
 	w.load.mu.Lock()
 	lease.RevokedFrom = from
@@ -134,8 +134,8 @@ func (w *worker) revoke(t *Target, lease *history.Lease) {
 }
 
 // leaseDone records the call and reports whether it succeeded.
-func (w *worker) leaseDone(t *Target, what string, from time.Time, err error, lease *history.Lease) bool {
-	s := w.load.Story
+func (w *worker) leaseDone(t *Target, what string, from time.Time, err error, lease *Lease) bool {
+	s := w.load.Report
 	s.Count("requests", 1)
 	s.Count("lease calls", 1)
 	if err == nil {
@@ -146,7 +146,7 @@ func (w *worker) leaseDone(t *Target, what string, from time.Time, err error, le
 	if text == leaseNotFound && lease != nil && w.load.mayBeGone(lease.ID, time.Now()) {
 		excuse = text
 	}
-	s.Failed(story.Failure{Member: t.Name, What: what, From: from, Till: time.Now(), Err: err, Excuse: excuse})
+	w.load.failed(Failure{Member: t.Name, What: what, From: from, Till: time.Now(), Err: err, Excuse: excuse})
 	return false
 }
 
@@ -156,4 +156,47 @@ func (l *Load) mayBeGone(id int64, now time.Time) bool {
 	defer l.mu.Unlock()
 	lease := l.leases[id]
 	return lease != nil && (!lease.RevokedFrom.IsZero() || now.After(lease.AliveUntil))
+}
+
+// LastingLeases returns the ids of the leases that must remain, which are the long ones, and of those that may.
+func (l *Load) LastingLeases() map[string][]string {
+	ids := map[string][]string{"must": {}, "may": {}}
+	for id, lease := range l.leases {
+		if lease.RevokedFrom.IsZero() && time.Until(lease.AliveUntil) > time.Minute {
+			ids["must"] = append(ids["must"], strconv.FormatInt(id, 10))
+		}
+	}
+	for id := range l.maybe {
+		ids["may"] = append(ids["may"], strconv.FormatInt(id, 10))
+	}
+	return ids
+}
+
+// KeepSession keeps a lease alive as a session does. The lease must last until the load stops.
+func (l *Load) KeepSession(t *Target) {
+	ctx, cancel := context.WithCancel(context.Background())
+	lease, err := t.Client.Grant(ctx, 20)
+	must(err)
+	renewals, err := t.Client.KeepAlive(ctx, lease.ID)
+	must(err)
+	over := make(chan struct{})
+	go func() {
+		defer close(over)
+		for range renewals {
+			l.Report.Count("renewals of the session's lease", 1)
+		}
+		if ctx.Err() == nil {
+			l.Report.Wrong("the session's lease was lost")
+		}
+	}()
+	l.endSession = func() {
+		cancel()
+		<-over
+		// Unlike a revocation, this can be repeated if the leader changes.
+		left, err := t.Client.TimeToLive(context.Background(), lease.ID)
+		if err != nil || left.TTL < 0 {
+			l.Report.Wrong("the session's lease was gone at the end: %v %v", left, err)
+		}
+		_, _ = t.Client.Revoke(context.Background(), lease.ID)
+	}
 }

@@ -1,6 +1,4 @@
-// Package load puts a random, seeded load on every member of a cluster at once, and records every call so that it can
-// be checked.
-package load
+package main
 
 import (
 	"context"
@@ -19,16 +17,12 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"quorate.dev/tests/cluster/history"
-	"quorate.dev/tests/cluster/story"
+	"quorate.dev/tests/cluster/fleet"
+	"quorate.dev/tests/cluster/report"
 )
 
-// ElectionTimeout is that of all members. It is longer than usual, because on a busy machine leaders would often lose
-// their followers.
-const ElectionTimeout = 3 * time.Second
-
 // serverTimeout is how long a member waits for a proposal or a read index.
-const serverTimeout = 5*time.Second + 2*ElectionTimeout
+const serverTimeout = 5*time.Second + 2*fleet.ElectionTimeout
 
 // callPatience lets the server report its own timeout first, even if a busy machine makes it seconds late.
 const callPatience = 2 * serverTimeout
@@ -44,13 +38,12 @@ type Target struct {
 	cancel context.CancelFunc
 }
 
-// Dial connects a client to a single member. The client never retries, so no error stays hidden.
-func Dial(name, endpoint string) (*Target, error) { return dial(name, 1, endpoint) }
-
-// DialAll connects a client to a whole cluster, as applications do. It retries reads.
-func DialAll(name string, endpoints ...string) (*Target, error) { return dial(name, 0, endpoints...) }
-
-func dial(name string, attempts uint, endpoints ...string) (*Target, error) {
+// Dial connects a client. With `retries` it repeats reads, as in applications. Without, no error stays hidden.
+func Dial(name string, retries bool, endpoints []string) *Target {
+	attempts := uint(1)
+	if retries {
+		attempts = 0
+	}
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints: endpoints, MaxUnaryRetries: attempts, Logger: zap.NewNop(),
 		// A restarted member must be found again quickly.
@@ -59,11 +52,9 @@ func dial(name string, attempts uint, endpoints ...string) (*Target, error) {
 			MinConnectTimeout: time.Second,
 		})},
 	})
-	if err != nil {
-		return nil, err
-	}
+	must(err)
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Target{Name: name, Client: client, ctx: ctx, cancel: cancel}, nil
+	return &Target{Name: name, Client: client, ctx: ctx, cancel: cancel}
 }
 
 // Close also stops the target's watchers.
@@ -86,17 +77,18 @@ func (t *Target) isAway() bool {
 
 // Load holds the workers, the watchers and their shared knowledge.
 type Load struct {
-	Story *story.Story
-	Seed  uint64
+	Report *report.Report
+	Seed   uint64
 	// Keep is the minimum number of revisions that a compaction leaves.
 	Keep int
 
 	mu        sync.Mutex
 	targets   []*Target
-	calls     []*history.Call
+	calls     []*Call
+	failures  []Failure
 	known     int64
 	compacted int64
-	leases    map[int64]*history.Lease
+	leases    map[int64]*Lease
 	leaseIDs  []int64
 	// maybe holds the leases whose grant got no response.
 	maybe   map[int64]bool
@@ -107,12 +99,14 @@ type Load struct {
 	workers sync.WaitGroup
 	team    []*worker
 	pause   time.Duration
+	// endSession is set while a session's lease is kept alive.
+	endSession func()
 }
 
 // New creates a load without starting it.
-func New(s *story.Story, seed uint64) *Load {
+func New(seed uint64) *Load {
 	running, stop := context.WithCancel(context.Background())
-	return &Load{Story: s, Seed: seed, Keep: 200, leases: map[int64]*history.Lease{}, maybe: map[int64]bool{}, running: running, stop: stop}
+	return &Load{Report: report.New(false), Seed: seed, leases: map[int64]*Lease{}, maybe: map[int64]bool{}, running: running, stop: stop}
 }
 
 // Add gives the workers another member to use.
@@ -134,7 +128,8 @@ func (l *Load) Remove(t *Target) {
 }
 
 // Start starts `count` workers that together make about `rate` calls per second.
-func (l *Load) Start(count, rate int) {
+func (l *Load) Start(count, rate, keep int) {
+	l.Keep = keep
 	l.pause = time.Duration(count) * time.Second / time.Duration(rate)
 	for i := range count {
 		l.workers.Add(1)
@@ -158,6 +153,9 @@ func (l *Load) Start(count, rate int) {
 
 // Stop stops the load and waits until every call has ended.
 func (l *Load) Stop() {
+	if l.endSession != nil {
+		l.endSession()
+	}
 	l.stop()
 	l.workers.Wait()
 }
@@ -186,11 +184,11 @@ func (l *Load) Compacted() int64 {
 	return l.compacted
 }
 
-// Results returns the recorded calls and leases. It may only be called after Stop.
-func (l *Load) Results() ([]*history.Call, map[int64]*history.Lease) { return l.calls, l.leases }
-
-// MaybeLease reports whether it is unknown if the lease exists.
-func (l *Load) MaybeLease(id int64) bool { return l.maybe[id] }
+func (l *Load) failed(f Failure) {
+	l.mu.Lock()
+	l.failures = append(l.failures, f)
+	l.mu.Unlock()
+}
 
 func (l *Load) tell(revision int64) {
 	l.mu.Lock()
@@ -215,7 +213,7 @@ type worker struct {
 	id     int
 	random *rand.Rand
 	count  int
-	leases []*history.Lease
+	leases []*Lease
 	// busySince is the start of the current call in unix nanoseconds, or 0 between calls.
 	busySince atomic.Int64
 }
@@ -300,23 +298,23 @@ func (w *worker) readStream(t *Target) {
 	w.done(c, whole, err)
 }
 
-func (l *Load) begin(t *Target, request proto.Message) *history.Call {
-	return &history.Call{Member: t.Name, From: time.Now(), Floor: l.Known(), Request: request}
+func (l *Load) begin(t *Target, request proto.Message) *Call {
+	return &Call{Member: t.Name, From: time.Now(), Request: request}
 }
 
-func (w *worker) done(c *history.Call, answer interface {
+func (w *worker) done(c *Call, answer interface {
 	proto.Message
 	GetHeader() *pb.ResponseHeader
 }, err error) {
 	c.Till = time.Now()
 	l := w.load
-	l.Story.Count("requests", 1)
+	l.Report.Count("requests", 1)
 	if err == nil {
 		c.Answer = answer
 		l.tell(answer.GetHeader().GetRevision())
 	} else {
 		c.Err = err
-		l.Story.Failed(story.Failure{
+		l.failed(Failure{
 			Member: c.Member, What: fmt.Sprintf("%T", c.Request), From: c.From, Till: c.Till, Err: err, Excuse: w.excuse(c, err),
 		})
 	}
@@ -326,7 +324,7 @@ func (w *worker) done(c *history.Call, answer interface {
 }
 
 // excuse returns the error text if the request itself explains the error.
-func (w *worker) excuse(c *history.Call, err error) string {
+func (w *worker) excuse(c *Call, err error) string {
 	text := status.Convert(err).Message()
 	switch text {
 	case "etcdserver: mvcc: required revision has been compacted":
@@ -391,10 +389,10 @@ func (l *Load) compactNowAndThen(random *rand.Rand) {
 		ctx, cancel := context.WithTimeout(context.Background(), callPatience)
 		_, err := t.Client.Compact(ctx, revision)
 		cancel()
-		l.Story.Count("requests", 1)
-		l.Story.Count("compactions", 1)
+		l.Report.Count("requests", 1)
+		l.Report.Count("compactions", 1)
 		if err != nil {
-			l.Story.Failed(story.Failure{Member: t.Name, What: "Compact", From: from, Till: time.Now(), Err: err})
+			l.failed(Failure{Member: t.Name, What: "Compact", From: from, Till: time.Now(), Err: err})
 		}
 	}
 }

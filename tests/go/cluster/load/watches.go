@@ -1,6 +1,7 @@
-package load
+package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,8 +14,6 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/protobuf/proto"
-
-	"quorate.dev/tests/cluster/history"
 )
 
 // watcher is one watch on one member. It starts again if a compaction overtakes it.
@@ -25,15 +24,14 @@ type watcher struct {
 	over   chan struct{}
 
 	mu    sync.Mutex
-	watch history.Watch
-	whole bool
+	watch Watch
 	next  int64
 }
 
 // WatchAll watches the whole key space from the first revision.
 func (l *Load) WatchAll(t *Target) {
-	l.begun(&watcher{load: l, target: t, whole: true, watch: history.Watch{
-		Member: t.Name, Name: "watch of all", Key: []byte{0}, End: []byte{0}, PrevKv: true, From: 1,
+	l.begun(&watcher{load: l, target: t, watch: Watch{
+		Member: t.Name, Name: "watch of all", Key: []byte{0}, End: []byte{0}, PrevKv: true, Whole: true, From: 1,
 	}})
 }
 
@@ -44,7 +42,7 @@ func (l *Load) watchNowAndThen(random *rand.Rand) {
 		if t == nil || n >= 80 {
 			continue
 		}
-		watch := history.Watch{Member: t.Name, PrevKv: random.IntN(2) == 0, From: max(1, l.Known()+10-int64(random.IntN(900)))}
+		watch := Watch{Member: t.Name, PrevKv: random.IntN(2) == 0, From: max(1, l.Known()+10-int64(random.IntN(900)))}
 		switch random.IntN(4) {
 		case 0:
 			watch.Key = fmt.Appendf(nil, "p%d/k%02d", random.IntN(prefixes), random.IntN(keysPerPart))
@@ -103,7 +101,7 @@ func (w *watcher) took(ctx context.Context, answer clientv3.WatchResponse) {
 	for _, e := range answer.Events {
 		// A revision may arrive in several fragments, so only the previous revision is known to be complete.
 		w.next = max(w.next, e.Kv.ModRevision)
-		w.watch.Events = append(w.watch.Events, history.Seen{Event: (*mvccpb.Event)(e), At: time.Now()})
+		w.watch.Events = append(w.watch.Events, Seen{Event: (*mvccpb.Event)(e), At: time.Now()})
 		w.load.tell(e.Kv.ModRevision)
 	}
 	err := answer.Err()
@@ -111,12 +109,12 @@ func (w *watcher) took(ctx context.Context, answer clientv3.WatchResponse) {
 		return
 	}
 	if errors.Is(err, rpctypes.ErrCompacted) && answer.CompactRevision > w.next && answer.CompactRevision <= w.load.Compacted() {
-		w.watch.Gaps = append(w.watch.Gaps, history.Gap{From: w.seenUpTo() + 1, To: answer.CompactRevision})
+		w.watch.Gaps = append(w.watch.Gaps, Gap{From: w.seenUpTo() + 1, To: answer.CompactRevision})
 		w.next = answer.CompactRevision
-		w.load.Story.Count("watches overtaken by a compaction", 1)
+		w.load.Report.Count("watches overtaken by a compaction", 1)
 		return
 	}
-	w.load.Story.Wrong("%s on %s ended: %v (compact revision %d)", w.watch.Name, w.target.Name, err, answer.CompactRevision)
+	w.load.Report.Wrong("%s on %s ended: %v (compact revision %d)", w.watch.Name, w.target.Name, err, answer.CompactRevision)
 	w.cancel()
 }
 
@@ -127,38 +125,26 @@ func (w *watcher) seenUpTo() int64 {
 	return w.watch.Events[len(w.watch.Events)-1].Kv.ModRevision
 }
 
-// EndWatches waits until every watcher of `targets` has received the last writes in its range. It then ends all watches
-// and returns what they received. Watchers of other members, which have left the cluster, are only checked up to their
-// last event.
-func (l *Load) EndWatches(targets []*Target, end *Ending, patience time.Duration) (whole, parts []*history.Watch) {
-	l.mu.Lock()
-	watches := l.watches
-	l.mu.Unlock()
-	there := map[*Target]bool{}
-	for _, t := range targets {
-		there[t] = true
-	}
-	deadline := time.Now().Add(patience)
-	for _, w := range watches {
-		for there[w.target] && !w.complete(end) && time.Now().Before(deadline) {
+// EndWatches waits until every watcher has received the last writes in its range. It then ends all watches and returns
+// what they received. Watchers of members that have left the cluster are only checked up to their last event.
+func (l *Load) EndWatches(end *Ending) (watches []*Watch) {
+	deadline := time.Now().Add(finishPatience)
+	for _, w := range l.watches {
+		remains := w.target.ctx.Err() == nil
+		for remains && !w.complete(end) && time.Now().Before(deadline) {
 			time.Sleep(20 * time.Millisecond)
 		}
-	}
-	for _, w := range watches {
 		w.cancel()
 		<-w.over
-		w.watch.Till = w.seenUpTo() - 1
-		if there[w.target] {
+		w.watch.Till = w.seenUpTo()
+		if remains {
 			w.watch.Till = end.Last
 		}
-		if w.whole {
-			whole = append(whole, &w.watch)
-		}
-		parts = append(parts, &w.watch)
-		l.Story.Count("watch events", len(w.watch.Events))
+		watches = append(watches, &w.watch)
+		l.Report.Count("watch events", len(w.watch.Events))
 	}
-	l.Story.Count("watches", len(watches))
-	return whole, parts
+	l.Report.Count("watches", len(watches))
+	return watches
 }
 
 func (w *watcher) complete(end *Ending) bool {
@@ -167,8 +153,8 @@ func (w *watcher) complete(end *Ending) bool {
 	last := len(end.deleted) - 1
 	part := last
 	for n := range end.deleted {
-		from, to := prefix(n)
-		if history.In(w.watch.Key, from, to) {
+		from, _ := prefix(n)
+		if bytes.HasPrefix(w.watch.Key, from) {
 			part = n
 		}
 	}
@@ -184,7 +170,7 @@ type Ending struct {
 	Last         int64
 }
 
-const finishPatience = 2 * time.Minute
+const finishPatience = 5 * time.Minute
 
 // Finish makes the last writes, through one member.
 func (l *Load) Finish(t *Target) *Ending {
@@ -198,7 +184,7 @@ func (l *Load) Finish(t *Target) *Ending {
 				return l.Known()
 			}
 		}
-		l.Story.Wrong("the last writes fail")
+		l.Report.Wrong("the last writes fail")
 		return 0
 	}
 	for n := range prefixes {

@@ -9,8 +9,8 @@ import { get, request } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect } from '../dist/client/index.js';
-import { putCompany } from '../tests/browser/dashboard/company.js';
 import { closePage, openBrowser, openPage } from '../tests/harness/browser.js';
+import { putCompany } from '../tests/harness/company-keys.js';
 import { generate } from './generators.js';
 import { withCluster } from './measure.js';
 

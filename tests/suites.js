@@ -40,7 +40,7 @@ export const suites = [
     args: nodeTest('tests/go/go.test.js'),
     needs: ['go'],
     parallel: true,
-    proves: 'the Go programs compile, and their own checkers find what they should',
+    proves: 'the Go programs compile and pass go vet',
   },
   {
     name: 'versions',

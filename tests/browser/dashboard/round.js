@@ -5,13 +5,13 @@
 import { deepEqual, equal, fail } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { freePort } from '../../../bench/servers.js';
 import { connect } from '../../../dist/client/index.js';
 import { queue } from '../../../dist/recipes/index.js';
 import { openPage } from '../../harness/browser.js';
+import { putCompany } from '../../harness/company-keys.js';
+import { freePort } from '../../harness/member.js';
 import { seriousFaults } from './audits.js';
 import { clientOf } from './cluster.js';
-import { putCompany } from './company.js';
 import { Operator } from './operator.js';
 import { base64, end, limits, limitsKey, picture } from './visitor.js';
 

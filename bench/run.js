@@ -16,14 +16,14 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { buildGo } from '../bench/generators.js';
-import { measureAll } from '../bench/measure.js';
-import { measureMillion } from '../bench/million.js';
-import { measureSecured } from '../bench/secured.js';
-import { printTable } from '../bench/table.js';
-import { clusterTargets, gatewayTargets, targets, v2Targets } from '../bench/targets.js';
 import { goProgram } from '../tests/harness/programs.js';
-import { build, install, root } from './run.js';
+import { build, install, root } from '../tools/run.js';
+import { buildGo } from './generators.js';
+import { measureAll } from './measure.js';
+import { measureMillion } from './million.js';
+import { measureSecured } from './secured.js';
+import { printTable } from './table.js';
+import { clusterTargets, gatewayTargets, targets, v2Targets } from './targets.js';
 
 const { values: options } = parseArgs({
   options: {

@@ -48,7 +48,7 @@ export const commands = {
       `# two\nETCDCTL_API=3 etcdctl put "p/"1 \\\n 'a\nb'\nput\nput p/2 x`,
       'remaining commands were not run',
     );
-    await type(page, 'put p/2 x | jq', '| needs a shell');
+    await type(page, 'put p/2 x | jq', '| requires a shell');
     await type(page, 'put p/2 "x', 'Unclosed "');
     await type(page, '--endpoints=127.0.0.1:1 put p/2 x', 'the console can only connect to');
     await type(page, '--user nobody:wrong put p/2 x', '--user cannot be used');

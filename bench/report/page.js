@@ -19,6 +19,8 @@ const recordPath = join(root, 'bench', 'report', 'recorded.json');
 const documents = ['README.md', 'docs/reference/performance.md'].map((path) => join(root, path));
 const chartPath = join(root, 'docs', 'images', 'performance.svg');
 const headlines = ['3-put-3k', '3-kubernetes', '3-get', '3-put-one', '1-put-many'];
+/** With enough clients to keep a member's cores busy. */
+const saturating = ['3-put-3k', '3-put-many', '3-get', '3-kubernetes', '1-put-many', '1-get'];
 const names = { quorate: 'Quorate', etcd: 'etcd', zookeeper: 'ZooKeeper', consul: 'Consul' };
 
 /** @param {Run} run */
@@ -92,6 +94,15 @@ function sectionsOf(run) {
             ...[rate, p50Ms, p99Ms, cpuMicros, memoryMiB].map(shown),
           ]),
         ),
+    ),
+    cores: table(
+      ['work', 'CPU of etcd, µs', 'CPU of Quorate, µs', 'cores that etcd needs to draw level'],
+      scenarios
+        .filter(({ id }) => saturating.includes(id))
+        .map((each) => {
+          const [theirs = 0, ours = 0] = ['etcd', 'quorate'].map((name) => run.figures[each.id]?.[name]?.cpuMicros);
+          return [titleOf(each), shown(theirs), shown(ours), (theirs / ours).toFixed(1)];
+        }),
     ),
     headlines: table(
       [`Quorate / etcd ${etcd} (ratio)`, 'requests/s', 'memory of a member, MiB'],

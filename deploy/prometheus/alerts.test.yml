@@ -194,7 +194,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, server_id: a1 }
             exp_annotations:
-              summary: "Member a1 of etcd has other data than the rest."
+              summary: "Member a1 of etcd has data that differs from the other members."
 
   - name: EtcdDescriptorsAlmostUsedUp
     interval: 1m

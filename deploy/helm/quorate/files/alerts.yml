@@ -104,7 +104,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Member {{ $labels.server_id }} of {{ $labels.job }} has other data than the rest."
+          summary: "Member {{ $labels.server_id }} of {{ $labels.job }} has data that differs from the other members."
 
       - alert: EtcdDescriptorsAlmostUsedUp
         expr: |

@@ -84,6 +84,8 @@ export class View implements LogObserver {
     const written: (Entry | undefined)[] = [];
     for (const entry of entries) written[entry.index] = entry;
     this.written = written;
+    // A repair may go back to before that snapshot, and apply the entries instead.
+    if (snapshot.index < this.received) this.received = 0;
     this.digests.clear();
     this.storage = undefined;
   }

@@ -12,16 +12,57 @@ const largeBytes = 1 << 20;
 /** Capacity for a message, as a multiple of what has arrived. Pages that are never written to use no memory. */
 const smallGrowth = 8;
 const largeGrowth = 64;
+const pooledBytesMin = 16 << 10;
+const spareBytesMax = 8 << 20;
+
+/**
+ * Buffers of finished messages, for the next ones. V8 runs a full collection for every 64 MiB of new buffers, which
+ * would be several times a second under writes of 100 KB.
+ */
+export class InboxPool {
+  /** By length, which is a power of two. */
+  readonly #spare = new Map<number, Bytes[]>();
+  #spareBytes = 0;
+
+  /** Returns at least `length` bytes, which are not zeroed. */
+  take(length: number): Bytes {
+    if (length < pooledBytesMin || length > largeBytes) return new Uint8Array(length);
+    const rounded = 1 << (32 - Math.clz32(length - 1));
+    const spare = this.#spare.get(rounded)?.pop();
+    if (spare !== undefined) this.#spareBytes -= rounded;
+    return spare ?? new Uint8Array(rounded);
+  }
+
+  /** Nobody may refer to the bytes any more. */
+  give(bytes: Bytes): void {
+    const { length } = bytes;
+    if (length < pooledBytesMin || length > largeBytes || (length & (length - 1)) !== 0) return;
+    if (this.#spareBytes + length > spareBytesMax) return;
+    const others = this.#spare.get(length) ?? [];
+    others.push(bytes);
+    this.#spare.set(length, others);
+    this.#spareBytes += length;
+  }
+}
 
 export class Inbox {
   bytes: Bytes = noBytes;
   length = 0;
+  readonly #pool: InboxPool | undefined;
+
+  /** With a pool, a message is valid only until it is dropped. */
+  constructor(pool?: InboxPool) {
+    this.#pool = pool;
+  }
 
   add(bytes: Bytes, start: number, end: number): void {
     const needed = this.length + end - start;
     if (needed > this.bytes.length) {
       const growth = needed < largeBytes ? smallGrowth : largeGrowth;
-      const larger = new Uint8Array(Math.max(needed, Math.min(needed * growth, this.wholeLength())));
+      // The first bytes announce the length themselves.
+      const whole = this.length === 0 ? wholeLengthOf(bytes, start, end) : this.wholeLength();
+      const capacity = Math.max(needed, Math.min(needed * growth, whole));
+      const larger = this.#pool?.take(capacity) ?? new Uint8Array(capacity);
       larger.set(this.bytes.subarray(0, this.length));
       this.bytes = larger;
     }
@@ -31,18 +72,18 @@ export class Inbox {
 
   /** Length of the first message including its prefix, as far as it is known. */
   wholeLength(): number {
-    return this.length < messagePrefixBytes ? messagePrefixBytes : messagePrefixBytes + readUint32(this.bytes, 1);
+    return wholeLengthOf(this.bytes, 0, this.length);
   }
 
   /** Removes bytes that have been read. */
   drop(length: number): void {
     if (length === 0) return; // Most chunks of a large message complete nothing. They must not copy it each time.
-    if (length === this.length) {
-      this.bytes = noBytes;
-      this.length = 0;
-      return;
-    }
-    this.bytes = this.bytes.slice(length, this.length);
+    const { bytes } = this;
+    this.bytes = length === this.length ? noBytes : bytes.slice(length, this.length);
     this.length -= length;
+    this.#pool?.give(bytes);
   }
 }
+
+const wholeLengthOf = (bytes: Bytes, start: number, end: number): number =>
+  messagePrefixBytes + (end - start < messagePrefixBytes ? 0 : readUint32(bytes, start + 1));

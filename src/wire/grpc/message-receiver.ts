@@ -11,7 +11,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { Connection } from '../http2/connection.js';
 import { readUint32 } from '../http2/protocol.js';
 import { Stream } from '../http2/stream.js';
-import { Inbox } from './inbox.js';
+import { Inbox, type InboxPool } from './inbox.js';
 import { messagePrefixBytes } from './messages.js';
 
 /** A stream that carries messages. */
@@ -59,6 +59,8 @@ export class MessageReceiver<S extends MessageStream> {
     readonly http2: Connection<S>,
     readonly limits: ReceiverLimits,
     readonly sink: MessageSink<S>,
+    /** Only for a sink that copies what it keeps. */
+    readonly pool?: InboxPool,
   ) {}
 
   data(stream: S, bytes: Bytes, start: number, end: number): void {
@@ -138,7 +140,7 @@ export class MessageReceiver<S extends MessageStream> {
 
   #hold(stream: S, bytes: Bytes, start: number, end: number): void {
     if (start === end) return;
-    stream.inbox ??= new Inbox();
+    stream.inbox ??= new Inbox(this.pool);
     stream.inbox.add(bytes, start, end);
     this.heldBytes += end - start;
   }

@@ -28,6 +28,7 @@ import type { Tracer } from '../traces/tracer.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { beginCall, endCall } from './call-span.js';
 import { decompress, type Inflate } from './decompression.js';
+import { InboxPool } from './inbox.js';
 import { type MemoryLimits, MemoryShare } from './memory-share.js';
 import { MessageReceiver, type MessageSink, type ReceiverLimits } from './message-receiver.js';
 import { messagePrefixBytes, sendMessage, writePrefix } from './messages.js';
@@ -87,7 +88,17 @@ export function createGrpcServer(services: Services, options: GrpcServerOptions 
   const slow = slowOptions === undefined ? undefined : new SlowCalls(slowOptions);
   const limits: GrpcLimits = { ...grpcDefaults, ...given };
   const registry = new Registry(services, (encoding) => Object.hasOwn(inflate, encoding), counters, traffic);
-  const parts = { registry, inflate, plain, traffic, clock, slow, tracer, held: { bytes: 0 } };
+  const parts = {
+    registry,
+    inflate,
+    plain,
+    traffic,
+    clock,
+    slow,
+    tracer,
+    held: { bytes: 0 },
+    inboxes: new InboxPool(),
+  };
   return { limits, connect: (host) => new ServerConnection(parts, limits, host) };
 }
 
@@ -102,6 +113,7 @@ interface ServerParts {
   readonly tracer: Tracer | undefined;
   /** Memory held by all connections. See `MemoryShare`. */
   readonly held: { bytes: number };
+  readonly inboxes: InboxPool;
 }
 
 /** No gRPC library sends a longer message, so a prefix that announces one is a lie. */
@@ -148,7 +160,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.#limits = limits;
     this.facts = host.facts;
     this.http2 = new Connection('server', limits, this, host);
-    this.#intake = new MessageReceiver(this.http2, limits, this);
+    this.#intake = new MessageReceiver(this.http2, limits, this, parts.inboxes);
     const { encoder } = this.http2.sender;
     this.#okHeaders = new RepeatedBlock(encoder, [statusOk, { name: 'content-type', value: grpcContentType }]);
     this.#okTrailers = new RepeatedBlock(encoder, [{ name: 'grpc-status', value: '0' }]);

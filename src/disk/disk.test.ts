@@ -1,4 +1,5 @@
-// Proves: a short write blocks the thread only while no long writes show that many clients are being served.
+// Proves: a short write blocks the thread only while no long writes show that many clients are being served,
+// and never while the member must send heartbeats.
 import { deepEqual } from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,9 +10,11 @@ import { NodeDisk } from './disk.js';
 test('short writes between long ones go to the thread pool', async (t) => {
   // The disk always seems fast.
   t.mock.method(performance, 'now', () => 0);
+  t.mock.getter(performance.nodeTiming, 'idleTime', () => 0);
   const folder = mkdtempSync(join(tmpdir(), 'quorate-disk-'));
   t.after(() => rmSync(folder, { recursive: true }));
-  const file = new NodeDisk({ unsafeNoFsync: true }).open(join(folder, 'file'));
+  let mayBlock = true;
+  const file = new NodeDisk({ unsafeNoFsync: true, mayBlock: () => mayBlock }).open(join(folder, 'file'));
   const blocks = async (length: number) => {
     let isDone = false;
     const done = new Promise<void>((resolve) =>
@@ -28,6 +31,8 @@ test('short writes between long ones go to the thread pool', async (t) => {
   };
   const blocked: boolean[] = [];
   for (const length of [100, 100, 100, 10_000, 100, 10_000, 100, 100, 100, 100]) blocked.push(await blocks(length));
+  mayBlock = false;
+  blocked.push(await blocks(100));
   file.close();
-  deepEqual(blocked, [false, true, true, false, false, false, false, false, false, true]);
+  deepEqual(blocked, [false, true, true, false, false, false, false, false, false, true, false]);
 });

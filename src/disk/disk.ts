@@ -18,6 +18,7 @@ import {
   write,
   writeSync,
 } from 'node:fs';
+import { performance } from 'node:perf_hooks';
 import { noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { type Disk, DiskFailure, type DiskFile, type Done } from '../wire/wal/disk.js';
@@ -34,6 +35,7 @@ import {
   writeThroughFlag,
 } from './platform.js';
 import { withDescriptor } from './spare-descriptors.js';
+import { WritePlacement } from './write-placement.js';
 
 export interface DiskOptions {
   /** Never sync. A power failure may then destroy all data. */
@@ -42,26 +44,12 @@ export interface DiskOptions {
   readonly locksFiles?: boolean;
   /** Receives the duration and size of each write, including its sync. Used for metrics and warnings. */
   readonly observe?: (tookMs: number, bytes: number) => void;
+  /** Returns false while no write may block the main thread. */
+  readonly mayBlock?: (() => boolean) | undefined;
 }
 
-/**
- * Writes up to this size block this thread while the disk is fast. Longer writes, and all writes to a slow disk, go to
- * the thread pool.
- *
- * Handing a write to another thread and back costs little on an idle machine. On a busy one it costs milliseconds,
- * because each thread must wait for a core. A longer write carries many requests, so for it the cost matters less.
- */
-const waitedBytesMax = 2048;
-/**
- * If a blocking write takes longer than this, the disk counts as slow and the next short writes go to the thread pool.
- * Their number doubles with each further slow write, up to `besideMax`. Then a blocking write is tried again.
- *
- * The time of a write in the thread pool says little about the disk, because it includes waiting for a core.
- */
-const quickMs = 1;
-const pooledMax = 256;
-/** A short write soon after a long one does not block, because many other clients are being served. */
-const pooledAfterLong = 3;
+/** How long the event loop has waited for events so far. Other runtimes than Node may not tell. */
+const idleMs = (): number => performance.nodeTiming?.idleTime ?? 0;
 
 export class NodeDisk implements Disk {
   readonly #options: DiskOptions;
@@ -144,12 +132,7 @@ class NodeFile implements DiskFile {
   /** Whether each write must be followed by `fdatasync`. */
   readonly #syncAfter: boolean;
   #sizeBytes: number;
-  /**
-   * How many short writes go to the thread pool before the next blocking one, and that number after the last blocking
-   * write.
-   */
-  #pooled = 1;
-  #pooledLast = 1;
+  readonly #placement = new WritePlacement();
 
   // The write in flight.
   #isWriting = false;
@@ -158,9 +141,13 @@ class NodeFile implements DiskFile {
   #length = 0;
   #offset = 0;
   #startedMs = 0;
+  #startedIdleMs = 0;
   #done: Done = () => {};
   readonly #wrote = (error: Error | null, count: number) => this.#onWritten(error, count);
-  readonly #synced = (error: Error | null) => this.#onSynced(error);
+  readonly #synced = (error: Error | null) => {
+    this.#placement.pooled(idleMs() - this.#startedIdleMs);
+    this.#onSynced(error);
+  };
 
   constructor(
     readonly path: string,
@@ -191,15 +178,15 @@ class NodeFile implements DiskFile {
     this.#offset = offset;
     this.#done = done;
     this.#startedMs = performance.now();
-    if (length > waitedBytesMax) this.#pooled = Math.max(this.#pooled, pooledAfterLong);
-    if (length <= waitedBytesMax && this.#pooled-- <= 0) queueMicrotask(this.#writeWaiting);
-    else write(this.#descriptor, bytes, 0, length, offset, this.#wrote);
+    if (this.#options.mayBlock?.() !== false && this.#placement.blocks(length)) {
+      queueMicrotask(this.#writeWaiting);
+      return;
+    }
+    this.#startedIdleMs = idleMs();
+    write(this.#descriptor, bytes, 0, length, offset, this.#wrote);
   }
 
-  /**
-   * Writes on this thread, after the turn has written to its sockets. A leader's followers then write the same entries
-   * at the same time.
-   */
+  /** Writes on this thread, after the turn has written to its sockets. */
   readonly #writeWaiting = (): void => {
     this.#startedMs = performance.now();
     try {
@@ -207,9 +194,7 @@ class NodeFile implements DiskFile {
     } catch (error) {
       return this.#finish(failureOf(error, this.path));
     }
-    const slow = performance.now() - this.#startedMs > quickMs;
-    this.#pooledLast = slow ? Math.min(this.#pooledLast * 2, pooledMax) : 1;
-    this.#pooled = slow ? this.#pooledLast : 0;
+    this.#placement.blocked(performance.now() - this.#startedMs);
     this.#onSynced(null);
   };
 
@@ -248,7 +233,7 @@ class NodeFile implements DiskFile {
       const left = this.#length - this.#at;
       write(this.#descriptor, this.#bytes, this.#at, left, this.#offset + this.#at, this.#wrote);
     } else if (this.#syncAfter) syncFileThen(this.#descriptor, this.#synced);
-    else this.#onSynced(null);
+    else this.#synced(null);
   }
 
   #onSynced(error: Error | null): void {

@@ -15,7 +15,7 @@ import { LogTrimmer } from './space/log-trimmer.js';
 import type { MemberSpace } from './space/member-space.js';
 import { startWal, type WalOptions } from './wal.js';
 
-export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'fatal'> & {
+export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'mayBlock' | 'fatal'> & {
   /** Where each write that reached the disk is measured. */
   readonly counters: DiskCounters;
   readonly space?: MemberSpace;
@@ -40,6 +40,7 @@ const damageOf = (directory: string, { text }: WalRefusal): DamagedFile =>
 export class MemberLog {
   /** Batches that are not durable yet. */
   #waiting = 0;
+  #sendsHeartbeats = false;
   readonly identity: WalMetadata;
   /** The index of the snapshot that the log starts from. */
   readonly startIndex: number;
@@ -56,6 +57,7 @@ export class MemberLog {
     const started = startWal({
       ...options,
       volume: space?.log,
+      mayBlock: () => !this.#sendsHeartbeats,
       persisted: (batches) => {
         this.#waiting -= batches;
         counters.syncingSinceMs = this.#waiting === 0 ? undefined : performance.now();
@@ -76,6 +78,7 @@ export class MemberLog {
     this.startIndex = wal.snapshot.index;
     this.append = (batch) => {
       if (this.#waiting++ === 0) counters.syncingSinceMs = performance.now();
+      this.#sendsHeartbeats = batch.sendsHeartbeats ?? this.#sendsHeartbeats;
       writer.append(batch);
     };
     this.writer = writer;

@@ -41,6 +41,8 @@ export interface WalOptions {
   readonly walsMax: number;
   /** Called with the duration of each write that reached the disk: `etcd_disk_wal_fsync_duration_seconds`. */
   readonly observe?: (tookMs: number, bytes: number) => void;
+  /** See `DiskOptions`. */
+  readonly mayBlock?: () => boolean;
   /** Without it, a full disk is a failure like any other. */
   readonly volume?: Volume | undefined;
   /** Called if the log's folder, or a file in it, is gone. Nothing more is written. Without it, that is a failure. */
@@ -69,8 +71,8 @@ export function startWal(options: WalOptions): WalStart {
     if (tookMs > slowSyncMs) log.warn('slow fdatasync', { took: `${tookMs}ms`, 'expected-duration': '1s' });
     options.observe?.(tookMs, bytes);
   };
-  const { unsafeNoFsync, volume } = options;
-  const diskOptions = { unsafeNoFsync, observe, locksFiles: true };
+  const { unsafeNoFsync, volume, mayBlock } = options;
+  const diskOptions = { unsafeNoFsync, observe, mayBlock, locksFiles: true };
   const disk = volume === undefined ? new NodeDisk(diskOptions) : new ReservedDisk(volume, diskOptions);
   const open = { disk, directory, checksum, applied: options.applied };
   const opening = walExists(disk, directory)

@@ -17,6 +17,7 @@ class Stage {
   saved: (() => void)[] = [];
   installed: (() => void) | undefined;
   readonly writer = new LogWriter({
+    sendsHeartbeats: () => false,
     world: {
       persist: (batch) => this.told.push(`persist ${describe(batch)}`),
       saveSnapshot: (snapshot, done) => {

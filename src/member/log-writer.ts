@@ -19,6 +19,7 @@ import type { World } from './world.js';
 export interface LogWriterParts {
   readonly world: Pick<World, 'persist' | 'saveSnapshot'>;
   readonly storage: MemoryStorage;
+  readonly sendsHeartbeats: () => boolean;
   /** Receives each response as soon as it may be delivered. */
   readonly deliver: (response: Message) => void;
   /**
@@ -102,7 +103,13 @@ export class LogWriter {
     }
     this.#unwrittenHardState = undefined;
     this.#writing.push({ entries, responses: message.responses, received: undefined, durable: undefined });
-    world.persist({ entries, hardState, snapshot: undefined, mustSync });
+    world.persist({
+      entries,
+      hardState,
+      snapshot: undefined,
+      mustSync,
+      sendsHeartbeats: this.#parts.sendsHeartbeats(),
+    });
   }
 
   #setHardState(hardState: HardState): void {

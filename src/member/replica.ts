@@ -134,6 +134,7 @@ export class Replica implements MemberApi {
     this.#logWriter = new LogWriter({
       world: parts.world,
       storage: parts.storage,
+      sendsHeartbeats: () => this.isLeader && !parts.applier.isSoleVoter(this.memberId),
       deliver: (response) => this.#deliver(response),
       install: (snapshot, installed) => this.#entries.whenIdle(() => parts.restoring.begin(snapshot, installed)),
     });

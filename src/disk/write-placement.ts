@@ -1,0 +1,60 @@
+/**
+ * Decides whether a write to the log blocks the main thread or goes to the thread pool.
+ *
+ * A write in the pool costs two thread switches. They take microseconds on a machine with a free core, and milliseconds
+ * on a busy one. So a write blocks if it is short and the disk is quick, or if the main thread would otherwise sit idle
+ * for much longer than the write takes.
+ */
+
+/** A longer write carries many requests, so the thread switches matter less. */
+const shortBytesMax = 2048;
+const blockingBytesMax = 256 << 10;
+/** A disk that takes longer is slow, unless the machine is busy. */
+const quickMs = 1;
+/** The main thread never waits this long on purpose. */
+const blockingMsMax = 10;
+/** After a slow blocking write, the next ones go to the pool. Their number doubles each time, up to this. */
+const pooledMax = 256;
+/** A short write soon after a long one does not block, because many other clients are being served. */
+const pooledAfterLong = 3;
+/** On a busy machine, every so many writes go to the pool, to see whether it still is. */
+const sampleEvery = 16;
+const newestShare = 1 / 8;
+
+export class WritePlacement {
+  /** Moving averages: how long the main thread is idle during a write in the pool, and how long a blocking one takes. */
+  #idleMs = 0;
+  #blockedMs = 0;
+  /** How many writes go to the pool before the next blocking one, and that number after the last blocking write. */
+  #pooled = 1;
+  #pooledLast = 1;
+  #sinceSample = 0;
+
+  /** The machine is busy, or the disk is slow. Only a blocking write can tell which. */
+  get #waitsLong(): boolean {
+    return this.#idleMs > quickMs && this.#idleMs < 2 * blockingMsMax;
+  }
+
+  blocks(length: number): boolean {
+    if (length > (this.#waitsLong ? blockingBytesMax : shortBytesMax)) {
+      this.#pooled = Math.max(this.#pooled, pooledAfterLong);
+      return false;
+    }
+    if (this.#waitsLong && ++this.#sinceSample >= sampleEvery) return false;
+    return this.#pooled-- <= 0;
+  }
+
+  /** A write in the pool has ended, and the main thread had nothing to do for `idleMs` of that time. */
+  pooled(idleMs: number): void {
+    this.#sinceSample = 0;
+    this.#idleMs += (idleMs - this.#idleMs) * newestShare;
+  }
+
+  blocked(tookMs: number): void {
+    this.#blockedMs = this.#blockedMs === 0 ? tookMs : this.#blockedMs + (tookMs - this.#blockedMs) * newestShare;
+    const beatsPool = this.#waitsLong && tookMs <= blockingMsMax && 1.3 * this.#blockedMs < this.#idleMs;
+    const isSlow = tookMs > quickMs && !beatsPool;
+    this.#pooledLast = isSlow ? Math.min(this.#pooledLast * 2, pooledMax) : 1;
+    this.#pooled = isSlow ? this.#pooledLast : 0;
+  }
+}

@@ -59,13 +59,16 @@ export async function measure(system, scenario, timing) {
   try {
     const running = await system.start(scope, scenario);
     if (scenario.atFollower) running.endpoints.reverse();
-    for (let i = 0; scenario.busy && i < busyLoops; i++) {
+    if (scenario.tool !== undefined) return await underTool(running, scenario.tool);
+    const warmup = timing.warmup * Math.max(scenario.warmupFactor ?? 1, system.warmupFactor ?? 1);
+    if (scenario.load === undefined) return await idle(running, { ...timing, warmup });
+    if (!scenario.busy) return await underLoad(system, running, scenario.load, { ...timing, warmup });
+    await underLoad(system, running, scenario.load, { seconds: warmup, warmup: 0 });
+    for (let i = 0; i < busyLoops; i++) {
       const loop = new TestProcess(['sh', '-c', 'while :; do :; done']);
       defer(scope, () => loop.stop('SIGKILL'));
     }
-    if (scenario.tool !== undefined) return await underTool(running, scenario.tool);
-    if (scenario.load === undefined) return await idle(running, timing);
-    return await underLoad(system, running, scenario.load, timing);
+    return await underLoad(system, running, scenario.load, { ...timing, warmup: 1 });
   } finally {
     for (const release of releases) await release();
     // Otherwise what one system has left unwritten would slow down the next.
@@ -92,7 +95,7 @@ async function underLoad(system, { endpoints, processes, flags }, load, { second
     return result;
   };
   if (load.work === 'get') await generate({ ...load, work: 'fill', total: load.keys ?? 0, writesPerSecond: 0 });
-  const result = await generate({ ...load, seconds, warmup: warmup * (system.warmupFactor ?? 1) });
+  const result = await generate({ ...load, seconds, warmup });
   return {
     // The pace of the watch load is fixed.
     ...(load.work !== 'watch' && { rate: result.rate }),

@@ -74,6 +74,7 @@ function sectionsOf(run) {
       `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate on Node ${node}.`,
       `Each figure is ${rounds === 1 ? 'from one round' : `the median of ${rounds} rounds`} of ${seconds} s,`,
       `on new servers that were warmed up for ${warmup} s unless the row says "fresh".`,
+      'Idle servers, single clients and ZooKeeper get a longer warm-up.',
     ].join(' '),
     three: cluster(3),
     one: cluster(1),

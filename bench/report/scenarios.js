@@ -18,7 +18,8 @@
  * @property {Load} [load] Without one, and without `tool`, the members are idle.
  * @property {readonly string[]} [tool] The arguments of etcd's own `benchmark` program, which makes the load instead.
  * @property {true} [atFollower] The first connection goes to a follower instead of the leader.
- * @property {true} [busy] Four busy loops share the cores.
+ * @property {number} [warmupFactor] Lengthens the warm-up, because few requests take long to warm a server up.
+ * @property {true} [busy] After the warm-up, four busy loops share the cores.
  * @property {true} [secured] Clients use TLS and log in as a user, and peers use mutual TLS.
  * @property {true} [cloud] A sync takes 1 ms, and so does a round trip between any two processes.
  * @property {true} [rivals] ZooKeeper and Consul run it too.
@@ -37,21 +38,38 @@ const watches = { work: 'watch', clients: 1000, connections: 10 };
 /** @type {Load} */
 const kubernetes = { work: 'kubernetes', clients: 50, connections: 5, valueBytes: 3072, keys: 5000 };
 const beside = { writesPerSecond: 500 };
+const slow = { warmupFactor: 3 };
+/** V8 shrinks its heap in the first half minute. */
+const settled = { warmupFactor: 7 };
 const crowd = ['--conns=100', '--clients=1000'];
 
 /** @type {readonly Scenario[]} */
 export const scenarios = [
   { id: '3-put-3k', members: 3, title: 'put 3 KB, 50 clients', load: put3k, rivals: true },
   { id: '3-put-3k-busy', members: 3, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
-  { id: '3-put-one', members: 3, title: 'put 256 B, one client at the leader', load: onePut, rivals: true },
-  { id: '3-put-follower', members: 3, title: 'put 256 B, one client at a follower', load: onePut, atFollower: true },
+  { id: '3-put-one', members: 3, title: 'put 256 B, one client at the leader', load: onePut, ...slow, rivals: true },
+  {
+    id: '3-put-follower',
+    members: 3,
+    title: 'put 256 B, one client at a follower',
+    load: onePut,
+    ...slow,
+    atFollower: true,
+  },
   { id: '3-put-many', members: 3, title: 'put 256 B, 1,000 clients', load: manyPuts },
   { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, rivals: true },
   { id: '3-get-writes', members: 3, title: 'linearizable get beside writes', load: { ...gets, ...beside } },
   { id: '3-kubernetes', members: 3, title: 'Kubernetes mix', load: kubernetes },
   { id: '3-secured', members: 3, title: 'put 3 KB, with TLS and a user', load: put3k, secured: true },
   { id: '3-cloud', members: 3, title: 'put 3 KB, 1 ms disk and network', load: put3k, cloud: true },
-  { id: '3-cloud-one', members: 3, title: 'put 256 B, one client, 1 ms disk and network', load: onePut, cloud: true },
+  {
+    id: '3-cloud-one',
+    members: 3,
+    title: 'put 256 B, one client, 1 ms disk and network',
+    load: onePut,
+    ...slow,
+    cloud: true,
+  },
   {
     id: '3-tool-put',
     members: 3,
@@ -64,12 +82,12 @@ export const scenarios = [
     title: "etcd's `benchmark range`, fresh",
     tool: [...crowd, 'range', 'key', '--consistency=l', '--total=80000'],
   },
-  { id: '3-idle', members: 3, title: 'idle' },
+  { id: '3-idle', members: 3, title: 'idle', ...settled },
   { id: '1-put-3k', members: 1, title: 'put 3 KB, 50 clients', load: put3k, rivals: true },
   { id: '1-put-3k-busy', members: 1, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
   { id: '1-put-3k-fresh', members: 1, title: '20,000 puts of 3 KB, fresh', load: { ...put3k, total: 20_000 } },
   { id: '1-put-100k', members: 1, title: 'put 100 KB, 50 clients', load: { ...put3k, valueBytes: 102_400 } },
-  { id: '1-put-one', members: 1, title: 'put 256 B, one client', load: onePut, rivals: true },
+  { id: '1-put-one', members: 1, title: 'put 256 B, one client', load: onePut, ...slow, rivals: true },
   { id: '1-put-many', members: 1, title: 'put 256 B, 1,000 clients', load: manyPuts },
   { id: '1-get', members: 1, title: 'linearizable get, 100 clients', load: gets, rivals: true },
   {
@@ -80,5 +98,5 @@ export const scenarios = [
   },
   { id: '1-watch', members: 1, title: '1,000 watchers: put to event', load: watches },
   { id: '1-watch-writes', members: 1, title: '1,000 watchers beside writes', load: { ...watches, ...beside } },
-  { id: '1-idle', members: 1, title: 'idle' },
+  { id: '1-idle', members: 1, title: 'idle', ...settled },
 ];

@@ -155,6 +155,8 @@ async function unreservedPort() {
 /** @param {number} port */
 function statusOf(port) {
   const socket = connect(port, '127.0.0.1');
+  // A server that is still starting may neither answer nor close the connection.
+  socket.setTimeout(1000, () => socket.destroy());
   socket.write('srvr');
   return text(socket).catch(() => '');
 }

@@ -1,14 +1,15 @@
 // @ts-check
 /**
- * `npm run bench:report [-- --only ID,ID --systems NAME,NAME --before DIR --node MAJOR --rounds N --seconds S --write]`
+ * `npm run bench:report [-- --only ID,ID --systems NAME,NAME --before DIR --node MAJOR --rounds N --seconds S --resume --write]`
  *
  * Runs the scenarios on etcd, Quorate, ZooKeeper and Consul in turn, and prints the medians. It needs Linux.
  *
  * `--before` adds the build of Quorate in another clone, as the system `before`.
  * `--node` runs Quorate on another version of Node.
+ * `--resume` continues a run that was interrupted. Give it the same options.
  * `--write` records the run in `recorded.json`, and generates the performance page, its chart and the README's figures from it.
  */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -40,6 +41,7 @@ const { values: options } = parseArgs({
     rounds: { type: 'string', default: '3' },
     seconds: { type: 'string', default: '4' },
     warmup: { type: 'string', default: '4' },
+    resume: { type: 'boolean', default: false },
     write: { type: 'boolean', default: false },
   },
 });
@@ -51,8 +53,9 @@ const chosen = options.only.split(',').map((wanted) => {
   return scenario;
 });
 
-const run = await measureAll(await chosenSystems());
+const samplesPath = join(root, 'bench', 'out', 'samples.json');
 mkdirSync(join(root, 'bench', 'out'), { recursive: true });
+const run = await measureAll(await chosenSystems());
 writeFileSync(join(root, 'bench', 'out', 'report.json'), JSON.stringify(run));
 if (options.write) await writePages(run);
 
@@ -89,16 +92,18 @@ async function chosenSystems() {
  */
 async function measureAll(systems) {
   /** @type {Record<string, Record<string, Figures[]>>} */
-  const samples = {};
+  const samples = options.resume ? JSON.parse(readFileSync(samplesPath, 'utf8')) : {};
   for (let round = 0; round < timing.rounds; round++) {
     for (const scenario of chosen) {
       for (const system of round % 2 === 0 ? systems : [...systems].reverse()) {
         if (['zookeeper', 'consul'].includes(system.name) && !scenario.rivals) continue;
+        if ((samples[scenario.id]?.[system.name]?.length ?? 0) > round) continue;
         const label = `${scenario.id.padEnd(15)} ${system.name.padEnd(10)}`;
         try {
           const figures = await measure(system, scenario, timing);
           const earlier = samples[scenario.id] ?? {};
           samples[scenario.id] = { ...earlier, [system.name]: [...(earlier[system.name] ?? []), figures] };
+          writeFileSync(samplesPath, JSON.stringify(samples));
           console.log(label, ...Object.entries(figures).map(([name, value]) => `${name}=${rounded(value)}`));
         } catch (error) {
           console.error(label, 'FAILED:', error instanceof Error ? error.message : error);

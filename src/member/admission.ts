@@ -6,6 +6,8 @@
  * number of bytes. Once a backlog has lasted for a while, that number is lowered to what the member gets done in half a
  * request timeout. A burst that is worked off in time is therefore taken whole.
  *
+ * While the value store lags by as many bytes, writes are held back instead of proposed. They then count as unanswered.
+ *
  * Leases, alarms, compactions and the members' own records are counted apart, so no other load causes them to be
  * refused. Raft's messages and keep-alives do not pass through here.
  */
@@ -53,19 +55,26 @@ export class InFlight {
 export class Admission {
   readonly #ordinary = new InFlight();
   readonly #urgent = new InFlight();
-  readonly #bytesMax: number;
+  readonly bytesMax: number;
+  /** Set while the value store lags. */
+  isStoreBehind = false;
   readonly #waitMsMax: number;
   #limitBytes: number;
   #measuredSinceMs = 0;
 
   constructor(options: { readonly bufferScale: number; readonly requestTimeoutMs: number }) {
-    this.#bytesMax = this.#limitBytes = inFlightBytesMax * options.bufferScale;
+    this.bytesMax = this.#limitBytes = inFlightBytesMax * options.bufferScale;
     this.#waitMsMax = options.requestTimeoutMs / 2;
+  }
+
+  /** An urgent write takes the others of its batch along. */
+  get holdsBack(): boolean {
+    return this.isStoreBehind && this.#urgent.bytes === 0;
   }
 
   /** Returns where the write must be counted, or undefined if it is refused. */
   admit(field: RequestField, applyGap: number): InFlight | undefined {
-    if (urgentFields.has(field)) return this.#urgent.bytes < this.#bytesMax ? this.#urgent : undefined;
+    if (urgentFields.has(field)) return this.#urgent.bytes < this.bytesMax ? this.#urgent : undefined;
     return applyGap <= applyGapMax && this.#ordinary.bytes < this.#limitBytes ? this.#ordinary : undefined;
   }
 
@@ -73,12 +82,12 @@ export class Admission {
     const passedMs = nowMs - this.#measuredSinceMs;
     if (passedMs < measuredMs) return;
     const writes = this.#ordinary;
-    const backlogBytes = Math.min(backlogBytesMax, this.#bytesMax / 2);
+    const backlogBytes = Math.min(backlogBytesMax, this.bytesMax / 2);
     // Only a member that was never short of work has shown how much it can do.
-    if (writes.lowestBytes < backlogBytes / 2) this.#limitBytes = this.#bytesMax;
+    if (writes.lowestBytes < backlogBytes / 2) this.#limitBytes = this.bytesMax;
     else {
       const doableBytes = (writes.appliedBytes / passedMs) * this.#waitMsMax;
-      this.#limitBytes = Math.min(this.#bytesMax, Math.max(backlogBytes, doableBytes));
+      this.#limitBytes = Math.min(this.bytesMax, Math.max(backlogBytes, doableBytes));
     }
     this.#measuredSinceMs = nowMs;
     writes.lowestBytes = writes.bytes;

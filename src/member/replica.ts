@@ -351,7 +351,7 @@ export class Replica implements MemberApi {
     // A message of this turn may have deposed this leader, and `#drive` has not handled that yet.
     if (this.#batch.needsLeader && this.#node.basicStatus().softState.role !== 'leader') this.#dropLeaderOnly();
     if (this.leader !== noMember) {
-      const taken = this.#batch.offer(this.#node, this.isLeader);
+      const taken = this.#admission.holdsBack ? 0 : this.#batch.offer(this.#node, this.isLeader);
       if (taken > 0) this.#parts.counters.batchProposals.observe(taken);
       this.#confChanges.offer(this.#node);
       this.#reads.begin();
@@ -367,6 +367,7 @@ export class Replica implements MemberApi {
     const now = this.#world.nowMs();
     this.#expire(now);
     this.#admission.tick(now);
+    this.#admission.isStoreBehind = this.#parts.committer.lagsBy(this.#admission.bytesMax);
     this.#reads.tick(now, this.leader !== noMember);
     this.endTurn();
     this.#parts.committer.tick(now);

@@ -174,3 +174,14 @@ test('a shutdown completes even if a received snapshot waits for the same commit
     deepEqual(told.sort(), ['ended', 'rested']);
   }
 });
+
+test('the store lags until a commit has made the applied entries durable', () => {
+  const { values, committer, apply } = stage([1n, 2n, 3n], Number.POSITIVE_INFINITY, (done) => done());
+  for (let index = 1; index <= 20; index++) apply(index);
+  ok(committer.lagsBy(10 * entryBytes));
+  ok(!committer.lagsBy(20 * entryBytes));
+  committer.commit();
+  ok(committer.lagsBy(10 * entryBytes));
+  values.finishCommits();
+  ok(!committer.lagsBy(10 * entryBytes));
+});

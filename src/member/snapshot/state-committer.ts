@@ -143,6 +143,11 @@ export class StateCommitter {
     return this.#snapshotIndex;
   }
 
+  /** Whether the entries that the value store has not made durable yet hold more than `bytes`. */
+  lagsBy(bytes: number): boolean {
+    return this.#storage.dataBytes > bytes && this.#storage.indexBefore(bytes) > this.#durable;
+  }
+
   /** Called after entries were applied. A large number of them is committed without waiting for the interval. */
   applied(): void {
     const { applied } = this.#state;

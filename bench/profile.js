@@ -1,13 +1,13 @@
 /**
  * `node bench/profile.js [--work put] [--clients 100] [--connections 10] [--seconds 5] [--top 40] [--callers NAME]
- *      [--members 3 [--to leader|all]] [--users] [--gateway | --v2]`
+ *      [--members 3 [--to leader|all]] [--users] [--gateway | --v2] [--stages]`
  *
  * Shows where Quorate's main thread spends its time under load, in microseconds per request and function. `self` is the
  * function alone, `whole` includes everything it calls. `--callers` lists the callers of a function instead. With
  * `--users`, auth is enabled. With `--gateway`, the requests are JSON over HTTP/1.1, with
- * `--v2` those of the v2 API. Run `npm run build` first.
+ * `--v2` those of the v2 API. `--stages` sums the time by the stages of a request. Run `npm run build` first.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -28,14 +28,29 @@ const { values: options } = parseArgs({
     users: { type: 'boolean', default: false },
     gateway: { type: 'boolean', default: false },
     v2: { type: 'boolean', default: false },
+    stages: { type: 'boolean', default: false },
   },
 });
+
+/** A sample belongs to the first stage that matches its innermost function with a known file. */
+const stages = [
+  ['peer connections', / (net\/peers|wire\/peer)\//],
+  ['client connections', / (net|wire\/http2|wire\/grpc)\//],
+  ['log', / (wire\/wal\/|disk\/(disk|wal|member-log)\.js)/],
+  ['store', / (apply|mvcc|lease|disk\/values)\//],
+  ['raft and requests', / (raft|member|rpc|auth)\//],
+];
+
+// Bundles that are older than this file are ignored. A profile of one would not name the modules.
+const builtAt = new URL('../dist/.tsbuildinfo', import.meta.url);
+if (options.stages) utimesSync(builtAt, new Date(), new Date());
 
 const { profiles, result } = await record();
 for (const { name, profile } of profiles) {
   const times = selfTimes(profile);
   if (profiles.length > 1) console.log(`\n== ${name}`);
-  if (options.callers === undefined) printFunctions(times, result);
+  if (options.stages) printStages(times, result);
+  else if (options.callers === undefined) printFunctions(times, result);
   else printCallers(times, result, options.callers);
 }
 
@@ -143,6 +158,17 @@ function printFunctions(times, { operations, rate, serverCpuMicrosPerOperation }
   console.log(`${per(busy)} ${per(busy)}  all`);
   const ranked = [...self].sort((a, b) => b[1] - a[1]).slice(0, Number(options.top));
   for (const [name, spent] of ranked) console.log(`${per(spent)} ${per(whole.get(name))}  ${name}`);
+}
+
+function printStages(times, { operations }) {
+  const sums = new Map();
+  const stageOf = (name) => stages.find(([, files]) => files.test(name))?.[0];
+  for (const { name, spent, callers } of times) {
+    if (name === '(idle)') continue;
+    const stage = [name, ...callers].map(stageOf).find(Boolean) ?? 'event loop, reads and garbage collection';
+    sums.set(stage, (sums.get(stage) ?? 0) + spent);
+  }
+  for (const [stage, spent] of sums) console.log(`${(spent / operations).toFixed(2).padStart(7)} us  ${stage}`);
 }
 
 function printCallers(times, { operations }, wanted) {

@@ -32,24 +32,22 @@ import { scenarios } from './scenarios.js';
  * @property {Record<string, Record<string, Figures>>} figures By scenario and system.
  */
 
-const { values: options } = parseArgs({
-  options: {
-    only: { type: 'string', default: scenarios.map(({ id }) => id).join() },
-    systems: { type: 'string', default: 'etcd,quorate,before,zookeeper,consul' },
-    before: { type: 'string' },
-    node: { type: 'string' },
-    rounds: { type: 'string', default: '3' },
-    seconds: { type: 'string', default: '4' },
-    warmup: { type: 'string', default: '4' },
-    resume: { type: 'boolean', default: false },
-    write: { type: 'boolean', default: false },
-  },
-});
-const timing = { rounds: Number(options.rounds), seconds: Number(options.seconds), warmup: Number(options.warmup) };
+const usage = `usage: npm run bench:report -- [OPTION...]
+  --only ID,ID        ${scenarios.map(({ id }) => id).join(', ')}
+  --systems NAME,NAME etcd, quorate, before, zookeeper, consul
+  --rounds N, --seconds S, --warmup S
+  --before DIR, --node MAJOR, --resume, --write`;
+
+const options = readOptions();
+if (options.help) {
+  console.log(usage);
+  process.exit(0);
+}
+const timing = { rounds: positive('rounds'), seconds: positive('seconds'), warmup: positive('warmup') };
 const node = options.node === undefined ? process.execPath : nodeProgram(Number(options.node));
 const chosen = options.only.split(',').map((wanted) => {
   const scenario = scenarios.find(({ id }) => id === wanted);
-  if (scenario === undefined) throw new Error(`no scenario ${wanted}: use ${scenarios.map(({ id }) => id).join(', ')}`);
+  if (scenario === undefined) refuse(`no scenario ${wanted}`);
   return scenario;
 });
 
@@ -57,7 +55,48 @@ const samplesPath = join(root, 'bench', 'out', 'samples.json');
 mkdirSync(join(root, 'bench', 'out'), { recursive: true });
 const run = await measureAll(await chosenSystems());
 writeFileSync(join(root, 'bench', 'out', 'report.json'), JSON.stringify(run));
+for (const [id, { etcd, quorate }] of Object.entries(run.figures))
+  if (etcd?.rate && quorate?.rate)
+    console.log(`${id}: ${(quorate.rate / etcd.rate).toFixed(2)} times the rate of etcd`);
 if (options.write) await writePages(run);
+
+/**
+ * @param {string} why
+ * @returns {never}
+ */
+function refuse(why) {
+  console.error(`${why}\n\n${usage}`);
+  process.exit(2);
+}
+
+/** @param {'rounds' | 'seconds' | 'warmup'} name */
+function positive(name) {
+  const value = Number(options[name]);
+  return value > 0 && Number.isFinite(value)
+    ? value
+    : refuse(`--${name} takes a positive number, not ${options[name]}`);
+}
+
+function readOptions() {
+  try {
+    return parseArgs({
+      options: {
+        help: { type: 'boolean', default: false },
+        only: { type: 'string', default: scenarios.map(({ id }) => id).join() },
+        systems: { type: 'string', default: 'etcd,quorate,before,zookeeper,consul' },
+        before: { type: 'string' },
+        node: { type: 'string' },
+        rounds: { type: 'string', default: '3' },
+        seconds: { type: 'string', default: '4' },
+        warmup: { type: 'string', default: '4' },
+        resume: { type: 'boolean', default: false },
+        write: { type: 'boolean', default: false },
+      },
+    }).values;
+  } catch (error) {
+    return refuse(error instanceof Error ? error.message : String(error));
+  }
+}
 
 /** @returns {Promise<System[]>} */
 async function chosenSystems() {
@@ -75,7 +114,7 @@ async function chosenSystems() {
   const systems = [];
   for (const name of options.systems.split(',')) {
     const make = known[name];
-    if (make === undefined) throw new Error(`no system ${name}: use ${Object.keys(known).join(', ')}`);
+    if (make === undefined) refuse(`no system ${name}`);
     systems.push(await make());
   }
   // A build must not run during a measurement.

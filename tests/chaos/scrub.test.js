@@ -61,7 +61,8 @@ test('the scrub finds damaged and missing values and a damaged catalog, and the 
     await untilScrubbedClean(victim);
     equal(await ownValue(victim), right);
   }
-  equal(await victim.metric('quorate_scrub_damaged_files_total'), 3);
+  // A commit checks the catalog's pages too, and may be the first to find that damage.
+  ok([2, 3].includes(await victim.metric('quorate_scrub_damaged_files_total')));
   ok((await victim.metric('quorate_scrub_last_completed_timestamp_seconds')) > 0);
 
   const identity = join(victim.dataDir, 'member', 'identity');

@@ -128,7 +128,13 @@ test('while the others are silent, a lost member waits, and is refused when one 
 test('a replacement survives a kill at each step, and a second loss of the disk', async (t) => {
   const { members, etcd } = await startWithData(t, { flags: replacing });
   const [, , lost] = members;
-  const steps = ['replaces itself', 'removed the member', 'as a learner', 'starting local member', 'published local'];
+  const steps = [
+    'is replacing itself',
+    'removed the member',
+    'as a learner',
+    'starting local member',
+    'published local',
+  ];
   for (const [step, losesAgain] of [...steps.map((step) => [step, false]), ['published local', true]]) {
     const before = await idsOf(etcd);
     await loseDisk(lost);
@@ -179,6 +185,8 @@ for (const program of ['quorate', 'etcd']) {
     const withCertificate = [...replacing, `--replace-cert-file=${root}.crt`, `--replace-key-file=${root}.key`];
 
     const before = await idsOf(first.connect(asRoot));
+    // As in etcd, a new cluster takes no member until it has decided on its version.
+    for (const member of members) await untilSaid(member, 'enabled capabilities for version","cluster-version":"3.7"');
     await loseDisk(lost);
     writeFileSync(passwordFile, 'wrong');
     for (const flags of [replacing, withPassword]) {

@@ -85,7 +85,7 @@ test('ten times the sustainable load', { skip: process.getuid?.() !== 0 && 'need
   // A connection with too many incomplete requests gets REFUSED_STREAM, which gRPC's libraries retry.
   const failures = [...outcomes.keys()].filter((outcome) => !/^done$|REFUSED_STREAM/.test(outcome));
   deepEqual(failures, ['etcdserver: too many requests']);
-  equal((await owner.get('kept'))?.text, 'yes');
+  equal((await owner.get('kept'))?.text(), 'yes');
   equal(await leader.metric('etcd_server_leader_changes_seen_total'), changes);
   ok(recovered > 0.7 * sustainable, 'the disks set the rate, not the processors');
 });

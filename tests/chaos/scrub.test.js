@@ -66,8 +66,9 @@ test('the scrub finds damaged and missing values and a damaged catalog, and the 
   ok((await victim.metric('quorate_scrub_last_completed_timestamp_seconds')) > 0);
 
   const identity = join(victim.dataDir, 'member', 'identity');
+  const found = said(victim, 'scrub found a damaged file');
   flipByte(identity, 20);
-  await untilSaid(victim, 'scrub found a damaged file', 4);
+  await untilSaid(victim, 'scrub found a damaged file', found + 1);
   await untilScrubbedClean(victim);
   for (const other of cluster.members) if (other !== victim) equal(said(other, 'scrub found'), 0);
 });

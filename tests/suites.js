@@ -166,6 +166,12 @@ export const suites = [
     proves: 'on small file systems that fill up, members raise NOSPACE, and still delete, defragment and restart',
   },
   {
+    name: 'stalled-disk',
+    args: nodeTest('tests/e2e/stalled-disk.test.js'),
+    needs: ['fsfreeze'],
+    proves: "while the leader's file system is frozen, its heartbeats go on and no write is lost",
+  },
+  {
     name: 'in-place',
     args: nodeTest('tests/e2e/in-place.test.js'),
     needs: ['go'],

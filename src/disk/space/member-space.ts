@@ -162,7 +162,7 @@ export class MemberSpace implements DiskSpace {
     for (const volume of this.#volumes) {
       const isRoomy = volume.availableBytes >= roomyBytes;
       if (isRoomy && nowMs - this.#startedMs < graceMs) continue;
-      if (volume.refill(isRoomy ? mebibyte : reserveBytesMin)) isBusy = true;
+      if (isRoomy ? volume.refillUnlessStalled(mebibyte) : volume.refill(reserveBytesMin)) isBusy = true;
     }
     this.#update();
     this.#timer = setTimeout(this.#tick, isBusy ? busyTickMs : calmTickMs).unref();

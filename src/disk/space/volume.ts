@@ -6,7 +6,7 @@
  * The volume is low when the headroom is gone. The margin takes the writes that are under way until the alarm stops
  * them. The reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is repeated.
  */
-import { statfsSync } from 'node:fs';
+import { statfsSync, utimes } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
@@ -62,6 +62,8 @@ export class Volume implements Room {
   #waiting = 0;
   #mayWait = true;
   #hasWarned = false;
+  #isTouching = false;
+  #wantsMore = false;
 
   constructor(options: VolumeOptions) {
     this.path = options.path;
@@ -129,9 +131,8 @@ export class Volume implements Room {
     const reserve = this.#reserve;
     const target = this.targetBytes;
     if (reserve.bytes > target && this.headroomBytes > 0) reserve.release(reserve.bytes - target);
-    const isWhole = reserve.bytes >= target && (target === 0 || reserve.spareFiles === spareFilesMax);
     const step = Math.min(stepBytes, this.availableBytes - untakenBytes);
-    if (isWhole || step <= 0 || this.isWaiting) return false;
+    if (this.#isReserveWhole || step <= 0 || this.isWaiting) return false;
     try {
       reserve.growTo(Math.max(reserve.bytes, Math.min(target, reserve.bytes + step)));
       return reserve.bytes < target;
@@ -141,6 +142,27 @@ export class Volume implements Room {
     } finally {
       this.measure();
     }
+  }
+
+  /**
+   * Like `refill`, but only after the thread pool has changed the folder's time. On a stalled disk, `refill` would block
+   * the main thread and stop the heartbeats. Returns the result of the previous call.
+   */
+  refillUnlessStalled(stepBytes: number): boolean {
+    if (this.#isReserveWhole && this.#reserve.bytes === this.targetBytes) return false;
+    if (!this.#isTouching) {
+      this.#isTouching = true;
+      utimes(this.path, new Date(), new Date(), () => {
+        this.#isTouching = false;
+        this.#wantsMore = this.#mayWait && this.refill(stepBytes);
+      });
+    }
+    return this.#wantsMore;
+  }
+
+  get #isReserveWhole(): boolean {
+    const target = this.targetBytes;
+    return this.#reserve.bytes >= target && (target === 0 || this.#reserve.spareFiles === spareFilesMax);
   }
 
   #notReserved(cause: unknown): void {

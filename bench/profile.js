@@ -78,7 +78,7 @@ async function record() {
     const work = options.v2 ? `v2-${options.work}` : options.work;
     const token = options.users ? await (await createUsers(leader)).enable() : '';
     const beganMicros = monotonicMicros();
-    const generator = options.gateway || options.v2 ? 'json' : 'own';
+    const generator = options.gateway || options.v2 ? 'json' : work === 'watch' ? 'go' : 'own';
     const result = await generate(generator, server, { work, clients, connections, seconds, ...(token && { token }) });
     const endedMicros = monotonicMicros();
     await cluster.stop();

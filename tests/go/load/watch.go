@@ -44,15 +44,19 @@ func watch(pool []*clientv3.Client) result {
 		time.Sleep(10 * time.Millisecond)
 	}
 	value := randomValue(*valueSize)
-	first, cpu, own := time.Now(), cpuSeconds(servers...), cpuSeconds(os.Getpid())
-	for time.Since(first).Seconds() < *seconds {
-		pending.Add(*clients)
-		current.Store(time.Now().UnixNano())
-		if _, err := pool[0].Put(ctx, "watched", value); err != nil {
-			log.Fatal(err)
+	putFor := func(seconds float64) {
+		for began := time.Now(); time.Since(began).Seconds() < seconds; time.Sleep(pace) {
+			pending.Add(*clients)
+			current.Store(time.Now().UnixNano())
+			if _, err := pool[0].Put(ctx, "watched", value); err != nil {
+				log.Fatal(err)
+			}
+			pending.Wait()
 		}
-		pending.Wait()
-		time.Sleep(pace)
 	}
+	putFor(*warmup)
+	all = all[:0]
+	first, cpu, own := time.Now(), cpuSeconds(servers...), cpuSeconds(os.Getpid())
+	putFor(*seconds)
 	return summary(all, time.Since(first).Seconds(), cpuSeconds(servers...)-cpu, cpuSeconds(os.Getpid())-own, 0)
 }

@@ -19,14 +19,14 @@ import (
 func (c *cluster) save(m *fleet.Member) (string, error) {
 	// The request before the stream makes sure that root is logged in.
 	c.status(m)
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	defer cancel()
 	ctx = metadata.AppendToOutgoingContext(ctx, "token", c.logins.tokenOf(root))
 	stream, err := pb.NewMaintenanceClient(c.connTo(m)).Snapshot(ctx, &pb.SnapshotRequest{})
 	if err != nil {
 		return "", err
 	}
-	file, err := os.Create(filepath.Join(*dir, m.Name+".db"))
+	file, err := os.Create(filepath.Join(c.fleet.Dir, m.Name+".db"))
 	if err != nil {
 		return "", err
 	}
@@ -78,17 +78,17 @@ func (c *cluster) restore(kind fleet.Kind) {
 	defer c.rules.Unlock()
 	wanted, err := c.booksOf(source)
 	if err != nil {
-		c.wrong("%s: %v", source, err)
+		c.Wrong("%s: %v", source, err)
 		return
 	}
 	file, err := c.save(source)
 	if err != nil {
-		c.wrong("save a backup of %s: %v", source, err)
+		c.Wrong("save a backup of %s: %v", source, err)
 		return
 	}
 	// Only the restored member knows its tokens. A Go member even waits for the entry that a token from elsewhere names.
 	restored := &cluster{fleet: c.fleet, rules: c.rules}
-	defer func() { c.faults.Add(restored.faults.Load()) }()
+	defer func() { c.Failures.Add(restored.Failures.Load()) }()
 	m := restored.newMember("restored-from-"+string(kind), kind.Other())
 	initial := fleet.InitialCluster([]*fleet.Member{m})
 	args := []string{"snapshot", "restore", file, "--name=" + m.Name, "--data-dir=" + m.DataDir, "--initial-cluster=" + initial,
@@ -98,7 +98,7 @@ func (c *cluster) restore(kind fleet.Kind) {
 		tool = exec.Command("node", append([]string{*quorateutl}, args...)...)
 	}
 	if said, err := tool.CombinedOutput(); err != nil {
-		c.wrong("restore a backup of %s: %v\n%s", source, err, said)
+		c.Wrong("restore a backup of %s: %v\n%s", source, err, said)
 		return
 	}
 	if err := m.Start(initial, "new"); err != nil {
@@ -107,15 +107,15 @@ func (c *cluster) restore(kind fleet.Kind) {
 	defer m.Stop(syscall.SIGTERM)
 	restored.awaitServing(m)
 	if books, err := restored.booksOf(m); err != nil || books != wanted {
-		c.wrong("%s holds\n      %s\n    but its backup in %s holds\n      %s\n    (%v)", source, wanted, m, books, err)
+		c.Wrong("%s holds\n      %s\n    but its backup in %s holds\n      %s\n    (%v)", source, wanted, m, books, err)
 	}
 	put := func(user, key string) error {
 		return restored.call(m, user, "/etcdserverpb.KV/Put", &pb.PutRequest{Key: []byte(key)}, &pb.PutResponse{})
 	}
 	if err := put(steady, steady+"/restored"); err != nil {
-		c.wrong("%s refuses %s: %v", m, steady, err)
+		c.Wrong("%s refuses %s: %v", m, steady, err)
 	}
 	if put(steady, "a/restored") == nil || put("", steady+"/restored") == nil {
-		c.wrong("%s lets everybody write", m)
+		c.Wrong("%s lets everybody write", m)
 	}
 }

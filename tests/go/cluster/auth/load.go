@@ -68,15 +68,15 @@ func (c *cluster) judge(random *rand.Rand) {
 	what, err := c.attempt(random, c.anyone(random), true)
 	switch {
 	case what.allowed && err != nil:
-		c.wrong("%s was refused: %v", what, err)
+		c.Wrong("%s was refused: %v", what, err)
 		time.Sleep(time.Second)
 	case !what.allowed && err == nil:
-		c.wrong("%s was permitted", what)
+		c.Wrong("%s was permitted", what)
 		time.Sleep(time.Second)
 	case err == nil:
 		c.work.permitted.Add(1)
 	case !isRefusal(err):
-		c.wrong("%s should be refused, but failed: %v", what, err)
+		c.Wrong("%s should be refused, but failed: %v", what, err)
 	default:
 		c.work.refused.Add(1)
 	}

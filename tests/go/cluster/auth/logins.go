@@ -40,7 +40,7 @@ func (l *logins) set(user, token string) {
 // leader. The error is the final word of the member.
 func (c *cluster) call(m *fleet.Member, user, method string, request, response proto.Message) error {
 	unanswered := false
-	for end := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+	for end := time.Now().Add(timeout); ; time.Sleep(5 * time.Millisecond) {
 		err := c.callOnce(m, c.logins.tokenOf(user), method, request, response)
 		if err == nil || unanswered && says(err, made...) {
 			return nil
@@ -61,7 +61,7 @@ func (c *cluster) call(m *fleet.Member, user, method string, request, response p
 }
 
 func (c *cluster) callOnce(m *fleet.Member, token, method string, request, response proto.Message) error {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	if token != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "token", token)

@@ -36,15 +36,15 @@ func (c *cluster) begin() {
 }
 
 func (c *cluster) awaitServing(m *fleet.Member) {
-	if !until(func() bool { return c.status(m).Leader != 0 }) {
-		c.wrong("%s does not serve:\n%s", m, m.LogTail(5))
+	if !fleet.Until(timeout, func() bool { return c.status(m).Leader != 0 }) {
+		c.Wrong("%s does not serve:\n%s", m, m.LogTail(5))
 	}
 }
 
 // apply makes a change of the rules through a member.
 func (c *cluster) apply(m *fleet.Member, next change) {
 	if err := c.call(m, root, next.method, next.request, next.response); err != nil {
-		c.wrong("%s {%v} at %s: %v", next.method, next.request, m, err)
+		c.Wrong("%s {%v} at %s: %v", next.method, next.request, m, err)
 		return
 	}
 	next.apply()
@@ -54,7 +54,7 @@ func (c *cluster) apply(m *fleet.Member, next change) {
 // changeRules makes random changes through all members while users go on with their requests.
 func (c *cluster) changeRules(times int) {
 	for range times {
-		if c.faults.Load() > 0 {
+		if c.Failures.Load() > 0 {
 			return
 		}
 		c.rules.Lock()
@@ -82,8 +82,8 @@ func (c *cluster) disabled() {
 // awaitJudged waits until the users have got more answers.
 func (c *cluster) awaitJudged(more int64) {
 	goal := c.work.judged() + more
-	if !until(func() bool { return c.work.judged() >= goal || c.faults.Load() > 0 }) {
-		c.wrong("the users have stopped")
+	if !fleet.Until(timeout, func() bool { return c.work.judged() >= goal || c.Failures.Load() > 0 }) {
+		c.Wrong("the users have stopped")
 	}
 }
 
@@ -105,7 +105,7 @@ func (c *cluster) tokens() {
 			answer := &pb.AuthenticateResponse{}
 			login := &pb.AuthenticateRequest{Name: steady, Password: c.rules.passwordOf(steady)}
 			if err := c.call(issuer, "", auth+"Authenticate", login, answer); err != nil {
-				c.wrong("%s does not let %s in: %v", issuer, steady, err)
+				c.Wrong("%s does not let %s in: %v", issuer, steady, err)
 				continue
 			}
 			if user.Kind == fleet.Go {
@@ -114,7 +114,7 @@ func (c *cluster) tokens() {
 			}
 			put := &pb.PutRequest{Key: []byte(steady + "/token")}
 			if err := c.callOnce(user, answer.Token, "/etcdserverpb.KV/Put", put, &pb.PutResponse{}); err != nil && !isTransient(err) {
-				c.wrong("%s refuses a token of %s: %v", user, issuer, err)
+				c.Wrong("%s refuses a token of %s: %v", user, issuer, err)
 			}
 		}
 	}
@@ -144,17 +144,17 @@ func (c *cluster) lease(m *fleet.Member, key []byte) {
 		return
 	}
 	if err != nil {
-		c.wrong("a lease granted by %s: %v", m, err)
+		c.Wrong("a lease granted by %s: %v", m, err)
 		return
 	}
 	for _, other := range c.here() {
 		found := &pb.RangeResponse{}
-		ended := until(func() bool {
+		ended := fleet.Until(timeout, func() bool {
 			err := c.call(other, steady, "/etcdserverpb.KV/Range", &pb.RangeRequest{Key: key}, found)
 			return err == nil && found.Count == 0
 		})
 		if !ended {
-			c.wrong("the lease that %s granted does not end at %s", m, other)
+			c.Wrong("the lease that %s granted does not end at %s", m, other)
 		}
 	}
 }
@@ -170,13 +170,13 @@ func (c *cluster) rejoin(kind fleet.Kind) {
 	c.rules.Unlock()
 	at := c.here()[0]
 	if err := c.call(at, root, "/etcdserverpb.Cluster/MemberRemove", &pb.MemberRemoveRequest{ID: id}, &pb.MemberRemoveResponse{}); err != nil {
-		c.wrong("remove %s: %v", victim, err)
+		c.Wrong("remove %s: %v", victim, err)
 	}
 	os.RemoveAll(victim.DataDir)
 	c.changeRules(rulesToMake / 4)
 	add := &pb.MemberAddRequest{PeerURLs: []string{victim.PeerURL()}}
 	if err := c.call(at, root, "/etcdserverpb.Cluster/MemberAdd", add, &pb.MemberAddResponse{}); err != nil {
-		c.wrong("add %s: %v", victim, err)
+		c.Wrong("add %s: %v", victim, err)
 	}
 	if err := victim.Start(fleet.InitialCluster(all), "existing"); err != nil {
 		panic(err)
@@ -184,7 +184,7 @@ func (c *cluster) rejoin(kind fleet.Kind) {
 	c.awaitServing(victim)
 	received, err := victim.Metric("etcd_network_snapshot_receive_success")
 	if err != nil || received == 0 {
-		c.wrong("%s has received no snapshot (%v)", victim, err)
+		c.Wrong("%s has received no snapshot (%v)", victim, err)
 	}
 	c.rules.Lock()
 	c.setHere(all)
@@ -208,7 +208,7 @@ func (c *cluster) compareAll() {
 	defer c.rules.Unlock()
 	newest := &pb.RangeResponse{}
 	if err := c.call(c.here()[0], root, "/etcdserverpb.KV/Range", &pb.RangeRequest{Key: []byte("a")}, newest); err != nil {
-		c.wrong("%v", err)
+		c.Wrong("%v", err)
 	}
 	var held []string
 	for _, m := range c.here() {
@@ -218,13 +218,13 @@ func (c *cluster) compareAll() {
 			err = c.call(m, root, "/etcdserverpb.Maintenance/HashKV", &pb.HashKVRequest{Revision: newest.Header.Revision}, hash)
 		}
 		if err != nil {
-			c.wrong("ask %s what it holds: %v", m, err)
+			c.Wrong("ask %s what it holds: %v", m, err)
 		}
 		held = append(held, fmt.Sprintf("%s\n      hash %x of revision %d", books, hash.Hash, hash.HashRevision))
 	}
 	for i, m := range c.here() {
 		if held[i] != held[0] {
-			c.wrong("%s holds\n      %s\n    and %s holds\n      %s", c.here()[0], held[0], m, held[i])
+			c.Wrong("%s holds\n      %s\n    and %s holds\n      %s", c.here()[0], held[0], m, held[i])
 		}
 	}
 }

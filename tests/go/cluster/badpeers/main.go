@@ -13,9 +13,6 @@ import (
 
 var (
 	harness = flag.String("harness", "", "the URL that controls the cluster")
-	etcd    = flag.String("etcd", "", "the Go program")
-	script  = flag.String("quorate", "", "Quorate's script")
-	dir     = flag.String("dir", "", "directory for members outside of the cluster")
 	part    = flag.String("part", "", "the part to run")
 	seed    = flag.Uint64("seed", 1, "seed of the invalid input")
 	verbose = flag.Bool("verbose", false, "print every step")
@@ -43,8 +40,7 @@ func main() {
 		fmt.Printf("unknown part %q\n", *part)
 		os.Exit(2)
 	}
-	f := &fleet.Fleet{Etcd: *etcd, Script: *script, Dir: *dir, Token: "bad-peers", Flags: fleet.MemberFlags()}
-	f.Guard()
+	f := fleet.New("bad-peers", "", fleet.MemberFlags()...)
 	r := &run{f: f, s: report.New(*verbose), c: &Cluster{fleet: f}, kept: map[string][]string{}}
 	if err := play(r); err != nil {
 		r.s.Wrong("%v", err)

@@ -64,7 +64,7 @@ func (r *run) comeBack(node *Node) []string {
 	if err := node.Start(fleet.InitialCluster([]*fleet.Member{node.Member}), "existing"); err != nil {
 		return []string{err.Error()}
 	}
-	said := []string{"ended with " + node.WaitEnd(patience)}
+	said := []string{"ended with " + node.WaitEnd(timeout)}
 	node.Signal(syscall.SIGKILL)
 	log := node.Log()[before:]
 	for _, line := range []string{
@@ -142,7 +142,7 @@ func (r *run) sameEnd(name string, flags []string) {
 			r.s.Wrong("%s: %v", name, err)
 			return
 		}
-		end := member.WaitEnd(patience)
+		end := member.WaitEnd(timeout)
 		member.Stop(syscall.SIGKILL)
 		ends = append(ends, end+" "+r.lastError(member))
 	}
@@ -153,8 +153,8 @@ func (r *run) sameEnd(name string, flags []string) {
 	}
 }
 
-// patience is long because the machine may be busy. Everything it applies to usually takes seconds.
-const patience = 2 * time.Minute
+// timeout is long because the machine may be busy. Everything it applies to usually takes seconds.
+const timeout = 2 * time.Minute
 
 var scratches int
 
@@ -210,7 +210,7 @@ func (r *run) wrongToken(list, client, peer string) {
 		}
 		member.WaitEnd(4 * time.Second)
 		// On a busy machine the start may take longer than that. Quorate must say everything that Go says.
-		for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		for deadline := time.Now().Add(timeout); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 			said[kind] = saidOfToken(member)
 			if len(said[kind]) > 0 && !slices.ContainsFunc(said[fleet.Go], func(line string) bool { return !slices.Contains(said[kind], line) }) {
 				break
@@ -260,12 +260,12 @@ func (r *run) twoOnOne(nodes []*Node) {
 	}
 	for _, second := range seconds {
 		waits := false
-		for deadline := time.Now().Add(patience); !waits && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
+		for deadline := time.Now().Add(timeout); !waits && time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 			waits = strings.Contains(second.Log(), "db file is flocked by another process, or taking too long")
 		}
 		end := second.WaitEnd(0)
 		if second.Kind == fleet.Quorate {
-			end = second.WaitEnd(patience)
+			end = second.WaitEnd(timeout)
 		}
 		said[second.Kind] = fmt.Sprintf("%s, says that it waits: %v", end, waits)
 		second.Stop(syscall.SIGKILL)

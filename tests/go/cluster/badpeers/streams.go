@@ -72,7 +72,7 @@ func (r *run) spoilStreams(proxies map[*Node]*proxy, spoiling []fault) error {
 			return err
 		}
 	}
-	for deadline := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(50 * time.Millisecond) {
 		left := 0
 		for _, p := range proxies {
 			left += p.left()

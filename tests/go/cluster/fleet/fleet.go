@@ -87,8 +87,8 @@ func (f *Fleet) KillAll() {
 	}
 }
 
-// Guard kills all processes if this one is told to stop, or if its parent is gone.
-func (f *Fleet) Guard() {
+// guard kills all processes if this one is told to stop, or if its parent is gone.
+func (f *Fleet) guard() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	parent := os.Getppid()
@@ -235,8 +235,8 @@ func (m *Member) Running() bool {
 	}
 }
 
-// WaitEnd returns how the process ended, such as "0" or "signal: terminated", or "still running" after `patience`.
-func (m *Member) WaitEnd(patience time.Duration) string {
+// WaitEnd returns how the process ended, such as "0" or "signal: terminated", or "still running" after `timeout`.
+func (m *Member) WaitEnd(timeout time.Duration) string {
 	select {
 	case <-m.Gone():
 		m.mu.Lock()
@@ -246,13 +246,13 @@ func (m *Member) WaitEnd(patience time.Duration) string {
 			return "signal: " + status.Signal().String()
 		}
 		return fmt.Sprint(state.ExitCode())
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		return "still running"
 	}
 }
 
-// endPatience is long because the machine may be busy. A member usually ends within a second or two.
-const endPatience = 2 * time.Minute
+// endTimeout is long because the machine may be busy. A member usually ends within a second or two.
+const endTimeout = 2 * time.Minute
 
 // Stop stops the process with the given signal, and kills it if it does not end.
 func (m *Member) Stop(signal syscall.Signal) string {
@@ -260,11 +260,11 @@ func (m *Member) Stop(signal syscall.Signal) string {
 		return "never started"
 	}
 	m.Signal(signal)
-	end := m.WaitEnd(endPatience)
+	end := m.WaitEnd(endTimeout)
 	if end == "still running" {
 		m.Signal(syscall.SIGKILL)
-		m.WaitEnd(endPatience)
-		return fmt.Sprintf("did not end within %s of %s", endPatience, signal)
+		m.WaitEnd(endTimeout)
+		return fmt.Sprintf("did not end within %s of %s", endTimeout, signal)
 	}
 	return end
 }

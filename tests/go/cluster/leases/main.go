@@ -5,8 +5,7 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"os"
-	"sync/atomic"
+	"slices"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -17,9 +16,6 @@ import (
 )
 
 var (
-	etcd    = flag.String("etcd", "", "the Go program")
-	script  = flag.String("quorate", "", "Quorate's script")
-	dir     = flag.String("dir", "", "directory for data and logs")
 	spoiler = flag.String("spoiler", "", "the script that corrupts a stopped Quorate member")
 	kinds   = flag.String("kinds", "quorate,quorate,quorate", "the kind of each member")
 )
@@ -30,7 +26,7 @@ type cluster struct {
 	members []*fleet.Member
 	clients map[*fleet.Member]*clientv3.Client
 	initial string
-	faults  atomic.Int32
+	fleet.Steps
 }
 
 func main() {
@@ -39,17 +35,10 @@ func main() {
 	if err != nil {
 		panic(err)
 	}
-	if err := os.MkdirAll(*dir, 0o755); err != nil {
-		panic(err)
-	}
-	c := &cluster{
-		fleet:   &fleet.Fleet{Etcd: *etcd, Script: *script, Dir: *dir, Token: "leases"},
-		clients: map[*fleet.Member]*clientv3.Client{},
-	}
-	// On a busy machine, a leader with the usual timeout may lose its followers in the middle of a scene.
-	c.fleet.Flags = []string{"--election-timeout=3000", "--corrupt-check-time=2s", "--compact-hash-check-time=2s"}
-	c.fleet.Flags = append(c.fleet.Flags, "--feature-gates=CompactHashCheck=true,InitialCorruptCheck=true")
-	c.fleet.Guard()
+	// On a busy machine, a leader with the usual timeout may lose its followers in the middle of a step.
+	f := fleet.New("leases", "", "--election-timeout=3000", "--corrupt-check-time=2s", "--compact-hash-check-time=2s",
+		"--feature-gates=CompactHashCheck=true,InitialCorruptCheck=true")
+	c := &cluster{fleet: f, clients: map[*fleet.Member]*clientv3.Client{}}
 	defer c.fleet.KillAll()
 	for i, kind := range parsed {
 		c.members = append(c.members, c.fleet.NewMember(fmt.Sprintf("m%d", i+1), kind))
@@ -57,51 +46,27 @@ func main() {
 	c.initial = fleet.InitialCluster(c.members)
 	c.boot()
 	for _, kind := range leadingKinds(parsed) {
-		c.scene("led by "+string(kind), func() { c.leadBy(kind) })
-		c.scene("every member answers", c.everywhere)
-		c.scene("kept alive at a follower, then left alone", c.kept)
-		c.scene("responses of the peer port", c.peerPort)
+		c.Step("led by "+string(kind), func() { c.leadBy(kind) })
+		c.Step("every member answers", c.everywhere)
+		c.Step("kept alive at a follower, then left alone", c.kept)
+		c.Step("responses of the peer port", c.peerPort)
 	}
-	c.scene("compacted, restarted, compared", c.compared)
-	c.scene("the leader hangs", c.leaderHangs)
-	c.scene("the leader is killed", c.leaderKilled)
-	c.scene("no alarm", c.noAlarm)
-	c.scene("a spoiled member", c.spoiled)
-	c.fleet.KillAll()
-	if c.faults.Load() > 0 {
-		for _, m := range c.members {
-			fmt.Printf("  last lines of %s's log:\n%s\n", m, m.LogTail(8))
-		}
-		os.Exit(1)
-	}
+	c.Step("compacted, restarted, compared", c.compared)
+	c.Step("the leader hangs", c.leaderHangs)
+	c.Step("the leader is killed", c.leaderKilled)
+	c.Step("no alarm", c.noAlarm)
+	c.Step("a spoiled member", c.spoiled)
+	c.Finish(c.fleet)
 }
 
 func leadingKinds(kinds []fleet.Kind) []fleet.Kind {
 	var distinct []fleet.Kind
 	for _, kind := range []fleet.Kind{fleet.Quorate, fleet.Go} {
-		for _, each := range kinds {
-			if each == kind {
-				distinct = append(distinct, kind)
-				break
-			}
+		if slices.Contains(kinds, kind) {
+			distinct = append(distinct, kind)
 		}
 	}
 	return distinct
-}
-
-func (c *cluster) scene(name string, play func()) {
-	before, began := c.faults.Load(), time.Now()
-	play()
-	verdict := "ok"
-	if c.faults.Load() > before {
-		verdict = "WRONG"
-	}
-	fmt.Printf("  %-36s %-5s %.1f s\n", name, verdict, time.Since(began).Seconds())
-}
-
-func (c *cluster) wrong(format string, values ...any) {
-	c.faults.Add(1)
-	fmt.Printf("    WRONG: "+format+"\n", values...)
 }
 
 func (c *cluster) boot() {
@@ -110,7 +75,7 @@ func (c *cluster) boot() {
 	}
 	for _, m := range c.members {
 		client, err := clientv3.New(clientv3.Config{
-			Endpoints: []string{m.ClientURL()}, DialTimeout: patience, Logger: zap.NewNop(),
+			Endpoints: []string{m.ClientURL()}, DialTimeout: timeout, Logger: zap.NewNop(),
 		})
 		if err != nil {
 			panic(err)
@@ -128,36 +93,23 @@ func (c *cluster) start(m *fleet.Member, state string) {
 	}
 }
 
-func within(patience time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), patience)
-}
-
-func until(patience time.Duration, holds func() bool) bool {
-	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if holds() {
-			return true
-		}
-	}
-	return false
-}
-
 func (c *cluster) awaitServing(m *fleet.Member) {
-	served := until(patience, func() bool {
-		ctx, cancel := within(callPatience)
+	served := fleet.Until(timeout, func() bool {
+		ctx, cancel := fleet.Within(callTimeout)
 		defer cancel()
 		_, err := c.clients[m].Get(ctx, "x")
 		return err == nil
 	})
 	if !served {
-		c.wrong("%s does not serve:\n%s", m, m.LogTail(5))
+		c.Wrong("%s does not serve:\n%s", m, m.LogTail(5))
 	}
 }
 
 // leader waits until a member leads. It returns nil if none ever does.
 func (c *cluster) leader() *fleet.Member {
 	var leader *fleet.Member
-	if !until(patience, func() bool { leader = c.leaderNow(); return leader != nil }) {
-		c.wrong("nobody leads")
+	if !fleet.Until(timeout, func() bool { leader = c.leaderNow(); return leader != nil }) {
+		c.Wrong("nobody leads")
 	}
 	return leader
 }
@@ -171,7 +123,7 @@ func (c *cluster) leaderOf(members []*fleet.Member) *fleet.Member {
 		if !m.Running() {
 			continue
 		}
-		ctx, cancel := within(callPatience)
+		ctx, cancel := fleet.Within(callTimeout)
 		status, err := c.clients[m].Status(ctx, m.ClientURL())
 		cancel()
 		if err == nil && status.Leader != 0 && status.Leader == status.Header.MemberId {
@@ -193,7 +145,7 @@ func (c *cluster) without(leader *fleet.Member) []*fleet.Member {
 
 // write repeats a request that is lost because the leader changes.
 func write(request func(context.Context) error) error {
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	defer cancel()
 	for {
 		err := request(ctx)
@@ -216,7 +168,7 @@ func (c *cluster) put(m *fleet.Member, key, value string, options ...clientv3.Op
 }
 
 func (c *cluster) leadBy(kind fleet.Kind) {
-	led := until(patience, func() bool {
+	led := fleet.Until(timeout, func() bool {
 		leader := c.leaderNow()
 		if leader == nil {
 			return false
@@ -228,7 +180,7 @@ func (c *cluster) leadBy(kind fleet.Kind) {
 			if m.Kind != kind {
 				continue
 			}
-			ctx, cancel := within(callPatience)
+			ctx, cancel := fleet.Within(callTimeout)
 			status, err := c.clients[m].Status(ctx, m.ClientURL())
 			if err == nil {
 				_, err = c.clients[leader].MoveLeader(ctx, status.Header.MemberId)
@@ -241,7 +193,7 @@ func (c *cluster) leadBy(kind fleet.Kind) {
 		return false
 	})
 	if !led {
-		c.wrong("no member of %s leads", kind)
+		c.Wrong("no member of %s leads", kind)
 	}
 }
 

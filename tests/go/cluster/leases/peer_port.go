@@ -29,7 +29,7 @@ func ask(m *fleet.Member, q question) string {
 	if q.cluster != "" {
 		request.Header.Set("X-Etcd-Cluster-ID", q.cluster)
 	}
-	client := http.Client{Timeout: patience}
+	client := http.Client{Timeout: timeout}
 	response, err := client.Do(request)
 	if err != nil {
 		return "no answer"
@@ -56,7 +56,7 @@ func encoded(message proto.Message) []byte {
 
 // allHold reports whether every member has applied the put that attached the key to its lease.
 func (c *cluster) allHold(key string, lease int64) bool {
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	defer cancel()
 	for _, m := range c.members {
 		found, err := c.clients[m].Get(ctx, key, clientv3.WithSerializable())
@@ -76,8 +76,8 @@ func (c *cluster) peerPort() {
 	}
 	granted, _ := c.grant(leader, 600, "peer-port")
 	id := int64(granted)
-	if !until(patience, func() bool { return c.allHold("peer-port", id) }) {
-		c.wrong("not all members have lease %x", id)
+	if !fleet.Until(timeout, func() bool { return c.allHold("peer-port", id) }) {
+		c.Wrong("not all members have lease %x", id)
 	}
 	renewal := func(id int64) []byte { return encoded(&pb.LeaseKeepAliveRequest{ID: id}) }
 	left := func(id int64, keys bool) []byte {
@@ -112,20 +112,20 @@ func (c *cluster) peerPort() {
 			said[ask(m, q)] = m
 		}
 		if len(said) > 1 {
-			c.wrong("followers differ on %s %s %.20q:", q.method, q.path, q.body)
+			c.Wrong("followers differ on %s %s %.20q:", q.method, q.path, q.body)
 			for answer, m := range said {
-				c.wrong("  %s says %.200s", m, answer)
+				c.Wrong("  %s says %.200s", m, answer)
 			}
 		}
 		answer := ask(leader, q)
 		if wanted, known := leaderSays[q.method+" "+q.path]; known && !strings.Contains(answer, wanted(q)) {
-			c.wrong("%s leads and responds to %s %s %.20q with %.200s", leader, q.method, q.path, q.body, answer)
+			c.Wrong("%s leads and responds to %s %s %.20q with %.200s", leader, q.method, q.path, q.body, answer)
 		}
 	}
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	defer cancel()
 	if _, err := c.clients[leader].Revoke(ctx, clientLease(id)); err != nil {
-		c.wrong("revoke: %v", err)
+		c.Wrong("revoke: %v", err)
 	}
 }
 

@@ -14,22 +14,22 @@ import (
 	"quorate.dev/tests/cluster/fleet"
 )
 
-// patience is long because the machine may be busy. The test checks that a lease ends and that it does not end early,
+// timeout is long because the machine may be busy. The test checks that a lease ends and that it does not end early,
 // but not how soon after its time.
-const patience = 3 * time.Minute
+const timeout = 3 * time.Minute
 
-// callPatience is for a single request, which is repeated.
-const callPatience = 20 * time.Second
+// callTimeout is for a single request, which is repeated.
+const callTimeout = 20 * time.Second
 
 // grant returns a lease to which a key is attached, and the time until which the lease lives at least.
 func (c *cluster) grant(m *fleet.Member, seconds int64, key string) (clientv3.LeaseID, time.Time) {
 	for {
-		ctx, cancel := within(patience)
+		ctx, cancel := fleet.Within(timeout)
 		alive := time.Now().Add(time.Duration(seconds) * time.Second)
 		granted, err := c.clients[m].Grant(ctx, seconds)
 		cancel()
 		if err != nil {
-			c.wrong("grant at %s: %v", m, err)
+			c.Wrong("grant at %s: %v", m, err)
 			return 0, alive
 		}
 		_, err = c.put(m, key, "leased", clientv3.WithLease(granted.ID))
@@ -37,7 +37,7 @@ func (c *cluster) grant(m *fleet.Member, seconds int64, key string) (clientv3.Le
 			continue // The put came too late.
 		}
 		if err != nil {
-			c.wrong("put at %s: %v", m, err)
+			c.Wrong("put at %s: %v", m, err)
 		}
 		return granted.ID, alive
 	}
@@ -49,31 +49,31 @@ func (c *cluster) everywhere() {
 		key := fmt.Sprintf("everywhere/%d", i)
 		id, _ := c.grant(at, 600, key)
 		for _, m := range c.members {
-			ctx, cancel := within(patience)
+			ctx, cancel := fleet.Within(timeout)
 			renewed, err := c.clients[m].KeepAliveOnce(ctx, id)
 			if err != nil || renewed.TTL != 600 || renewed.ID != id {
-				c.wrong("renewed at %s: %v %v", m, renewed, err)
+				c.Wrong("renewed at %s: %v %v", m, renewed, err)
 			}
 			left, err := c.clients[m].TimeToLive(ctx, id, clientv3.WithAttachedKeys())
 			if err != nil || left.TTL < 300 || left.GrantedTTL != 600 || len(left.Keys) != 1 || string(left.Keys[0]) != key {
-				c.wrong("time to live at %s: %+v %v", m, left, err)
+				c.Wrong("time to live at %s: %+v %v", m, left, err)
 			}
 			if _, err := c.clients[m].KeepAliveOnce(ctx, id+1); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
-				c.wrong("unknown lease renewed at %s: %v", m, err)
+				c.Wrong("unknown lease renewed at %s: %v", m, err)
 			}
 			if left, err := c.clients[m].TimeToLive(ctx, id+1); err != nil || left.TTL != -1 {
-				c.wrong("unknown lease's time at %s: %+v %v", m, left, err)
+				c.Wrong("unknown lease's time at %s: %+v %v", m, left, err)
 			}
 			cancel()
 		}
-		ctx, cancel := within(patience)
+		ctx, cancel := fleet.Within(timeout)
 		if _, err := c.clients[c.members[(i+1)%len(c.members)]].Revoke(ctx, id); err != nil {
-			c.wrong("revoke: %v", err)
+			c.Wrong("revoke: %v", err)
 		}
 		// Members that did not handle the revocation apply it a moment later.
 		for _, m := range c.members {
 			if _, err := c.clients[m].KeepAliveOnce(ctx, id); !errors.Is(err, rpctypes.ErrLeaseNotFound) {
-				c.wrong("revoked lease renewed at %s: %v", m, err)
+				c.Wrong("revoked lease renewed at %s: %v", m, err)
 			}
 		}
 		cancel()
@@ -82,7 +82,7 @@ func (c *cluster) everywhere() {
 
 // ends waits until a key is deleted, and returns the time at which that was seen.
 func (c *cluster) ends(m *fleet.Member, key string) (time.Time, bool) {
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	defer cancel()
 	found, err := c.clients[m].Get(ctx, key)
 	if err != nil {
@@ -111,14 +111,14 @@ func (c *cluster) kept() {
 			key := "kept/" + m.Name
 			renewed, err := c.keep(m, key)
 			if err != nil {
-				c.wrong("keep alive at %s: %v", m, err)
+				c.Wrong("keep alive at %s: %v", m, err)
 				return
 			}
 			ended, found := c.ends(m, key)
 			if !found {
-				c.wrong("the lease kept at %s did not end", m)
+				c.Wrong("the lease kept at %s did not end", m)
 			} else if ended.Sub(renewed) < keptSeconds*time.Second {
-				c.wrong("the lease kept at %s ended %v after its last renewal", m, ended.Sub(renewed))
+				c.Wrong("the lease kept at %s ended %v after its last renewal", m, ended.Sub(renewed))
 			}
 		})
 	}
@@ -142,7 +142,7 @@ func (c *cluster) keep(m *fleet.Member, key string) (time.Time, error) {
 
 // renew keeps `alive` up to date, which is the time until which the lease lives at least.
 func (c *cluster) renew(m *fleet.Member, id clientv3.LeaseID, alive *time.Time) (asked time.Time, err error) {
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	defer cancel()
 	stream, err := pb.NewLeaseClient(c.clients[m].ActiveConnection()).LeaseKeepAlive(ctx)
 	if err != nil {
@@ -174,16 +174,16 @@ func (c *cluster) leaderKilled() {
 	if victim == nil {
 		return
 	}
-	if !until(patience, func() bool { return c.leaderOf(c.without(victim)) != nil }) {
-		c.wrong("nobody leads after %s was killed", victim)
+	if !fleet.Until(timeout, func() bool { return c.leaderOf(c.without(victim)) != nil }) {
+		c.Wrong("nobody leads after %s was killed", victim)
 		return
 	}
 	ended, found := c.ends(other, "killed")
 	switch {
 	case !found:
-		c.wrong("a lease did not end under its second leader")
+		c.Wrong("a lease did not end under its second leader")
 	case ended.Sub(killed) < killedSeconds*time.Second:
-		c.wrong("a lease of %d s ended %v after its leader was killed", killedSeconds, ended.Sub(killed))
+		c.Wrong("a lease of %d s ended %v after its leader was killed", killedSeconds, ended.Sub(killed))
 	}
 	c.start(victim, "existing")
 	c.awaitServing(victim)
@@ -230,27 +230,27 @@ func (c *cluster) leaderHangs() {
 	dead, _ := c.grant(follower, 600, "hangs/dead")
 	due := time.Now().Add(hangsSeconds * time.Second)
 	victim.Signal(syscall.SIGSTOP)
-	until(patience, func() bool { return c.leaderOf(c.without(victim)) != nil })
+	fleet.Until(timeout, func() bool { return c.leaderOf(c.without(victim)) != nil })
 	beat := func() error {
-		ctx, cancel := within(patience)
+		ctx, cancel := fleet.Within(timeout)
 		defer cancel()
 		_, err := c.clients[follower].KeepAliveOnce(ctx, id)
 		return err
 	}
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	if _, err := c.clients[follower].Revoke(ctx, dead); err != nil {
-		c.wrong("revoke while the old leader hangs: %v", err)
+		c.Wrong("revoke while the old leader hangs: %v", err)
 	}
 	cancel()
 	for ; time.Now().Before(due); time.Sleep(700 * time.Millisecond) {
 		if err := beat(); err != nil {
-			c.wrong("renewal at %s while the old leader hangs: %v", follower, err)
+			c.Wrong("renewal at %s while the old leader hangs: %v", follower, err)
 		}
 	}
 	// This request waits in the old leader's socket until it wakes.
 	early := make(chan error, 1)
 	go func() {
-		ctx, cancel := within(patience)
+		ctx, cancel := fleet.Within(timeout)
 		defer cancel()
 		_, err := c.clients[victim].KeepAliveOnce(ctx, dead)
 		early <- err
@@ -258,11 +258,11 @@ func (c *cluster) leaderHangs() {
 	time.Sleep(200 * time.Millisecond)
 	victim.Signal(syscall.SIGCONT)
 	if err := <-early; err == nil {
-		c.wrong("%s renewed a lease that was revoked while it hung", victim)
+		c.Wrong("%s renewed a lease that was revoked while it hung", victim)
 	}
 	for range 4 {
 		if err := beat(); err != nil {
-			c.wrong("renewal at %s after %s woke: %v", follower, victim, err)
+			c.Wrong("renewal at %s after %s woke: %v", follower, victim, err)
 		}
 		time.Sleep(500 * time.Millisecond)
 	}
@@ -275,7 +275,7 @@ func (c *cluster) compared() {
 	for i := range 40 {
 		put, err := c.put(c.members[0], fmt.Sprintf("compared/%d", i%7), fmt.Sprint(i))
 		if err != nil {
-			c.wrong("put: %v", err)
+			c.Wrong("put: %v", err)
 			return
 		}
 		revision = put
@@ -285,30 +285,30 @@ func (c *cluster) compared() {
 		return err
 	})
 	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
-		c.wrong("compact: %v", err)
+		c.Wrong("compact: %v", err)
 	}
 	for _, m := range c.members {
 		m.Stop(syscall.SIGTERM)
 		c.start(m, "existing")
 		c.awaitServing(m)
-		if !until(patience, func() bool { return contains(m, "initial corruption checking passed; no corruption") }) {
-			c.wrong("%s did not compare itself", m)
+		if !fleet.Until(timeout, func() bool { return contains(m, "initial corruption checking passed; no corruption") }) {
+			c.Wrong("%s did not compare itself", m)
 		}
 	}
 	leader := c.leader()
 	if leader == nil {
 		return
 	}
-	if !until(patience, func() bool { return contains(leader, "finished peer corruption check") }) {
-		c.wrong("%s leads but does not compare the members", leader)
+	if !fleet.Until(timeout, func() bool { return contains(leader, "finished peer corruption check") }) {
+		c.Wrong("%s leads but does not compare the members", leader)
 	}
 }
 
 func (c *cluster) noAlarm() {
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	defer cancel()
 	alarms, err := c.clients[c.members[0]].AlarmList(ctx)
 	if err != nil || len(alarms.Alarms) > 0 {
-		c.wrong("alarms: %v %v", alarms, err)
+		c.Wrong("alarms: %v %v", alarms, err)
 	}
 }

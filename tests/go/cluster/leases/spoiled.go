@@ -28,7 +28,7 @@ func (c *cluster) spoiled() {
 	if leader == nil {
 		return
 	}
-	ctx, cancel := within(5 * patience)
+	ctx, cancel := fleet.Within(5 * timeout)
 	defer cancel()
 	client := c.clients[leader]
 	lost, err := c.put(leader, "spoiled", "here")
@@ -37,59 +37,59 @@ func (c *cluster) spoiled() {
 		_, err = c.put(leader, "spoiled/not", "here")
 	}
 	if err != nil {
-		c.wrong("put: %v", err)
+		c.Wrong("put: %v", err)
 		return
 	}
 	// This read makes the victim apply both puts.
 	if _, err := c.clients[victim].Get(ctx, "spoiled"); err != nil {
-		c.wrong("get at %s: %v", victim, err)
+		c.Wrong("get at %s: %v", victim, err)
 	}
 	status, err := c.clients[victim].Status(ctx, victim.ClientURL())
 	if err != nil {
-		c.wrong("status of %s: %v", victim, err)
+		c.Wrong("status of %s: %v", victim, err)
 		return
 	}
 	victim.Stop(syscall.SIGTERM)
 	folder := filepath.Join(victim.DataDir, "member", "snap", "values")
 	spoil := exec.Command("node", *spoiler, folder, fmt.Sprint(lost))
 	if said, err := spoil.CombinedOutput(); err != nil {
-		c.wrong("spoil: %v %s", err, said)
+		c.Wrong("spoil: %v %s", err, said)
 		return
 	}
 	c.start(victim, "existing")
-	if end := victim.WaitEnd(patience); end != "1" {
-		c.wrong("%s, which was spoiled, ended with %s", victim, end)
+	if end := victim.WaitEnd(timeout); end != "1" {
+		c.Wrong("%s, which was spoiled, ended with %s", victim, end)
 		victim.Stop(syscall.SIGKILL)
 	}
 	wanted := fmt.Sprintf("%x found data inconsistency with peers", status.Header.MemberId)
 	if !contains(victim, wanted) {
-		c.wrong("%s did not say: %s", victim, wanted)
+		c.Wrong("%s did not say: %s", victim, wanted)
 	}
 	if err := victim.Start(c.initial, "existing", "--feature-gates=InitialCorruptCheck=false"); err != nil {
 		panic(err)
 	}
 	c.awaitServing(victim)
 	if _, err := c.put(leader, "spoiled/more", "there"); err != nil && !errors.Is(err, rpctypes.ErrCorrupt) {
-		c.wrong("put: %v", err)
+		c.Wrong("put: %v", err)
 	}
 	var alarms *clientv3.AlarmResponse
-	raised := until(patience, func() bool {
+	raised := fleet.Until(timeout, func() bool {
 		alarms, err = client.AlarmList(ctx)
 		return err == nil && len(alarms.Alarms) > 0
 	})
 	if !raised || alarms.Alarms[0].MemberID != status.Header.MemberId || alarms.Alarms[0].Alarm != pb.AlarmType_CORRUPT {
-		c.wrong("%s leads and raised: %v %v", leader, alarms, err)
+		c.Wrong("%s leads and raised: %v %v", leader, alarms, err)
 	}
 	for _, m := range c.members {
 		// The put comes after the alarm on every member.
 		if _, err := c.put(m, "spoiled/late", "x"); !errors.Is(err, rpctypes.ErrCorrupt) {
-			c.wrong("put at %s under the alarm: %v", m, err)
+			c.Wrong("put at %s under the alarm: %v", m, err)
 		}
 		if _, err := c.clients[m].Get(ctx, "spoiled"); err != nil {
-			c.wrong("get at %s under the alarm: %v", m, err)
+			c.Wrong("get at %s under the alarm: %v", m, err)
 		}
 		if health := healthOf(m); !strings.Contains(health, "ALARM CORRUPT") {
-			c.wrong("%s says of its health: %s", m, health)
+			c.Wrong("%s says of its health: %s", m, health)
 		}
 	}
 }
@@ -105,7 +105,7 @@ func healthOf(m *fleet.Member) string {
 }
 
 func (c *cluster) moveTo(target *fleet.Member) {
-	ctx, cancel := within(patience)
+	ctx, cancel := fleet.Within(timeout)
 	defer cancel()
 	leader := c.leader()
 	status, err := c.clients[target].Status(ctx, target.ClientURL())
@@ -113,6 +113,6 @@ func (c *cluster) moveTo(target *fleet.Member) {
 		_, err = c.clients[leader].MoveLeader(ctx, status.Header.MemberId)
 	}
 	if err != nil {
-		c.wrong("leadership to %s: %v", target, err)
+		c.Wrong("leadership to %s: %v", target, err)
 	}
 }

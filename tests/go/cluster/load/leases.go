@@ -50,7 +50,7 @@ func (w *worker) grant(t *Target) {
 		ttl = longTTL
 	}
 	from := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	// Long leases get an id from the client, so that a lease is known even if the response is lost.
 	id := int64(0)
@@ -83,7 +83,7 @@ func (w *worker) grant(t *Target) {
 // keepAlive reports whether the lease is still usable.
 func (w *worker) keepAlive(t *Target, lease *Lease) bool {
 	from := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	answer, err := t.Client.KeepAliveOnce(ctx, clientv3.LeaseID(lease.ID))
 	if !w.leaseDone(t, "LeaseKeepAlive", from, err, lease) {
@@ -104,7 +104,7 @@ func (w *worker) keepAlive(t *Target, lease *Lease) bool {
 
 func (w *worker) timeToLive(t *Target, lease *Lease) {
 	from := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	answer, err := t.Client.TimeToLive(ctx, clientv3.LeaseID(lease.ID), clientv3.WithAttachedKeys())
 	if !w.leaseDone(t, "LeaseTimeToLive", from, err, lease) {
@@ -127,7 +127,7 @@ func (w *worker) revoke(t *Target, lease *Lease) {
 	w.load.mu.Lock()
 	lease.RevokedFrom = from
 	w.load.mu.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	_, err := t.Client.Revoke(ctx, clientv3.LeaseID(lease.ID))
 	w.leaseDone(t, "LeaseRevoke", from, err, lease)

@@ -24,8 +24,8 @@ import (
 // serverTimeout is how long a member waits for a proposal or a read index.
 const serverTimeout = 5*time.Second + 2*fleet.ElectionTimeout
 
-// callPatience lets the server report its own timeout first, even if a busy machine makes it seconds late.
-const callPatience = 2 * serverTimeout
+// callTimeout lets the server report its own timeout first, even if a busy machine makes it seconds late.
+const callTimeout = 2 * serverTimeout
 
 // Target is one member as the load sees it.
 type Target struct {
@@ -260,7 +260,7 @@ func (w *worker) step(t *Target) {
 func (w *worker) keys(t *Target, request proto.Message) {
 	kv := pb.NewKVClient(t.Client.ActiveConnection())
 	c := w.load.begin(t, request)
-	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	switch r := request.(type) {
 	case *pb.PutRequest:
@@ -282,7 +282,7 @@ func (w *worker) keys(t *Target, request proto.Message) {
 func (w *worker) readStream(t *Target) {
 	request := w.read(false, 0)
 	c := w.load.begin(t, request)
-	ctx, cancel := context.WithTimeout(context.Background(), callPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 	defer cancel()
 	whole := &pb.RangeResponse{}
 	stream, err := pb.NewKVClient(t.Client.ActiveConnection()).RangeStream(ctx, request)
@@ -386,7 +386,7 @@ func (l *Load) compactNowAndThen(random *rand.Rand) {
 		l.compacted = revision
 		l.mu.Unlock()
 		from := time.Now()
-		ctx, cancel := context.WithTimeout(context.Background(), callPatience)
+		ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
 		_, err := t.Client.Compact(ctx, revision)
 		cancel()
 		l.Report.Count("requests", 1)

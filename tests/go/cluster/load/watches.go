@@ -128,7 +128,7 @@ func (w *watcher) seenUpTo() int64 {
 // EndWatches waits until every watcher has received the last writes in its range. It then ends all watches and returns
 // what they received. Watchers of members that have left the cluster are only checked up to their last event.
 func (l *Load) EndWatches(end *Ending) (watches []*Watch) {
-	deadline := time.Now().Add(finishPatience)
+	deadline := time.Now().Add(finishTimeout)
 	for _, w := range l.watches {
 		remains := w.target.ctx.Err() == nil
 		for remains && !w.complete(end) && time.Now().Before(deadline) {
@@ -170,7 +170,7 @@ type Ending struct {
 	Last         int64
 }
 
-const finishPatience = 5 * time.Minute
+const finishTimeout = 5 * time.Minute
 
 // Finish makes the last writes, through one member.
 func (l *Load) Finish(t *Target) *Ending {
@@ -178,7 +178,7 @@ func (l *Load) Finish(t *Target) *Ending {
 	end := &Ending{}
 	// A write that fails is judged like all others, and another one takes its place.
 	write := func(request func() proto.Message) int64 {
-		for deadline := time.Now().Add(finishPatience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		for deadline := time.Now().Add(finishTimeout); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 			w.keys(t, request())
 			if l.calls[len(l.calls)-1].Err == nil {
 				return l.Known()

@@ -7,32 +7,20 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"quorate.dev/tests/cluster/fleet"
 )
 
-var (
-	etcd    = flag.String("etcd", "", "the Go program")
-	script  = flag.String("quorate", "", "Quorate's script")
-	dir     = flag.String("dir", "", "directory for data and logs")
-	verbose = flag.Bool("verbose", false, "print every answer")
-)
+var verbose = flag.Bool("verbose", false, "print every answer")
 
 func main() {
 	flag.Parse()
 	t := &twin{verbose: *verbose}
 	for i, kind := range []fleet.Kind{fleet.Go, fleet.Quorate} {
-		folder := filepath.Join(*dir, string(kind))
-		if err := os.MkdirAll(folder, 0o755); err != nil {
-			panic(err)
-		}
-		f := &fleet.Fleet{Etcd: *etcd, Script: *script, Dir: folder, Token: "members"}
 		// Requests that are in flight when the leader changes are lost on either side. A long election timeout prevents
 		// such changes on a busy machine.
-		f.Flags = []string{"--election-timeout=5000"}
-		f.Guard()
+		f := fleet.New("members", string(kind), "--election-timeout=5000")
 		defer f.KillAll()
 		t.sides[i] = newSide(kind, f)
 	}
@@ -90,7 +78,7 @@ func boot(t *twin) {
 
 // meet learns the members' ids once `count` of them have published their names.
 func (s *side) meet(count int) bool {
-	ctx, cancel := within(2 * time.Second)
+	ctx, cancel := fleet.Within(2 * time.Second)
 	defer cancel()
 	return s.meetWith(ctx, count)
 }

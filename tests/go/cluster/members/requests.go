@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"quorate.dev/tests/cluster/fleet"
 )
 
 func (s *side) list(ctx context.Context, at string) []*pb.Member {
@@ -17,7 +18,7 @@ func (s *side) list(ctx context.Context, at string) []*pb.Member {
 }
 
 func (s *side) add(at, name string, urls []string, isLearner bool) string {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	s.catchUp(ctx)
 	response, err := s.cluster(at).MemberAdd(ctx, &pb.MemberAddRequest{PeerURLs: urls, IsLearner: isLearner})
@@ -33,7 +34,7 @@ func (s *side) addSelf(at, name string, isLearner bool) string {
 }
 
 func (s *side) remove(at string, id uint64) string {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	s.catchUp(ctx)
 	response, err := s.cluster(at).MemberRemove(ctx, &pb.MemberRemoveRequest{ID: id})
@@ -44,7 +45,7 @@ func (s *side) remove(at string, id uint64) string {
 }
 
 func (s *side) update(at string, id uint64, urls ...string) string {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	s.catchUp(ctx)
 	response, err := s.cluster(at).MemberUpdate(ctx, &pb.MemberUpdateRequest{ID: id, PeerURLs: urls})
@@ -55,7 +56,7 @@ func (s *side) update(at string, id uint64, urls ...string) string {
 }
 
 func (s *side) promote(at string, id uint64) string {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	s.catchUp(ctx)
 	response, err := s.cluster(at).MemberPromote(ctx, &pb.MemberPromoteRequest{ID: id})
@@ -75,7 +76,7 @@ func (s *side) promoteReady(at string, id uint64) (answer string) {
 }
 
 func (s *side) listing(at string, linearizable bool) string {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	response, err := s.cluster(at).MemberList(ctx, &pb.MemberListRequest{Linearizable: linearizable})
 	if err != nil {
@@ -85,7 +86,7 @@ func (s *side) listing(at string, linearizable bool) string {
 }
 
 func (s *side) status(at string) *pb.StatusResponse {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	response, err := s.maintenance(at).Status(ctx, &pb.StatusRequest{})
 	if err != nil {
@@ -126,7 +127,7 @@ func (s *side) follower() string {
 }
 
 func (s *side) move(at string, to uint64) string {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	response, err := s.maintenance(at).MoveLeader(ctx, &pb.MoveLeaderRequest{TargetID: to})
 	if err != nil {
@@ -136,7 +137,7 @@ func (s *side) move(at string, to uint64) string {
 }
 
 func (s *side) downgrade(at string, action pb.DowngradeRequest_DowngradeAction, version string) string {
-	ctx, cancel := within(callPatience)
+	ctx, cancel := fleet.Within(callTimeout)
 	defer cancel()
 	response, err := s.maintenance(at).Downgrade(ctx, &pb.DowngradeRequest{Action: action, Version: version})
 	if err != nil {

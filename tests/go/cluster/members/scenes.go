@@ -254,7 +254,7 @@ func strictness(t *twin) {
 
 // ended returns how a removed member ended.
 func (s *side) ended(name string) string {
-	end := s.member(name).WaitEnd(endPatience)
+	end := s.member(name).WaitEnd(endTimeout)
 	if s.kind == fleet.Go && end == "1" {
 		// If etcd is removed before it serves, it exits with 0 or 1, depending on which of two goroutines runs first.
 		end = "0"
@@ -272,7 +272,7 @@ func wrongStarts(t *twin) {
 			if err := m.Start(initial, state); err != nil {
 				return err.Error()
 			}
-			end := m.WaitEnd(endPatience)
+			end := m.WaitEnd(endTimeout)
 			m.Stop(syscall.SIGKILL)
 			text := s.logged(name, []string{"discovery failed", "failed to start"}, "error")
 			// etcd prints its members in random order.
@@ -332,7 +332,7 @@ func removal(t *twin) {
 		return s.plain(s.update(s.anyone(), s.id("m6"), s.member(s.anyone()).PeerURL()))
 	})
 	t.both("what is left", func(s *side) string {
-		ctx, cancel := within(callPatience)
+		ctx, cancel := fleet.Within(callTimeout)
 		defer cancel()
 		members := s.list(ctx, s.anyone())
 		kv := clientv3.NewKVFromKVClient(pb.NewKVClient(s.conn(s.anyone())), nil)

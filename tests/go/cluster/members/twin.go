@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -133,17 +132,13 @@ func failed(err error) string {
 	return fmt.Sprintf("%d %s", st.Code(), st.Message())
 }
 
-// callPatience is long because the machine may be busy. etcd responds immediately to everything here.
-const callPatience = time.Minute
+// callTimeout is long because the machine may be busy. etcd responds immediately to everything here.
+const callTimeout = time.Minute
 
-// endPatience is for members that must end by themselves.
-const endPatience = 3 * time.Minute
+// endTimeout is for members that must end by themselves.
+const endTimeout = 3 * time.Minute
 
 // within limits a call. A timeout counts as a difference.
-func within(patience time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.Background(), patience)
-}
-
 // twin sends the same requests to both clusters.
 type twin struct {
 	sides   [2]*side
@@ -198,16 +193,14 @@ func (t *twin) must(what string, step func(*side) error) {
 
 // until waits for `holds`, for as long as a cluster may need to settle.
 func until(what string, holds func() bool) error {
-	for end := time.Now().Add(3 * time.Minute); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if holds() {
-			return nil
-		}
+	if fleet.Until(3*time.Minute, holds) {
+		return nil
 	}
 	return fmt.Errorf("timed out waiting for %s", what)
 }
 
 // Members close idle connections, and a request may come just then. So each has its own.
-var client = http.Client{Timeout: callPatience, Transport: &http.Transport{DisableKeepAlives: true}}
+var client = http.Client{Timeout: callTimeout, Transport: &http.Transport{DisableKeepAlives: true}}
 
 func get(url string) string { return answerOf(client.Get(url)) }
 

@@ -104,7 +104,7 @@ export function fdLimit(): number {
 
 function softLimit(name: string): number {
   const [, limit = '0'] = new RegExp(`^${name}\\s+(\\S+)`, 'm').exec(proc('limits')) ?? [];
-  return limit === 'unlimited' ? unlimited : Number(limit);
+  return limit === 'unlimited' ? unlimited : Number(limit) || 0;
 }
 
 function virtualBytes(): number {
@@ -117,7 +117,7 @@ function networkBytes(): readonly [received: number, sent: number] {
   const [names = [], values = []] = [...proc('net/netstat').matchAll(/^IpExt: (.*)$/gm)].map(([, row = '']) =>
     row.split(' '),
   );
-  const bytesOf = (name: string) => Number(values[names.indexOf(name)] ?? 0);
+  const bytesOf = (name: string) => Number(values[names.indexOf(name)]) || 0;
   return [bytesOf('InOctets'), bytesOf('OutOctets')];
 }
 

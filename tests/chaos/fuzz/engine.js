@@ -19,6 +19,7 @@ import { binaryTokens, mutate, textTokens } from './mutate.js';
  * @property {boolean} [inPlace] The format has fixed offsets, so mutations move no bytes.
  * @property {number} [bytesMax] Longer inputs are cut off.
  * @property {number} [corpusSize]
+ * @property {readonly string[]} [found] Inputs that once failed, and are too repetitive for a file in `found/`.
  */
 
 /** @typedef {{ input: Bytes, error: string }} Finding */
@@ -57,7 +58,7 @@ export async function fuzz(name, target, { seed, inputs, onInput = () => {} }) {
     const made = await target.valid(random);
     corpus.push(typeof made === 'string' ? utf8(made) : made);
   }
-  for (const input of [...corpus, ...foundInputs(name)]) {
+  for (const input of [...corpus, ...foundInputs(name), ...(target.found ?? []).map(utf8)]) {
     onInput(input);
     const verdict = await measuredVerdict(target, input);
     if (verdict === false && corpus.includes(input))

@@ -11,7 +11,7 @@ let name = '';
 let content = Buffer.alloc(0);
 
 /**
- * Makes `bytes` the only file of a folder, and returns its path.
+ * Makes `bytes` the only file of a folder, and returns its path. A name in `/proc` stands for that file.
  *
  * @param {string} fileName
  * @param {Uint8Array} bytes
@@ -24,6 +24,7 @@ export function asFile(fileName, bytes) {
 const isOurs = (/** @type {unknown} */ file) =>
   file === descriptor ||
   file === folder ||
+  (file === name && name.startsWith('/proc/')) ||
   (typeof file === 'string' && file.startsWith(folder) && join(file) === join(folder, name));
 
 /** @type {Record<string, (...args: any[]) => unknown>} */

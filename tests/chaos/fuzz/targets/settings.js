@@ -21,9 +21,12 @@ import { readRotation } from '../../../../dist/cli/server/log-rotation.js';
 import { readYamlTable } from '../../../../dist/cli/server/yaml-table.js';
 import { initialMembers } from '../../../../dist/cluster/initial.js';
 import { memoryLimitBytes } from '../../../../dist/host/process/memory-limit.js';
+import { fdLimit, ProcessWatch } from '../../../../dist/host/process/process-stats.js';
 import { patternOf } from '../../../../dist/http/ui-api/pattern/pattern.js';
+import { defaultHost } from '../../../../dist/net/default-host.js';
 import { Hosts, namesToTry, parseNsswitch, parseResolvConf } from '../../../../dist/net/dns/config.js';
 import { proxyFor } from '../../../../dist/net/proxy-rules.js';
+import { asFile } from '../memory-files.js';
 import { jsonTokens } from '../mutate.js';
 import { anyOf, chunksOf, same, some, texts } from '../oracles.js';
 
@@ -86,6 +89,34 @@ const controlGroups = texts(['268435456\n 0::/a.slice/b\n', '9000 5:cpu:/\n4:cpu
   ok(bytes > 0 && bytes <= machineBytes, 'the limit is within the memory of the machine');
   return bytes < machineBytes;
 });
+
+const processWatch = new ProcessWatch({ clientConnections: () => 0, waitingPasswords: () => 0 });
+processWatch.close();
+
+/** @type {(file: string, example: string, read: () => number[]) => Target} */
+const numbersIn = (file, example, read) =>
+  texts([example], (content) => {
+    asFile(`/proc/self/${file}`, utf8(content));
+    const numbers = read();
+    ok(!numbers.some(Number.isNaN), 'a metric is a number');
+    return numbers.every((number) => number > 0);
+  });
+
+/** Sandboxes such as gVisor and WSL write these files themselves, and not always as Linux does. */
+const procFiles = anyOf([
+  numbersIn('limits', 'Max open files  1024  unlimited  files\n', () => [fdLimit()]),
+  numbersIn('status', 'Name:\tnode\nVmSize:\t  1024 kB\n', () => [processWatch.stats().virtualBytes]),
+  numbersIn('net/netstat', 'IpExt: InOctets OutOctets\nIpExt: 1 2\n', () => {
+    const { receivedBytes, sentBytes } = processWatch.stats();
+    return [receivedBytes, sentBytes];
+  }),
+  texts(['Iface\tDestination\tGateway\tFlags\nlo\t00000000\t0100007F\t0003\n'], (content) => {
+    asFile('/proc/net/route', utf8(content));
+    const host = defaultHost();
+    ok(host === undefined || isIP(host) === 4, 'the default host is an IPv4 address');
+    return host !== undefined || process.platform !== 'linux';
+  }),
+]);
 
 const serverFlags = [
   '--name a -pre-vote=false --snapshot-count=0x10',
@@ -204,9 +235,14 @@ const patterns = {
 /** @type {Record<string, Target>} */
 export const targets = {
   'urls-and-addresses': { words: ['::', '://', '%25', '%ff', '.256', ':65536'], ...addresses },
-  'resolver-files': { words: ['\ndomain ', '\nnameserver ', '\nhosts:', 'ndots:'], ...resolverFiles },
+  'resolver-files': {
+    words: ['\ndomain ', '\nnameserver ', '\nhosts:', 'ndots:'],
+    found: [`\x02${'\n'.repeat(99_000)}`],
+    ...resolverFiles,
+  },
   // The kernel writes no longer path.
   'control-groups': { bytesMax: 4096, words: ['max', ',memory', '0::'], ...controlGroups },
+  'proc-files': { bytesMax: 4096, words: ['unlimited', '\nIpExt: ', '\t00000000\t', ' kB'], ...procFiles },
   flags: { bytesMax: 30_000, words: [' --', ' -', '1h', '_', ...jsonTokens], ...commandLines },
   'config-file': configFile,
   'import-lines': importLines,

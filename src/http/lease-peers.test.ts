@@ -13,12 +13,17 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import { Deadlines } from '../lease/deadlines.js';
-import { Lessor, noOtherLeader } from '../lease/lessor.js';
+import { type LeaderLessor, Lessor } from '../lease/lessor.js';
 import { LeaseStore } from '../lease/store.js';
 import type { ReadWaiter } from '../member/member-api.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { leasePeerRoutes } from './lease-peers.js';
 import type { HttpResponse } from './message.js';
+
+const noOtherLeader: LeaderLessor = {
+  renew: (_id, waiter) => waiter.failed('noLeader'),
+  timeToLive: (_id, _withKeys, waiter) => waiter.failed('noLeader'),
+};
 
 class Leader {
   clockMs = 0;

@@ -41,12 +41,6 @@ export interface LeaderLessor {
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void;
 }
 
-/** For a member that is alone. If it does not lead, there is no leader. */
-export const noOtherLeader: LeaderLessor = {
-  renew: (_id, waiter) => waiter.failed('noLeader'),
-  timeToLive: (_id, _withKeys, waiter) => waiter.failed('noLeader'),
-};
-
 /** Confirms when this member has applied everything that it knows to be committed. Fails if that takes too long. */
 export interface CatchUp {
   whenApplied(waiter: { confirmed(): void; failed(error: ErrorName): void }): void;

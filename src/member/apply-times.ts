@@ -5,13 +5,13 @@ import { requestField } from '../apply/request-field.js';
 import { metricName } from '../apply/request-table.js';
 import { entryText } from '../apply/request-text.js';
 import type { Bytes } from '../base/bytes.js';
-import type { ServerCounters } from '../base/counters.js';
+import type { Done, ServerCounters } from '../base/counters.js';
 import { printDuration } from '../base/go-text.js';
+import type { Histogram, HistogramsBy } from '../base/histogram.js';
 import type { Fields, Logger } from '../base/logger.js';
 import { errors } from '../wire/errors.js';
 import type { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { varintSize } from '../wire/proto/writer.js';
-import { KindSeconds } from './kind-seconds.js';
 
 const { put, deleteRange, txn } = requestField;
 const isWrite = (field: number): boolean => field === put || field === deleteRange || field === txn;
@@ -78,6 +78,27 @@ export class ApplyTimes {
       prefix: '',
       ...details,
     });
+  }
+}
+
+/** Durations of requests by kind, under etcd's names for the kinds. Each name is made only once. */
+class KindSeconds {
+  readonly #by: HistogramsBy<Done>;
+  readonly #done = new Map<number, Histogram>();
+  readonly #failed = new Map<number, Histogram>();
+
+  constructor(by: HistogramsBy<Done>) {
+    this.#by = by;
+  }
+
+  observe(field: number, success: boolean, seconds: number): void {
+    const row = success ? this.#done : this.#failed;
+    let histogram = row.get(field);
+    if (histogram === undefined) {
+      histogram = this.#by.of(`${metricName(field)} ${success}`);
+      row.set(field, histogram);
+    }
+    histogram.observe(seconds);
   }
 }
 

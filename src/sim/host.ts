@@ -286,10 +286,6 @@ export class SimHost implements PeerProcess {
   diskTurn(): boolean {
     return this.#world.disk.turn();
   }
-
-  get diskIdle(): boolean {
-    return this.#world.disk.idle;
-  }
 }
 
 /** The process metrics of a simulated server, which has no process of its own. */

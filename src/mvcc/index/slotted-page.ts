@@ -119,10 +119,6 @@ export class SlottedPage {
     return this.chunk.words[(this.base >>> 2) + 2] as number;
   }
 
-  setNext(page: number): void {
-    this.chunk.words[(this.base >>> 2) + 2] = page;
-  }
-
   /** Bytes used by slots, live entries and the prefix. */
   get usedBytes(): number {
     const half = this.base >>> 1;
@@ -204,14 +200,6 @@ export class SlottedPage {
   #compareLong(key: Bytes, entry: number, shape: number): number {
     const tail = this.tailsAt(entry, shape);
     return this.#longKeys.compare(key, this.chunk.words[tail] as number, this.chunk.words[tail + 1] as number);
-  }
-
-  /** Length of the whole key at `position`. */
-  keyLengthAt(position: number): number {
-    const entry = this.entryAt(position);
-    const shape = this.shapeOf(entry);
-    if (tailsOf(shape) & longTail) return this.chunk.words[this.tailsAt(entry, shape) + 1] as number;
-    return this.prefixLength + (shape & suffixMask);
   }
 
   prefixInto(into: KeyBuffer): void {

@@ -128,5 +128,5 @@ export async function outcomesOf(worker, planFile, count) {
  */
 export function isNamed({ file }, refusal) {
   const place = file.endsWith('.wal') ? dirname(file) : basename(file);
-  return refusal.includes(place) && /restore a backup|docs\/recovery.md|into the file/.test(refusal);
+  return refusal.includes(place) && /restore a backup|docs\/how-to\/recovery.md|into the file/.test(refusal);
 }

@@ -100,7 +100,7 @@ describe('a member that crashes at every start', { concurrency: true }, () => {
     equal(told.error, 'a planted fault');
     match(
       String(told['what-to-do']),
-      /--plain-index.*all members with --skip-entries=\d+:[0-9a-f]{8}; .*docs\/recovery\.md/,
+      /--plain-index.*all members with --skip-entries=\d+:[0-9a-f]{8}; .*docs\/how-to\/recovery\.md/,
     );
     return String(told.entry);
   }
@@ -131,7 +131,7 @@ describe('a member that crashes at every start', { concurrency: true }, () => {
     deepEqual(await again.ended, [2, null]);
     const told = await again.line('panic: the server cannot go on');
     deepEqual([told.error, told.origin], ['a planted fault', 'start']);
-    match(String(told['what-to-do']), /--plain-index.*docs\/recovery\.md/);
+    match(String(told['what-to-do']), /--plain-index.*docs\/how-to\/recovery\.md/);
     const program = new Program(data, ['--plain-index'], module);
     equal((await keysOf(program)).length, 10_240);
     await program.stop();

@@ -1,4 +1,4 @@
-/** Reads figures about this process from the operating system. A figure that the system does not provide is 0. */
+/** Reads metrics of this process from the operating system. One that the system does not provide is 0. */
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
@@ -16,7 +16,7 @@ import { LoopDelay } from './loop-delay.js';
 import { memoryLimitBytes } from './memory-limit.js';
 import { memoryStats } from './memory-stats.js';
 
-/** Figures that parts of the host count anyway. */
+/** Metrics that parts of the host count anyway. */
 export interface HostStats {
   clientConnections(): number;
   /** Passwords that are being checked or hashed, or wait for it. */

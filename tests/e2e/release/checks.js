@@ -43,7 +43,7 @@ export async function checkBackups(container, folder) {
   doesNotMatch(container.process.stderr, /backup failed|failed to scrub/);
   const place = `${folder}/backups`;
   await waitFor('the put', async () => /to revision 2 /.test(await container.exec('etcdutl', 'backup', 'list', place)));
-  match(await container.exec('etcdutl', 'backup', 'verify', place), /with 1 keys/);
+  match(await container.exec('etcdutl', 'backup', 'verify', place), /with 1 key /);
   await container.exec('etcdutl', 'backup', 'restore', place, '--revision=2', `--data-dir=${folder}/restored`);
   await container.exec('etcdctl', 'del', 'saved');
   await container.exec('etcdctl', 'backup', 'restore', place, '--revision=2', '--prefix=saved');

@@ -550,9 +550,9 @@ export const suites = [
   },
   {
     name: 'documents',
-    args: nodeTest('tests/e2e/documents/tutorials.test.js'),
+    args: [...nodeTest('tests/e2e/documents/tutorials.test.js'), 'tests/e2e/documents/new-ca.test.js'],
     needs: ['openssl', 'curl'],
-    proves: 'the tour, and the tutorial on TLS and users, work as they are printed',
+    proves: 'the tutorials work as they are printed, and so does the change of a CA',
   },
   {
     name: 'logs',

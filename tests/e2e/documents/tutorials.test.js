@@ -1,15 +1,18 @@
-// Proves: the commands of the tour, in English and in Chinese, print what the page shows, and those of the tutorial on TLS
-// and users set up a cluster that enforces its permissions. Only the ports are changed.
+// Proves: the commands of the tour, in English and in Chinese, and of the first cluster print what the page shows. Those of
+// the tutorial on TLS and users set up a cluster that enforces its permissions. Only the ports are changed.
 import { equal, match, ok } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { shellWord } from '../../../dist/base/shell-word.js';
+import { freePorts } from '../../../dist/net/fixtures/free-ports.js';
 import { blocksOf, sessionOf } from '../../../tools/docs/code-blocks.js';
 import { freePort, startMember } from '../../harness/member.js';
 import { run, startProcess } from '../../harness/processes.js';
 import { commandOf, root } from '../../harness/programs.js';
-import { tempDir } from '../../harness/scope.js';
+import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 
 /** A busy machine may need longer than the default for a command. */
@@ -49,6 +52,49 @@ describe('the tour', { concurrency: true }, () => {
       }
     });
   }
+});
+
+test('the first cluster', async (t) => {
+  const port = await freePorts(6);
+  const [program, ...args] = commandOf('quorate', 'dev', `--base-port=${port}`);
+  const dev = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const closed = once(dev, 'close');
+  defer(t, () => dev.kill() && closed);
+  let output = '';
+  dev.stdout.on('data', (chunk) => (output += chunk));
+  const printed = (pattern) =>
+    waitFor(
+      () => `${pattern} in:\n${output}`,
+      () => pattern.test(output),
+    );
+  const type = (line, pattern) => {
+    output = '';
+    dev.stdin.write(`${line}\n`);
+    return printed(pattern);
+  };
+
+  const env = { ...commandTimeout, ETCDCTL_ENDPOINTS: [0, 2, 4].map((n) => `127.0.0.1:${port + n}`).join() };
+  const steps = blocksOf('docs/tutorials/first-cluster.md')
+    .flatMap(({ code }) => sessionOf(code))
+    .filter(({ command }) => command.startsWith('quoratectl '));
+  const runNext = async () => {
+    const { command, output: shown } = steps.shift();
+    const line = command.replace('quoratectl', commandOf('quoratectl').map(shellWord).join(' '));
+    const { stdout } = await run(['bash', '-c', line], { env });
+    ok(stdout.startsWith(shown.filter((each) => each !== '...').join('\n')), `${command}:\n${stdout}`);
+  };
+  await printed(/all 3 members serve/);
+  await runNext();
+  await type('kill leader', /killed.*became leader/s);
+  await runNext();
+  await runNext();
+  await type('kill leader', /killed/);
+  await runNext();
+  await type('restart all', /became leader/);
+  await runNext();
+  equal(steps.length, 0);
+  dev.stdin.write('quit\n');
+  equal((await closed)[0], 0);
 });
 
 test('a cluster with TLS and users', async (t) => {

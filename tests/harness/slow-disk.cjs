@@ -5,7 +5,8 @@
 const fs = require('node:fs');
 const { syncBuiltinESMExports } = require('node:module');
 
-const path = `${process.argv.find((flag) => flag.startsWith('--data-dir=')).slice('--data-dir='.length)}.slow`;
+// Worker threads and child processes load this file too, and have no such flag.
+const path = `${process.argv.find((flag) => flag.startsWith('--data-dir='))?.slice('--data-dir='.length)}.slow`;
 const delayMs = () => Number(fs.existsSync(path) ? fs.readFileSync(path, 'utf8') : 0);
 
 const { write, writeSync } = fs;

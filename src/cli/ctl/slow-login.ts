@@ -19,7 +19,7 @@ export interface LoginOptions extends CallOptions {
 export class SlowLogin extends Failure {
   constructor(endpoint: string) {
     super(
-      `a member runs at ${endpoint}, but has not checked your password in time. Raise the timeout with --command-timeout=5m`,
+      `a member is running at ${endpoint}, but did not verify your password in time. Raise the timeout with --command-timeout=5m`,
       exitCode.error,
     );
   }

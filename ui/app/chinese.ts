@@ -225,7 +225,7 @@ export const chinese = {
   'Receiving a snapshot': '正在接收快照',
   'Up to date': '已同步',
   '{n} behind': '落后 {n}',
-  'leader for over 10 min': '已领导 10 分钟以上',
+  'leader for 10+ min': '已领导 10 分钟以上',
   'leader for {time}': '已领导 {time}',
   waiting: '等待中',
   Pages: '页面',

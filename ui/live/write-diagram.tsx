@@ -144,8 +144,6 @@ function Drawing({ timeline, width, onSwept }: DrawingProps) {
           )}
         </g>
       ))}
-      {/* Where the write is going. The mask then uncovers it in full. */}
-      <g class="ahead">{committed}</g>
       <g clip-path="url(#swept)">
         {leaderAt >= 0 &&
           lanes.map((lane, at) => (
@@ -170,8 +168,9 @@ function Drawing({ timeline, width, onSwept }: DrawingProps) {
               </g>
             ),
         )}
-        {committed}
       </g>
+      {/* Not under the mask, because its caption may reach beyond the plot. */}
+      {committed}
     </svg>
   );
 }

@@ -129,7 +129,7 @@ function leadsSince(id: string): string {
   const known = row.filter((value) => value !== null).length;
   const seconds = at < 0 ? known : row.length - 1 - at;
   return at < 0 && known >= row.length - 1
-    ? t('leader for over 10 min')
+    ? t('leader for 10+ min')
     : t('leader for {time}', { time: duration(seconds) });
 }
 

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { after, test } from 'node:test';
-import { openBrowser, openPage } from '../../harness/browser.js';
+import { closePage, openBrowser, openPage } from '../../harness/browser.js';
 import { startCluster } from '../../harness/cluster.js';
 import { outputOf } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
@@ -63,8 +63,10 @@ test('leases are read a few at a time, with their progress', async () => {
   await outputOf(grant);
   const { page } = await openPage(browser, `${left.url}/ui/#/leases`);
   await page.route('**/v3/lease/leases', async (route) => {
-    const { leases } = await (await route.fetch()).json();
-    await route.fulfill({ json: { leases: Array(10).fill(leases[0]) } });
+    const response = await route.fetch();
+    const { leases } = await response.json();
+    // A request before the login is refused.
+    await route.fulfill(leases === undefined ? { response } : { json: { leases: Array(10).fill(leases[0]) } });
   });
   const waiting = [];
   await page.route('**/v3/lease/timetolive', (route) => (waiting.push(route) <= 3 ? route.continue() : undefined));
@@ -72,4 +74,5 @@ test('leases are read a few at a time, with their progress', async () => {
   await page.getByText('Loading leases: 3 of 10').waitFor();
   await picture(page, 'leases');
   equal(waiting.length, 7);
+  await closePage(page);
 });

@@ -28,8 +28,8 @@ const faults = [
   [
     'votes for a log that is behind',
     'election',
-    'mayVote && log.isUpToDate(request.index, request.logTerm)',
-    'mayVote',
+    '!raft.abstains && log.isUpToDate(request.index, request.logTerm)',
+    '!raft.abstains',
   ],
   ['keeps its vote into the next term', 'raft', 'this.vote = noMember;\n        }', '}'],
   [

@@ -8,7 +8,7 @@ const upAndGateway = 0x3;
 
 export function defaultHost(): string | undefined {
   const device = defaultRouteDevice();
-  const addresses = device === undefined ? undefined : networkInterfaces()[device];
+  const addresses = device === undefined ? undefined : new Map(Object.entries(networkInterfaces())).get(device);
   return addresses?.find((address) => address.family === 'IPv4')?.address;
 }
 

@@ -33,7 +33,9 @@ symlinkSync(join(root, 'tests', 'chaos', 'failpoints', 'quorate.js'), join(bin, 
 for (const name of ['etcdctl', 'etcdutl']) symlinkSync(goProgram(name), join(bin, name));
 
 const args = [`-bin-dir=${bin}`, '-test.v', '-test.timeout=0', '-test.run=Regression', ...process.argv.slice(2)];
-const env = { RESULTS_DIR: join(dir, 'results') };
+// The suite's "blackhole" drops only a follower's responses, and only until its streams time out after 5 s. The follower
+// falls behind if the leader's window fills before that. With the usual 512 messages, a slow machine misses the chance.
+const env = { RESULTS_DIR: join(dir, 'results'), RAFT_INFLIGHT_MESSAGES: '64' };
 // The suite finds its certificates relative to its sources.
 const { code } = await run([program, ...args], { cwd: join(source, 'robustness'), env, echo: true, timeoutMs });
 process.exit(code === 0 ? 0 : 1);

@@ -146,7 +146,7 @@ export class Volume implements Room {
 
   /**
    * Like `refill`, but only after the thread pool has changed the folder's time. On a stalled disk, `refill` would block
-   * the main thread and stop the heartbeats. Returns the result of the previous call.
+   * the main thread and stop the heartbeats. Returns true if the next call should come soon.
    */
   refillUnlessStalled(stepBytes: number): boolean {
     if (this.#isReserveWhole && this.#reserve.bytes === this.targetBytes) return false;
@@ -157,7 +157,8 @@ export class Volume implements Room {
         this.#wantsMore = this.#mayWait && this.refill(stepBytes);
       });
     }
-    return this.#wantsMore;
+    // The part that follows the data grows while clients write, and would compete with them for the disk.
+    return this.#wantsMore && this.#reserve.bytes < (this.#options.reserveBytes || reserveBytesMin);
   }
 
   get #isReserveWhole(): boolean {

@@ -259,7 +259,8 @@ for (const [where, puts] of [
     Object.assign(member, { program: 'quorate', flags: quick });
     equal(await serves(member), false);
     const adopted = await run(commandOf('quorateutl', 'adopt', member.dataDir, '--data-dir', join(tempDir(t), 'new')));
-    for (const said of [member.process.tail, adopted.stderr]) match(said, /keys or users of the v2 API.*docs\/reference\/v2.md/);
+    for (const said of [member.process.tail, adopted.stderr])
+      match(said, /keys or users of the v2 API.*docs\/reference\/v2.md/);
     deepEqual(ofEtcd(member.dataDir), before);
   });
 }

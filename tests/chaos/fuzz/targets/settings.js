@@ -102,7 +102,6 @@ const numbersIn = (file, example, read) =>
     return numbers.every((number) => number > 0);
   });
 
-/** Sandboxes such as gVisor and WSL write these files themselves, and not always as Linux does. */
 const procFiles = anyOf([
   numbersIn('limits', 'Max open files  1024  unlimited  files\n', () => [fdLimit()]),
   numbersIn('status', 'Name:\tnode\nVmSize:\t  1024 kB\n', () => [processWatch.stats().virtualBytes]),

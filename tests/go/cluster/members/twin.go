@@ -132,13 +132,13 @@ func failed(err error) string {
 	return fmt.Sprintf("%d %s", st.Code(), st.Message())
 }
 
-// callTimeout is long because the machine may be busy. etcd responds immediately to everything here.
+// callTimeout is long because the machine may be busy. etcd responds immediately to everything here, so a timeout
+// counts as a difference.
 const callTimeout = time.Minute
 
 // endTimeout is for members that must end by themselves.
 const endTimeout = 3 * time.Minute
 
-// within limits a call. A timeout counts as a difference.
 // twin sends the same requests to both clusters.
 type twin struct {
 	sides   [2]*side

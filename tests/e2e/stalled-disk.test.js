@@ -19,7 +19,7 @@ for (const [writers, bytes] of [
   [1, 100],
   [20, 3000],
 ]) {
-  test(`the leader's disk stalls under ${writers} × ${bytes} bytes`, { skip: process.getuid() !== 0 }, async (t) => {
+  test(`the leader's disk stalls under ${writers} × ${bytes} bytes`, async (t) => {
     const disk = await SmallDisk.mount(t, { megabytes: 1500, type: 'ext4' });
     const cluster = await startCluster(t, { flags: [`--election-timeout=${electionTimeoutMs}`] });
     const [stalled, follower] = cluster.members;

@@ -12,10 +12,10 @@ test('the CA is replaced while the cluster runs', async (t) => {
   const [current, next] = [new Certificates(tempDir(t)), new Certificates(tempDir(t))];
   const { members } = await startCluster(t, { certificates: current });
   const caFile = current.path('authority.crt');
-  const put = async (member, name = 'good') => {
+  const put = async (member, name = 'good', timeout = '1m') => {
     const tls = [`--cacert=${caFile}`, `--cert=${current.path(`${name}.crt`)}`, `--key=${current.path(`${name}.key`)}`];
-    const timeout = `--command-timeout=${name === 'good' ? '1m' : '2s'}`;
-    return (await run(commandOf('quoratectl', `--endpoints=${member.url}`, ...tls, timeout, 'put', 'a', '1'))).stdout;
+    const flags = [`--endpoints=${member.url}`, `--command-timeout=${timeout}`, ...tls];
+    return (await run(commandOf('quoratectl', ...flags, 'put', 'a', '1'))).stdout;
   };
   /** The member must connect again to two others that have not been restarted since the step. */
   const check = async (member) => {
@@ -37,5 +37,5 @@ test('the CA is replaced while the cluster runs', async (t) => {
 
   writeFileSync(caFile, newCa);
   await check(members[2]);
-  notEqual(await put(members[0], 'old'), 'OK\n');
+  notEqual(await put(members[0], 'old', '2s'), 'OK\n');
 });

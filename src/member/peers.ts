@@ -22,6 +22,13 @@ export interface PeerAnswer {
   readonly body: Bytes;
 }
 
+/**
+ * What this version adds to etcd's peer protocol. A member announces these to its peers, and each is used only with a
+ * peer that has announced it. Go members and version 0.2.0 announce nothing.
+ */
+export const peerFeatures = ['lease-batches'] as const;
+export type PeerFeature = (typeof peerFeatures)[number];
+
 export interface Peers {
   /** Adds a peer that is reachable at any of `peerUrls`. */
   add(id: MemberId, peerUrls: readonly string[]): void;
@@ -33,6 +40,11 @@ export interface Peers {
   remove(id: MemberId): void;
   /** When the peer connected, by `World.nowMs`. Undefined if it is not connected, or is not a peer. */
   activeSinceMs(id: MemberId): number | undefined;
+  /**
+   * Whether the peer announced `feature` when it last connected. Another program may have replaced it a moment ago, so
+   * a request can still be answered with 404.
+   */
+  supports(id: MemberId, feature: PeerFeature): boolean;
   /** Calls `answered` once. The answer is undefined if none arrived in time. */
   ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void;
 }
@@ -43,6 +55,7 @@ export const noPeers: Peers = {
   update() {},
   remove() {},
   activeSinceMs: () => undefined,
+  supports: () => false,
   ask: (_id, _request, answered) => answered(undefined),
 };
 

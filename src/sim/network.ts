@@ -160,6 +160,10 @@ class SimPeers implements Peers {
     if (other !== undefined) this.network.link(this.own, other).cut();
   }
 
+  supports(): boolean {
+    return true;
+  }
+
   activeSinceMs(id: MemberId): number | undefined {
     const other = this.network.station(id);
     if (other === undefined || !this.#known.has(id)) return undefined;

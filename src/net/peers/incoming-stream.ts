@@ -11,7 +11,7 @@ import { type ResponseHead, ResponseReader } from '../../wire/peer/response-read
 import { messageType } from '../../wire/raftpb/types.js';
 import { HttpRoute } from '../http-route.js';
 import { dialErrorText } from '../tls/tls-errors.js';
-import { type PeerSetup, requestHeaders } from './peer-setup.js';
+import { featuresHeader, ownFeatures, type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { Carrier, PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
 import { streamRefusal } from './refusals.js';
@@ -156,7 +156,9 @@ class Attempt {
     this.#socket = socket;
     clearTimeout(this.#timer);
     socket.setTimeout(setup.timeouts.readMs, () => this.#unlessHeard(() => this.#end('i/o timeout')));
-    socket.write(requestText(route, path, { ...requestHeaders(setup), 'X-Raft-To': idToHex(status.id) }));
+    socket.write(
+      requestText(route, path, { ...requestHeaders(setup), ...ownFeatures, 'X-Raft-To': idToHex(status.id) }),
+    );
     socket.on('data', (chunk: Buffer) => this.#receive(plainBytes(chunk)));
     socket.on('end', () => this.#end(this.#refused() ?? 'EOF', true));
     socket.on('error', (error) => this.#end(dialErrorText(error)));
@@ -179,6 +181,7 @@ class Attempt {
   #answered(head: ResponseHead): void {
     if (head.status !== 200) return;
     this.established = true;
+    this.status.features = head.headers.get(featuresHeader)?.split(',') ?? [];
     this.onEstablished();
   }
 

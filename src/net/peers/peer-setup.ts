@@ -5,6 +5,7 @@ import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion, minClusterVersion } from '../../base/version.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
+import { peerFeatures } from '../../member/peers.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
 import type { Turn } from '../turn.js';
@@ -56,6 +57,10 @@ export const linkHeartbeatMs = streamTimeoutMsMin / 3;
  * be noticed.
  */
 export const checksumTrailer = 'X-Quorate-Crc32c';
+
+/** Lists the sender's `peerFeatures`, in the request that opens a stream and in the response to it. */
+export const featuresHeader = 'x-quorate-features';
+export const ownFeatures = { [featuresHeader]: peerFeatures.join(',') };
 
 /** Headers that identify us in every request to a peer. */
 export function requestHeaders(setup: PeerSetup): Record<string, string> {

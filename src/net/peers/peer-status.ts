@@ -10,6 +10,8 @@ export type Carrier = 'stream MsgApp v2' | 'stream Message' | 'pipeline' | 'send
 export class PeerStatus {
   /** On the clock of `World.nowMs`. */
   activeSinceMs: number | undefined;
+  /** What the peer announced when the newest stream was opened. */
+  features: readonly string[] = [];
 
   constructor(
     readonly id: MemberId,

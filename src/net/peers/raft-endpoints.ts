@@ -17,7 +17,7 @@ import { decodeMessage } from '../../wire/raftpb/codec.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import type { Peer, StreamKind } from './peer.js';
-import type { PeerSetup } from './peer-setup.js';
+import { featuresHeader, ownFeatures, type PeerSetup } from './peer-setup.js';
 import { PostedMessage } from './posted-message.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 
@@ -83,6 +83,8 @@ export class RaftEndpoints {
       log.warn('ignored streaming request; ID mismatch', { ...named, 'remote-peer-id-header': to, ...cluster });
       return refuse(exchange, 412, 'to field mismatch');
     }
+    peer.status.features = exchange.head.headers[featuresHeader]?.split(',') ?? [];
+    if (peer.status.features.length > 0) exchange.addHeaders(ownFeatures);
     // From here on, the stream writes the chunks of the body directly to the socket, one per turn.
     const socket = exchange.handOver();
     check(socket instanceof Socket, 'peers connect through sockets');

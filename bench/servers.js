@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { pageOf } from '../tests/harness/page.js';
 import { goProgram } from '../tests/harness/programs.js';
+import { shippedNode } from '../tests/harness/shipped.js';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const startPatienceMs = 180_000;
@@ -112,7 +113,8 @@ function commandOf(kind, { dir, port, peerPort, name = 'default', nodeFlags = []
     ...(tls === undefined ? [] : [`--cert-file=${tls.cert}`, `--key-file=${tls.key}`]),
   ];
   if (kind === 'etcd') return [goProgram(options.program ?? 'etcd'), [...shared, ...flags]];
-  return [process.execPath, [...nodeFlags, join(root, 'bin', 'quorate.js'), ...shared, ...flags]];
+  const [node, ...shippedFlags] = shippedNode();
+  return [node, [...shippedFlags, ...nodeFlags, join(root, 'bin', 'quorate.js'), ...shared, ...flags]];
 }
 
 async function healthy(port) {

@@ -11,6 +11,7 @@ import { delimiter, dirname, join, relative } from 'node:path';
 import { build, install } from '../tools/run.js';
 import { run } from './harness/processes.js';
 import { nodeProgram, root } from './harness/programs.js';
+import { shippedNode } from './harness/shipped.js';
 import { suites } from './suites.js';
 
 /** @import { Suite } from './suites.js' */
@@ -34,6 +35,8 @@ const chosen = suites.filter(({ name }) => words.length === 0 || words.includes(
 
 install();
 build();
+// Some suites run without a network, so they could not download it.
+const [releaseNode] = shippedNode();
 const absent = missing([...new Set(chosen.flatMap(({ needs }) => needs))]);
 // What this cannot install fails only the suites that need it.
 if (absent.length > 0) spawnSync('bash', [join(root, '.ci', 'install'), ...absent], { stdio: 'inherit' });
@@ -73,7 +76,9 @@ async function runAll(queue) {
 async function runSuite({ args, needs, node, env }, logFile) {
   const absent = missing(needs);
   if (absent.length > 0) return `needs ${absent.join(', ')} on the PATH`;
-  const program = node === undefined ? process.execPath : nodeProgram(node);
+  // Unit tests and installations with npm are about the user's own Node.
+  const usual = needs.includes('npm') || args[0] === 'tools/test.js' ? process.execPath : releaseNode;
+  const program = node === undefined ? usual : nodeProgram(node);
   const { code } = await run([program, ...args], {
     cwd: root,
     // Programs that start with `#!/usr/bin/env node` must get the same Node.

@@ -7,7 +7,7 @@ import { root } from './run.js';
 
 /** What each part may import of the others. A path belongs to the first part that fits. */
 const allowed = {
-  'tests/harness/': [],
+  'tests/harness/': ['tools/'],
   'tests/': ['tests/harness/', 'tools/'],
   'bench/': ['tests/harness/', 'tools/'],
   'tools/': [],

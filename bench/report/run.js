@@ -5,7 +5,7 @@
  * Runs the scenarios on etcd, Quorate, ZooKeeper and Consul in turn, and prints the medians. It needs Linux.
  *
  * `--before` adds the build of Quorate in another clone, as the system `before`.
- * `--node` runs Quorate on another version of Node.
+ * `--node` runs Quorate on another version of Node than the release's.
  * `--resume` continues a run that was interrupted. Give it the same options.
  * `--write` records the run in `recorded.json`, and generates the performance page, its chart and the README's figures from it.
  */
@@ -15,6 +15,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { outputOf } from '../../tests/harness/processes.js';
 import { commandOf, goProgram, nodeProgram, root } from '../../tests/harness/programs.js';
+import { shippedNode } from '../../tests/harness/shipped.js';
 import { median } from '../measure.js';
 import { etcdLike } from './etcd.js';
 import { measure } from './measure.js';
@@ -44,7 +45,8 @@ if (options.help) {
   process.exit(0);
 }
 const timing = { rounds: positive('rounds'), seconds: positive('seconds'), warmup: positive('warmup') };
-const node = options.node === undefined ? process.execPath : nodeProgram(Number(options.node));
+/** @type {import('../../tests/harness/programs.js').Command} */
+const node = options.node === undefined ? shippedNode() : [nodeProgram(Number(options.node))];
 const chosen = options.only.split(',').map((wanted) => {
   const scenario = scenarios.find(({ id }) => id === wanted);
   if (scenario === undefined) refuse(`no scenario ${wanted}`);
@@ -101,7 +103,7 @@ function readOptions() {
 /** @returns {Promise<System[]>} */
 async function chosenSystems() {
   /** @type {(name: string, clone: string) => System} */
-  const build = (name, clone) => etcdLike(name, [node, join(clone, 'bin', 'quorate.js')]);
+  const build = (name, clone) => etcdLike(name, [...node, join(clone, 'bin', 'quorate.js')]);
   const hasRivals = chosen.some(({ rivals }) => rivals);
   /** @type {Record<string, () => System | Promise<System> | undefined>} */
   const known = {
@@ -156,7 +158,7 @@ async function measureAll(systems) {
     hardware: `${cpus().length} cores (${model.trim()}), ${Math.ceil(totalmem() / 2 ** 30)} GiB`,
     versions: {
       etcd: /\d+\.\d+\.\d+/.exec(await outputOf(commandOf('etcd', '--version')))?.[0] ?? 'unknown',
-      node: (await outputOf([node, '--version'])).trim().slice(1),
+      node: (await outputOf([...node, '--version'])).trim().slice(1),
       ...Object.fromEntries(systems.flatMap(({ name, version }) => (version ? [[name, version]] : []))),
     },
     timing,

@@ -1,5 +1,5 @@
 // Proves: a directory of each release opens whole, whether it was stopped or killed, and wherever its migration is
-// killed. Releases refuse today's format, and today's programs refuse a newer one, without changing a byte.
+// killed. Older releases refuse today's format, and today's programs refuse a newer one, without changing a byte.
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +26,24 @@ async function writtenBy(t, release, signal) {
   return { member, isWhole: async () => deepEqual(await readState(member.url, kinds), state) };
 }
 
-for (const release of releases) {
+const withTodaysFormat = ['2b833e84'];
+
+for (const release of withTodaysFormat) {
+  for (const signal of ['SIGTERM', 'SIGKILL']) {
+    test(`a directory that ${release} has left at ${signal} opens whole, and can go back to it`, async (t) => {
+      const { member, isWhole } = await writtenBy(t, release, signal);
+      match((await run(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir))).stdout, /no damage found/);
+      for (const program of ['quorate', `quorate-${release}`]) {
+        member.program = program;
+        ok(await serves(member), member.process.tail);
+        await isWhole();
+        await member.stop(signal);
+      }
+    });
+  }
+}
+
+for (const release of releases.filter((each) => !withTodaysFormat.includes(each))) {
   for (const signal of ['SIGTERM', 'SIGKILL']) {
     test(`a directory that ${release} has left at ${signal} opens whole, and is then refused by it`, async (t) => {
       const { member, isWhole } = await writtenBy(t, release, signal);

@@ -80,7 +80,7 @@ for (const [how, flags] of Object.entries({
     t.diagnostic(`${snapshots.length} snapshots were applied`);
     if (how === 'snapshots') ok(snapshots.length > 0);
     for (const member of cluster.members) {
-      equal((await member.metric('quorate_repairs_total')) ?? 0, 0);
+      equal(await member.metric('quorate_repairs_total'), 0);
       await member.stop();
       match(await outputOf(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir)), /no damage found/);
     }

@@ -113,8 +113,9 @@ export class Cluster {
   leader() {
     return waitFor('a leader', async () => {
       if (!this.members.some(({ process }) => process?.isRunning)) throw new Error('no member is running');
-      const leads = await Promise.all(this.members.map((each) => each.metric('etcd_server_is_leader', pollTimeoutMs)));
-      const leaders = this.members.filter((_, i) => leads[i] === 1);
+      // A member that is repairing itself has only a few metrics.
+      const leads = await Promise.all(this.members.map((each) => each.series('etcd_server_is_leader', pollTimeoutMs)));
+      const leaders = this.members.filter((_, i) => leads[i]?.[0] === 1);
       return leaders.length === 1 && leaders[0];
     });
   }

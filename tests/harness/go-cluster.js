@@ -6,6 +6,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { follow } from './problems.js';
 import { goProgram } from './programs.js';
+import { shippedEnv } from './shipped.js';
 
 const here = dirname(fileURLToPath(import.meta.url));
 const script = join(here, '..', '..', 'bin', 'quorate.js');
@@ -36,7 +37,7 @@ export async function play(work, name, dir, flags, say = console.log) {
   const child = spawn(
     goProgram(`cluster/${name}`),
     [`-etcd=${goProgram('etcd')}`, `-quorate=${script}`, `-dir=${join(work, dir)}`, ...flags],
-    { stdio: ['ignore', 'pipe', 'pipe'] },
+    { stdio: ['ignore', 'pipe', 'pipe'], env: { ...process.env, ...shippedEnv() } },
   );
   running.add(child);
   const { code, problems } = await follow(child, say);

@@ -155,17 +155,34 @@ export class Member {
   }
 
   /**
-   * Returns the sum of all series of a metric, or `undefined` if the member does not answer.
+   * Returns the sum of all series of a metric, or `undefined` if the member does not answer. Throws if the member has no
+   * such metric.
    *
    * @param {string} name
    * @returns {Promise<number | undefined>}
    */
   async metric(name, timeoutMs = pageTimeoutMs) {
+    const values = await this.series(name, timeoutMs);
+    if (values?.length === 0) throw new Error(`${this.name} (${this.program}) has no metric ${name}`);
+    return values?.reduce((sum, value) => sum + value);
+  }
+
+  /**
+   * Returns the value of each series of a metric that may be absent, as a counter with labels is before its first event.
+   *
+   * @param {string} name
+   * @returns {Promise<number[] | undefined>}
+   */
+  async series(name, timeoutMs = pageTimeoutMs) {
     /** @type {string | undefined} */
     const page = await pageOf(this.metricsPort, '/metrics', timeoutMs);
     if (page === undefined) return undefined;
-    const series = page.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)$`, 'gm'));
-    return [...series].reduce((sum, [, value]) => sum + Number(value), 0);
+    return [...page.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)$`, 'gm'))].map(([, value]) => Number(value));
+  }
+
+  /** Returns how many snapshots the current process has received, or `undefined` if it does not answer. */
+  async snapshotsReceived() {
+    return (await this.series('etcd_network_snapshot_receive_success'))?.reduce((sum, value) => sum + value, 0);
   }
 
   /** @param {number} port */

@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { defer } from './scope.js';
+import { withHeapOf } from './shipped.js';
 import { waitFor } from './wait.js';
 
 /** @import { Command } from './programs.js' */
@@ -46,10 +47,12 @@ export class TestProcess {
    * @param {Command} command
    * @param {ProcessOptions} [options]
    */
-  constructor([program, ...args], { cwd, env, input = '', logFile, echo, onOutput, group = false } = {}) {
+  constructor(command, { cwd, env, input = '', logFile, echo, onOutput, group = false } = {}) {
+    const allEnv = { ...process.env, ...env };
+    const [program, ...args] = withHeapOf(command, allEnv);
     // Windows has no process groups.
     this.#group = group && process.platform !== 'win32';
-    this.#child = spawn(program, args, { cwd, env: { ...process.env, ...env }, detached: this.#group });
+    this.#child = spawn(program, args, { cwd, env: allEnv, detached: this.#group });
     running.add(this);
     for (const name of /** @type {const} */ (['stdout', 'stderr'])) {
       this.#child[name].setEncoding('utf8').on('data', (/** @type {string} */ text) => {

@@ -9,6 +9,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shippedNode } from './shipped.js';
 
 export const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -37,7 +38,7 @@ const upstream = {
 const ours = ['quorate', 'quoratectl', 'quorateutl'];
 
 /** The commits that count as released. Their programs have names such as `quorate-9825c776`. */
-export const releases = ['1587504', '9825c776'];
+export const releases = ['1587504', '9825c776', '2b833e84'];
 
 const goOutput = join(root, 'tmp', 'go');
 /** @type {Set<string>} */
@@ -51,12 +52,12 @@ const built = new Set();
  * @returns {Command}
  */
 export function commandOf(name, ...args) {
-  if (ours.includes(name)) return [process.execPath, join(root, 'bin', `${name}.js`), ...args];
+  if (ours.includes(name)) return [...shippedNode(), join(root, 'bin', `${name}.js`), ...args];
   if (name === 'quorate-failpoints')
-    return [process.execPath, join(root, 'tests', 'chaos', 'failpoints', 'quorate.js'), ...args];
+    return [...shippedNode(), join(root, 'tests', 'chaos', 'failpoints', 'quorate.js'), ...args];
   const [program = '', commit = ''] = name.split('-');
   if (ours.includes(program) && releases.includes(commit))
-    return [process.execPath, join(releaseFolder(commit), 'bin', `${program}.js`), ...args];
+    return [...shippedNode(), join(releaseFolder(commit), 'bin', `${program}.js`), ...args];
   return [goProgram(name), ...args];
 }
 

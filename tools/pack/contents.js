@@ -32,7 +32,10 @@ export async function writeContents(wanted, folder) {
   markAsCommonJs(join(folder, 'types'));
   for (const [entry, module] of entriesOf(wanted))
     writeFileSync(join(folder, `${fileOf(entry)}.d.ts`), `export * from '../types/${module}.js';\n`);
+  // Tests leave compiled code for the release's Node next to the bundles.
+  const filter = (/** @type {string} */ path) =>
+    !path.endsWith('.code') || path.endsWith(`-${process.version}-${process.arch}.code`);
   for (const [from, to] of Object.entries(wanted.folders))
-    cpSync(join(root, from), join(folder, to), { recursive: true });
+    cpSync(join(root, from), join(folder, to), { recursive: true, filter });
   writeNotices([...included, ...('dist/ui' in wanted.folders ? inPage : [])], join(folder, 'NOTICE'));
 }

@@ -1,17 +1,16 @@
 /** A cluster for the page: `quorate dev` with users, and a member without any. Requests go through `/v3/`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { freePorts } from '../../../dist/net/fixtures/free-ports.js';
-import { root } from '../../../tools/run.js';
+import { commandOf } from '../../harness/programs.js';
 
 const base64 = (text) => Buffer.from(text).toString('base64');
 
 export async function startCluster(members, flags = []) {
   const port = await freePorts(2 * members);
-  const args = [join(root, 'bin', 'quorate.js'), 'dev', '--members', members, '--base-port', port, ...flags];
-  const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
+  const [node, ...args] = commandOf('quorate', 'dev', '--members', members, '--base-port', port, ...flags);
+  const child = spawn(node, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   const lines = createInterface({ input: child.stdout });
   const until = (text) =>
     new Promise((resolve, reject) => {

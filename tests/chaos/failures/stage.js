@@ -63,6 +63,6 @@ export class Stage {
 
   /** Reads the member's own counter, which starts again at zero with each process. */
   snapshotsReceived(i) {
-    return this.cluster.members[i].metric('etcd_network_snapshot_receive_success');
+    return this.cluster.members[i].snapshotsReceived();
   }
 }

@@ -17,6 +17,7 @@ import { needSnapshot } from '../../harness/loaded-cluster/snapshots.js';
 import { startProcess } from '../../harness/processes.js';
 import { commandOf, goProgram } from '../../harness/programs.js';
 import { defer, tempDir } from '../../harness/scope.js';
+import { shippedEnv } from '../../harness/shipped.js';
 
 const { values: options } = parseArgs({
   options: {
@@ -27,7 +28,7 @@ const { values: options } = parseArgs({
   },
 });
 const { seed, verbose } = options;
-const programs = [`-etcd=${goProgram('etcd')}`, `-quorate=${commandOf('quorate')[1]}`];
+const programs = [`-etcd=${goProgram('etcd')}`, `-quorate=${commandOf('quorate').at(-1)}`];
 
 describe('invalid input from peers', { concurrency: Number(options.atOnce) }, () => {
   for (const part of options.only.split(',')) {
@@ -36,7 +37,11 @@ describe('invalid input from peers', { concurrency: Number(options.atOnce) }, ()
       const cluster = await LoadedCluster.open(t, { seed: Number(seed), flags, verbose });
       const url = await serve(t, commandsOf(cluster));
       const args = [`-harness=${url}`, `-dir=${tempDir(t)}`, `-part=${part}`, `-seed=${seed}`, `-verbose=${verbose}`];
-      const child = startProcess(t, commandOf('cluster/badpeers', ...programs, ...args), { echo: true, group: true });
+      const child = startProcess(t, commandOf('cluster/badpeers', ...programs, ...args), {
+        env: shippedEnv(),
+        echo: true,
+        group: true,
+      });
       const code = await child.exited;
       t.diagnostic(cluster.summary);
       deepEqual(cluster.problems.slice(0, 40), []);

@@ -20,7 +20,11 @@ async function serverCommand(t, ...flags) {
 }
 
 async function started(t, command, words, env) {
-  const child = new TestProcess(command, { env });
+  // The programs from npm have no such flag to protect them.
+  const child = new TestProcess(
+    command.filter((word) => word !== '--disable-sigusr1'),
+    { env },
+  );
   defer(t, () => child.stop('SIGKILL'));
   await waitFor(words, () => {
     if (!child.isRunning) throw new Error(child.tail);

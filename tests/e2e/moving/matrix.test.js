@@ -192,7 +192,7 @@ async function moveInAndOut(t, program, size, { move, keepsIds }) {
     if (keepsIds) deepEqual(listed, members);
     equal(listed.length, size);
     for (const member of cluster.members) {
-      equal((await member.metric('quorate_heap_used_bytes')) > 0, next === 'quorate');
+      equal((await member.series('quorate_heap_used_bytes')).length > 0, next === 'quorate');
       deepEqual(await cluster.ask((etcd) => stateOf(etcd, revision), member), state);
       equal(await clusterVersionAt(member, certificates), versions[program]);
       await checkPassword(member);

@@ -99,7 +99,7 @@ class Operator {
 
   /** Writes one more key, and checks that all earlier ones are there. */
   async writeAndCheck(program = 'etcd') {
-    equal((await this.member.metric('quorate_heap_used_bytes')) > 0, program === 'quorate');
+    equal((await this.member.series('quorate_heap_used_bytes')).length > 0, program === 'quorate');
     const etcd = this.member.connect({ requestTimeoutMs: 5000 });
     const key = `key/${this.#written.length}`;
     this.#written.push(key);

@@ -58,9 +58,7 @@ async function fallBehind(cluster, { victim, sender, signal }) {
     return ((await sender.status())?.raftAppliedIndex ?? 0n) > raftAppliedIndex + behind;
   });
   await cluster.restart(victim);
-  const received = await cluster.waitFor(`the metrics of ${victim}`, () =>
-    victim.member.metric('etcd_network_snapshot_receive_success'),
-  );
+  const received = await cluster.waitFor(`the metrics of ${victim}`, () => victim.member.snapshotsReceived());
   sender.keepsLogTillMs = performance.now() + keepsLogMs;
   if (received > 0) cluster.count(`snapshots from ${sender.program} to ${victim.program}`);
   cluster.say(`${victim} is back, with ${received} snapshots from ${sender}`);

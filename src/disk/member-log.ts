@@ -40,7 +40,7 @@ const damageOf = (directory: string, { text }: WalRefusal): DamagedFile =>
 export class MemberLog {
   /** Batches that are not durable yet. */
   #waiting = 0;
-  #sendsHeartbeats = false;
+  #hasPeers = false;
   readonly identity: WalMetadata;
   /** The index of the snapshot that the log starts from. */
   readonly startIndex: number;
@@ -57,7 +57,7 @@ export class MemberLog {
     const started = startWal({
       ...options,
       volume: space?.log,
-      mayBlock: () => !this.#sendsHeartbeats,
+      mayBlock: () => !this.#hasPeers,
       persisted: (batches) => {
         this.#waiting -= batches;
         counters.syncingSinceMs = this.#waiting === 0 ? undefined : performance.now();
@@ -78,7 +78,7 @@ export class MemberLog {
     this.startIndex = wal.snapshot.index;
     this.append = (batch) => {
       if (this.#waiting++ === 0) counters.syncingSinceMs = performance.now();
-      this.#sendsHeartbeats = batch.sendsHeartbeats ?? this.#sendsHeartbeats;
+      this.#hasPeers = batch.hasPeers ?? this.#hasPeers;
       writer.append(batch);
     };
     this.writer = writer;

@@ -17,6 +17,12 @@ class TimedEntry {
   /** 0 if no entry is followed. */
   #index = 0;
   #sinceMs = 0;
+  #lastMs = Number.POSITIVE_INFINITY;
+
+  /** How long the last entry took, or the present one if that is longer already. */
+  latestMs(nowMs: number): number {
+    return Math.max(this.#lastMs, this.#index === 0 ? 0 : nowMs - this.#sinceMs);
+  }
 
   begin(index: number, nowMs: () => number): void {
     if (this.#index !== 0) return;
@@ -26,11 +32,13 @@ class TimedEntry {
 
   reached(index: number, nowMs: () => number): void {
     if (this.#index === 0 || index < this.#index) return;
-    this.times.observe(nowMs() - this.#sinceMs);
+    this.#lastMs = nowMs() - this.#sinceMs;
+    this.times.observe(this.#lastMs);
     this.#index = 0;
   }
 
   forget(): void {
+    this.#lastMs = Number.POSITIVE_INFINITY;
     this.#index = 0;
   }
 }
@@ -52,6 +60,11 @@ export class AppendTimes {
   /** Undefined for a member that this one has not sent any entries. */
   of(follower: MemberId): RecentTimes | undefined {
     return this.#followers.get(follower)?.times;
+  }
+
+  /** How long a follower takes at present. `Infinity` if that is unknown. */
+  latestMs(follower: MemberId): number {
+    return this.#followers.get(follower)?.latestMs(this.#nowMs()) ?? Number.POSITIVE_INFINITY;
   }
 
   /** The leader has appended entries up to `index` to its own log, and writes them. */

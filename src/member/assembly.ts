@@ -234,13 +234,14 @@ function backgroundTasksOf(
     { guard, member, world, log, members, counters: counters.server },
     options.strictReconfigCheck,
   );
-  const transfer = new LeaderTransfer({ member, members, peers: world.peers, log });
+  const transfer = new LeaderTransfer({ member, members, peers: world.peers, log, heartbeatMs: options.heartbeatMs });
   const background = new BackgroundTasks(options, {
     member,
     world,
     log,
     store,
     restoring,
+    committer: core.committer,
     deadlines,
     alarms,
     members,

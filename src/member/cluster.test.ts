@@ -97,12 +97,12 @@ test('reads that arrive during a round share the next one', () => {
   equal(few.sent.get(readIndex), 2);
 });
 
-test('an isolated leader answers no reads, and fails them when it learns of the next leader', () => {
+test('an isolated leader answers nothing, and passes its requests on when it learns of the next leader', () => {
   const few = new MemoryCluster(3);
   const old = few.untilLed();
   few.settle();
   few.isolate(Number(old.id));
-  const [stale, lost] = [old.read('k'), old.put('k', 'x')];
+  const [stale, lost] = [old.read('k'), old.put('other', 'x')];
   few.until(() => few.members.some((member) => member !== old && member.replica.isLeader), 'another leader');
   const next = few.members.find((member) => member !== old && member.replica.isLeader);
   const put = next?.put('k', 'y');
@@ -110,15 +110,15 @@ test('an isolated leader answers no reads, and fails them when it learns of the 
   deepEqual([stale, lost, put], [[], [], ['put']]);
   few.heal();
   few.until(() => stale.length > 0, 'the end of the read');
-  deepEqual(stale, ['leaderChanged']);
+  deepEqual(stale, ['y']);
   equal(old.parts.counters.server.readIndexesFailed, 1);
   const fresh = old.read('k');
   few.until(() => fresh.length > 0, 'a fresh read');
   deepEqual(fresh, ['y']);
   few.until(() => lost.length > 0, 'the end of the write');
-  deepEqual(lost, ['timeoutConnectionLost']);
+  deepEqual(lost, ['put']);
   equal(
-    few.members.every((member) => member.get('k') === 'y'),
+    few.members.every((member) => member.get('k') === 'y' && member.replica.revision === 3),
     true,
   );
 });
@@ -152,8 +152,9 @@ test('a lost proposal times out, with an error that depends on the connection to
   deepEqual(connected, ['timeout']);
 });
 
-test('if a proposal was lost with its leader, only the next leader reports that as the cause', () => {
+test('if a proposal was lost with a Go leader, only the next leader reports that as the cause', () => {
   const few = new MemoryCluster(3);
+  few.hasFeatures = false;
   const old = few.untilLed();
   few.settle();
   const puts = few.members.filter((member) => member !== old).map((member) => ({ member, told: member.put('k') }));

@@ -16,6 +16,8 @@ export class KnownLeader {
   electedMs = Number.NEGATIVE_INFINITY;
   /** Since when this leader is known. */
   sinceMs = 0;
+  /** When this member last heard of an election that the leader had asked for. */
+  transferMs = Number.NEGATIVE_INFINITY;
   #openTerm = 0;
 
   constructor(own: MemberId) {

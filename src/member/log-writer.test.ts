@@ -17,8 +17,10 @@ class Stage {
   saved: (() => void)[] = [];
   installed: (() => void) | undefined;
   readonly writer = new LogWriter({
-    sendsHeartbeats: () => false,
+    hasPeers: () => false,
+    stored() {},
     world: {
+      nowMs: () => 0,
       persist: (batch) => this.told.push(`persist ${describe(batch)}`),
       saveSnapshot: (snapshot, done) => {
         this.told.push(`save ${snapshot.metadata.index}`);

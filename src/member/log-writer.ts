@@ -14,12 +14,17 @@ import { check } from '../base/check.js';
 import { noMember } from '../base/ids.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
 import { type HardState, type Message, messageType, type Snapshot } from '../wire/raftpb/types.js';
-import type { World } from './world.js';
+import type { WalBatch, World } from './world.js';
 
 export interface LogWriterParts {
-  readonly world: Pick<World, 'persist' | 'saveSnapshot'>;
+  readonly world: Pick<World, 'persist' | 'saveSnapshot' | 'nowMs'>;
   readonly storage: MemoryStorage;
-  readonly sendsHeartbeats: () => boolean;
+  readonly hasPeers: () => boolean;
+  /**
+   * Called when a hard state is durable, before any promise that rests on it is delivered. The disk has just completed
+   * a write, so this is the safest moment for one that blocks.
+   */
+  readonly stored: (hardState: HardState) => void;
   /** Receives each response as soon as it may be delivered. */
   readonly deliver: (response: Message) => void;
   /**
@@ -31,7 +36,7 @@ export interface LogWriterParts {
 
 /** A batch that is being written, and what must happen when it is durable. */
 interface Written {
-  readonly entries: Message['entries'];
+  readonly batch: WalBatch;
   responses: readonly Message[];
   /** A snapshot from the leader. Its state is installed before the responses are delivered. */
   readonly received: Snapshot | undefined;
@@ -50,6 +55,8 @@ export class LogWriter {
   #receivedIndex = 0;
   /** The last confirmation to raft that its log is stored. */
   #lastConfirmation: Message | undefined;
+  /** Since when a batch has been in flight without any becoming durable, or `Infinity`. */
+  waitsSinceMs = Number.POSITIVE_INFINITY;
 
   constructor(parts: LogWriterParts) {
     this.#parts = parts;
@@ -70,14 +77,22 @@ export class LogWriter {
     // The log already begins at a newer snapshot. If an older one were recorded after it, the next start would read the
     // log from the older one, and find a gap.
     if (snapshot.metadata.index < this.#receivedIndex) return durable();
-    this.#writing.push({ entries: [], responses: [], received: undefined, durable });
-    this.#parts.world.persist({ entries: [], hardState: undefined, snapshot, mustSync: true });
+    const batch = { entries: [], hardState: undefined, snapshot, mustSync: true };
+    this.#persist({ batch, responses: [], received: undefined, durable });
+  }
+
+  #persist(written: Written): void {
+    const { world } = this.#parts;
+    if (this.#writing.push(written) === 1) this.waitsSinceMs = world.nowMs();
+    world.persist(written.batch);
   }
 
   /** Called when the oldest batch given to `World.persist` is durable. */
   persisted(): void {
     const written = this.#writing.shift();
     check(written !== undefined, 'the log confirms only batches that it was given');
+    this.waitsSinceMs = this.#writing.length === 0 ? Number.POSITIVE_INFINITY : this.#parts.world.nowMs();
+    if (written.batch.hardState !== undefined) this.#parts.stored(written.batch.hardState);
     if (written.received === undefined) this.#complete(written);
     else this.#install(written, written.received);
   }
@@ -91,7 +106,7 @@ export class LogWriter {
 
   #append(message: Message): void {
     const { entries, term, vote, commit } = message;
-    const { storage, world } = this.#parts;
+    const { storage } = this.#parts;
     const hardState = term === 0 && commit === 0 ? this.#unwrittenHardState : { term, vote, commit };
     const before = storage.initialState().hardState;
     const mustSync = entries.length > 0 || (term !== 0 && (before?.term !== term || before.vote !== vote));
@@ -102,14 +117,8 @@ export class LogWriter {
       return;
     }
     this.#unwrittenHardState = undefined;
-    this.#writing.push({ entries, responses: message.responses, received: undefined, durable: undefined });
-    world.persist({
-      entries,
-      hardState,
-      snapshot: undefined,
-      mustSync,
-      sendsHeartbeats: this.#parts.sendsHeartbeats(),
-    });
+    const batch = { entries, hardState, snapshot: undefined, mustSync, hasPeers: this.#parts.hasPeers() };
+    this.#persist({ batch, responses: message.responses, received: undefined, durable: undefined });
   }
 
   #setHardState(hardState: HardState): void {
@@ -131,7 +140,7 @@ export class LogWriter {
     else last.responses = [...last.responses, ...responses];
   }
 
-  #complete({ entries, responses, durable }: Written): void {
+  #complete({ batch: { entries }, responses, durable }: Written): void {
     if (entries.length > 0) this.#parts.storage.append(entries);
     this.#deliver(responses);
     durable?.();
@@ -169,8 +178,8 @@ export class LogWriter {
     this.#unwrittenHardState = undefined;
     world.saveSnapshot(snapshot, () => {
       this.#receivedIndex = snapshot.metadata.index;
-      this.#writing.push({ entries, responses, received: snapshot, durable: undefined });
-      world.persist({ entries, hardState, snapshot, mustSync: true });
+      const batch = { entries, hardState, snapshot, mustSync: true };
+      this.#persist({ batch, responses, received: snapshot, durable: undefined });
     });
   }
 

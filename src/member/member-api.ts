@@ -41,6 +41,8 @@ export interface MemberApi {
   /** `noMember` if no leader is known. */
   readonly leader: MemberId;
   readonly isLeader: boolean;
+  /** A leadership transfer has just begun, so being without a leader is no sign of a partition. */
+  readonly expectsLeader?: boolean;
   /** The store's current revision. */
   readonly revision: number;
   /** The number of turns that have ended. A caller can use it to share work among the requests of one turn. */

@@ -36,10 +36,21 @@ export class ProposalBatch {
   /** The caller whose user is in the header. */
   #caller = thisMember;
   readonly #span = { bytes: noBytes, start: 0, end: 0 };
+  /** No entry with a higher id has left the batch. */
+  highestTakenId = -1;
 
   constructor(ids: RequestIds, entryBytesMax: number) {
     this.#ids = ids;
     this.#entryBytesMax = entryBytesMax;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.length === 0;
+  }
+
+  /** The id of the oldest entry, or `Infinity`. All pending proposals with lower ids have left the batch. */
+  get firstId(): number {
+    return this.#entryIds[0] ?? Number.POSITIVE_INFINITY;
   }
 
   /** Whether it has requests that only a leader may propose. */
@@ -54,13 +65,13 @@ export class ProposalBatch {
     this.#header.setUser(caller.username, caller.authRevision);
   }
 
-  /** Adds a request under `id`. Returns false if its entry would be too large. */
-  add(id: number, field: RequestField, bytes: Bytes, start: number, end: number): boolean {
+  /** Adds a request under `id`. Returns its entry, or undefined if that would be too large. */
+  add(id: number, field: RequestField, bytes: Bytes, start: number, end: number): Bytes | undefined {
     const header = this.#header;
     header.idLo = id % 0x1_0000_0000;
     header.idHi = this.#ids.high(id);
     const size = raftRequestSize(field, end - start, header);
-    if (size > this.#entryBytesMax) return false;
+    if (size > this.#entryBytesMax) return undefined;
     const entry = this.#slab.take(size);
     const writer = this.#writer;
     writer.bytes = entry;
@@ -74,7 +85,13 @@ export class ProposalBatch {
     check(writer.at === size, 'an entry has the size that was computed for it');
     this.#entries.push(entry);
     this.#entryIds.push(id);
-    return true;
+    return entry;
+  }
+
+  /** Puts entries that were lost in front of the others. */
+  putBack(lost: readonly { readonly id: number; readonly entry: Bytes }[]): void {
+    this.#entries = lost.map(({ entry }) => entry).concat(this.#entries);
+    this.#entryIds = lost.map(({ id }) => id).concat(this.#entryIds);
   }
 
   /** Only a leader may propose the request `id`, which was just added. */
@@ -93,7 +110,7 @@ export class ProposalBatch {
    * Gives the entries to raft. A follower splits them into messages of limited size, because raft forwards them to the
    * leader. Entries that raft refuses stay here. Returns how many it took.
    */
-  offer(node: RawNode, isLeader: boolean): number {
+  offer(node: Pick<RawNode, 'propose'>, isLeader: boolean): number {
     if (this.#entries.length === 0) return 0;
     let taken = 0;
     for (let end = this.#nextEnd(0, isLeader); taken < end; end = this.#nextEnd(end, isLeader)) {
@@ -101,6 +118,7 @@ export class ProposalBatch {
       if (node.propose(isWhole ? this.#entries : this.#entries.slice(taken, end)) !== undefined) break;
       taken = end;
     }
+    if (taken > 0) this.highestTakenId = Math.max(this.highestTakenId, this.#entryIds[taken - 1] as number);
     this.#entries = taken === this.#entries.length ? [] : this.#entries.slice(taken);
     this.#entryIds = taken === this.#entryIds.length ? [] : this.#entryIds.slice(taken);
     if (this.#entries.length === 0) this.#forLeader.clear();

@@ -4,12 +4,16 @@
  * All have the same timeout, so they expire in the order of their ids, and only the oldest must be checked.
  */
 import type { Outcome } from '../apply/outcome.js';
+import type { Bytes } from '../base/bytes.js';
 import { SerialMap } from '../base/serial-map.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { InFlight } from './admission.js';
 import type { ProposalWaiter } from './member-api.js';
 
 class Pending {
+  /** The log entry, if it may be proposed again after it was lost. */
+  entry: Bytes | undefined = undefined;
+
   constructor(
     readonly id: number,
     readonly waiter: ProposalWaiter,
@@ -33,9 +37,24 @@ export class Proposals {
   }
 
   /** The request's `bytes` count in `inFlight` until it has ended. */
-  wait(id: number, waiter: ProposalWaiter, nowMs: number, inFlight?: InFlight, bytes = 0): void {
+  wait(id: number, waiter: ProposalWaiter, nowMs: number, inFlight?: InFlight, bytes = 0): Pending {
     inFlight?.add(bytes);
-    this.#pending.add(id, new Pending(id, waiter, nowMs, inFlight, bytes));
+    const pending = new Pending(id, waiter, nowMs, inFlight, bytes);
+    this.#pending.add(id, pending);
+    return pending;
+  }
+
+  neverRepeat(id: number): void {
+    const pending = this.#pending.get(id);
+    if (pending !== undefined) pending.entry = undefined;
+  }
+
+  /** The proposals between two ids that may be repeated and whose clients still wait, oldest first. */
+  *repeatable(afterId: number, beforeId: number): Generator<{ readonly id: number; readonly entry: Bytes }> {
+    for (const { id, entry } of this.#pending.values()) {
+      if (id >= beforeId) return;
+      if (id > afterId && entry !== undefined && this.has(id)) yield { id, entry };
+    }
   }
 
   #take(id: number, isApplied = false): Pending | undefined {

@@ -92,9 +92,10 @@ export class ReadIndexing {
     this.#reads.confirm(applied);
   }
 
-  /** The leader that was asked no longer leads. */
+  /** The leader that was asked no longer leads. etcd fails the reads then, but the new leader can answer them too. */
   leaderChanged(): void {
-    this.#parts.counters.readIndexesFailed += this.#reads.leaderChanged();
+    if (this.#reads.unanswered) this.#parts.counters.readIndexesFailed++;
+    this.askAgain();
   }
 
   failAll(error: ErrorName): void {

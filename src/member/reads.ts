@@ -107,14 +107,6 @@ export class Reads {
   }
 
   /**
-   * Fails the unanswered rounds, because a new leader may not know the questions to the previous one. Returns their
-   * number.
-   */
-  leaderChanged(): number {
-    return this.#fail((round) => round.index === undefined, 'leaderChanged');
-  }
-
-  /**
    * Fails the reads that have waited too long. Returns how many rounds timed out without an answer, including one that
    * could not start.
    */

@@ -14,6 +14,7 @@ import type { ServerCounters } from '../base/counters.js';
 import { type ClusterId, idToHex, type MemberId, noMember } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import type { MembershipStore } from '../cluster/store.js';
+import { isTransfer } from '../raft/election.js';
 import type { MemoryStorage } from '../raft/memory-storage.js';
 import { localAppendThread, localApplyThread } from '../raft/message.js';
 import type { RawNode } from '../raft/raw-node.js';
@@ -33,6 +34,7 @@ import { requestTimeoutMsOf } from './options.js';
 import { PeerMessages } from './peer-messages.js';
 import type { PermanentStop } from './permanent-stop.js';
 import { ProposalBatch } from './proposal-batch.js';
+import { ProposalForwarding } from './proposal-forwarding.js';
 import { Proposals } from './proposals.js';
 import { ReadIndexing } from './read-indexing.js';
 import type { RequestIds } from './request-ids.js';
@@ -100,6 +102,7 @@ export class Replica implements MemberApi {
   readonly #requestTimeoutMs: number;
 
   readonly #batch: ProposalBatch;
+  readonly #forwarding: ProposalForwarding;
   readonly #logWriter: LogWriter;
   readonly #peerMessages: PeerMessages;
   #listener: ReplicaListener | undefined;
@@ -131,10 +134,19 @@ export class Replica implements MemberApi {
     this.#batch = new ProposalBatch(parts.ids, config.maxRequestBytes);
     this.#confChanges = new ConfChangeProposals(parts.ids);
     this.#peerMessages = new PeerMessages({ ...parts, memberId: config.memberId, heartbeatMs: config.heartbeatMs });
+    this.#forwarding = new ProposalForwarding({
+      ...parts,
+      batch: this.#batch,
+      proposals: this.#proposals,
+      heldBytesMax: this.#admission.bytesMax,
+      heldMsMax: 2 * config.electionMs,
+      send: (message) => this.#peerMessages.add(message),
+    });
     this.#logWriter = new LogWriter({
       world: parts.world,
       storage: parts.storage,
-      sendsHeartbeats: () => this.isLeader && !parts.applier.isSoleVoter(this.memberId),
+      hasPeers: () => !parts.applier.isSoleVoter(this.memberId),
+      stored: ({ term, vote }) => parts.votes?.recordVote(term, vote),
       deliver: (response) => this.#deliver(response),
       install: (snapshot, installed) => this.#entries.whenIdle(() => parts.restoring.begin(snapshot, installed)),
     });
@@ -170,6 +182,15 @@ export class Replica implements MemberApi {
   /** When the present leader became known, by `nowMs`. */
   get leaderSinceMs(): number {
     return this.#leader.sinceMs;
+  }
+
+  get expectsLeader(): boolean {
+    return this.#world.nowMs() - this.#leader.transferMs < this.#config.electionMs;
+  }
+
+  /** Since when the log has had a write in flight without finishing one, or `Infinity`. */
+  get logWaitsSinceMs(): number {
+    return this.#logWriter.waitsSinceMs;
   }
 
   get revision(): number {
@@ -268,11 +289,12 @@ export class Replica implements MemberApi {
     }
     const id = this.#parts.ids.next();
     this.#batch.caller = waiter.caller ?? thisMember;
-    if (!this.#batch.add(id, field, bytes, start, end)) {
+    const entry = this.#batch.add(id, field, bytes, start, end);
+    if (entry === undefined) {
       waiter.failed('requestTooLarge');
       return noRequest;
     }
-    this.#proposals.wait(id, waiter, this.#world.nowMs(), inFlight, end - start);
+    this.#proposals.wait(id, waiter, this.#world.nowMs(), inFlight, end - start).entry = entry;
     return id;
   }
 
@@ -283,7 +305,9 @@ export class Replica implements MemberApi {
   proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
     if (!this.isLeader) return waiter.failed('notLeader');
     const id = this.propose(field, bytes, 0, bytes.length, waiter);
-    if (id !== noRequest) this.#batch.forLeader(id);
+    if (id === noRequest) return;
+    this.#batch.forLeader(id);
+    this.#proposals.neverRepeat(id);
   }
 
   /** Confirms once everything that is known to be committed now is applied. Fails after one second, as in etcd. */
@@ -348,16 +372,24 @@ export class Replica implements MemberApi {
     if (this.#stopped) return;
     const { restoring } = this.#parts;
     if (restoring.wantsStep) restoring.step();
+    this.#forwarding.releaseHeld();
+    const { leader } = this;
+    this.#offer();
+    if (this.leader !== leader || this.#forwarding.isDue) this.#offer();
+    this.#peerMessages.flush();
+  }
+
+  #offer(): void {
+    if (this.#stopped) return;
     // A message of this turn may have deposed this leader, and `#drive` has not handled that yet.
     if (this.#batch.needsLeader && this.#node.basicStatus().softState.role !== 'leader') this.#dropLeaderOnly();
     if (this.leader !== noMember) {
-      const taken = this.#admission.holdsBack ? 0 : this.#batch.offer(this.#node, this.isLeader);
+      const taken = this.#admission.holdsBack ? 0 : this.#forwarding.offer();
       if (taken > 0) this.#parts.counters.batchProposals.observe(taken);
       this.#confChanges.offer(this.#node);
       this.#reads.begin();
     }
     this.#drive();
-    this.#peerMessages.flush();
   }
 
   /** Called once per heartbeat interval. */
@@ -404,7 +436,11 @@ export class Replica implements MemberApi {
   received(message: Message): void {
     // A snapshot without a term was requested for a repair that has ended since.
     if (this.#stopped || (message.type === messageType.snap && message.term === 0)) return;
-    if (this.#peerMessages.accepts(message)) this.#node.step(message);
+    if (!this.#peerMessages.accepts(message)) return;
+    if (message.type === messageType.prop) return this.#forwarding.received(message);
+    if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
+      this.#leader.transferMs = this.#world.nowMs();
+    this.#node.step(message);
   }
 
   /** Reports that the last message to `id` was probably lost. */
@@ -523,7 +559,7 @@ export class Replica implements MemberApi {
     if (message.to === localAppendThread) {
       const newest = message.entries.at(-1);
       if (newest !== undefined && this.isLeader) this.appendTimes.appended(newest.index);
-      if (message.term !== 0) this.#parts.votes?.recordVote(message.term, message.vote);
+      if (message.snapshot !== undefined) this.#forwarding.neverResend();
       this.#logWriter.write(message);
     } else if (message.to !== localApplyThread) this.#peerMessages.add(message);
     else if (!this.#stopped) this.#entries.add(message);

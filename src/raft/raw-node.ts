@@ -40,7 +40,7 @@ export interface Peer {
 }
 
 export class RawNode {
-  /** Only for tests and tools. */
+  /** The internal state, for reading only. It may change between versions. */
   readonly raft: Raft;
   readonly #byMessages: boolean;
   #lead: MemberId;

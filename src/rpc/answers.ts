@@ -65,7 +65,7 @@ export class Answers {
 
   /** Refuses a call that requires a leader if there is none. Returns true if it was refused. */
   refusedWithoutLeader(call: Call): boolean {
-    if (this.front.leader === noMember && call.metadata('hasleader') === 'true') {
+    if (this.front.leader === noMember && this.front.expectsLeader !== true && call.metadata('hasleader') === 'true') {
       refuse(call, 'noLeader');
       return true;
     }

@@ -15,14 +15,14 @@ const missedChecksMax = 3;
 const sweepEvery = 1024;
 
 export class LeaderWatch {
-  readonly #front: Pick<MemberApi, 'leader'>;
+  readonly #front: Pick<MemberApi, 'leader' | 'expectsLeader'>;
   readonly #electionMs: number;
   #streams = new Map<Call, Method>();
   #sweepAt = sweepEvery;
   #checkAtMs = 0;
   #missedChecks = 0;
 
-  constructor(front: Pick<MemberApi, 'leader'>, electionMs: number) {
+  constructor(front: Pick<MemberApi, 'leader' | 'expectsLeader'>, electionMs: number) {
     this.#front = front;
     this.#electionMs = electionMs;
   }
@@ -34,7 +34,7 @@ export class LeaderWatch {
   /** Registers a new stream; returns false if it was refused. */
   admit(call: Call, method: Method): boolean {
     if (call.metadata('hasleader') !== 'true') return true;
-    if (this.#front.leader === noMember) {
+    if (this.#front.leader === noMember && this.#front.expectsLeader !== true) {
       refuse(call, 'noLeader');
       return false;
     }

@@ -23,6 +23,7 @@ import type { MemberOptions } from '../options.js';
 import type { PermanentStop } from '../permanent-stop.js';
 import type { Replica, ReplicaListener } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
+import type { StateCommitter } from '../snapshot/state-committer.js';
 import type { World } from '../world.js';
 import { ClusterVersionMonitor } from './cluster-version.js';
 import { DiskTask } from './disk-task.js';
@@ -34,6 +35,7 @@ import { type Ended, proposeOwn } from './own-requests.js';
 import { Publication } from './publication.js';
 import type { Reconfiguration } from './reconfiguration.js';
 import { RemovedAlarms } from './removed-alarms.js';
+import { StalledLeader } from './stalled-leader.js';
 import type { V2Tasks } from './v2-tasks.js';
 
 export interface BackgroundTaskParts {
@@ -42,6 +44,7 @@ export interface BackgroundTaskParts {
   readonly log: Logger;
   readonly store: Store;
   readonly restoring: Restoring;
+  readonly committer: StateCommitter;
   readonly deadlines: Deadlines;
   readonly leases: LeaseTasks;
   readonly alarms: AlarmStore;
@@ -61,6 +64,7 @@ export class BackgroundTasks implements ReplicaListener {
   readonly #versions: ClusterVersionMonitor;
   readonly #advance: ElectionAdvance;
   readonly #lostLeader: LostLeader;
+  readonly #stalledLeader: StalledLeader;
   readonly #removedAlarms: RemovedAlarms;
   readonly #disk: DiskTask | undefined;
   #alarmAsked = false;
@@ -75,13 +79,17 @@ export class BackgroundTasks implements ReplicaListener {
     this.#versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
     this.#advance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
     this.#lostLeader = new LostLeader(options, { ...parts, peers: parts.world.peers });
+    this.#stalledLeader = new StalledLeader(options, parts);
     this.#removedAlarms = new RemovedAlarms(parts);
     const { space } = parts.world.values;
     this.#disk = space && new DiskTask(space, { ...parts, raiseAlarm: () => this.outOfSpace() });
   }
 
   leaderChanged(leader: MemberId, isLeader: boolean): void {
-    if (!isLeader) this.#parts.deadlines.demote();
+    if (!isLeader) {
+      this.#parts.deadlines.demote();
+      this.#parts.leases.leadership.ended();
+    }
     this.#parts.transfer.tick(this.#parts.world.nowMs());
     if (leader === noMember) return;
     this.leaderChanges++;
@@ -105,6 +113,7 @@ export class BackgroundTasks implements ReplicaListener {
     const { member, store, reconfiguration, transfer, departure, leases, restoring, v2 } = this.#parts;
     this.#advance.tick(nowMs);
     this.#lostLeader.tick();
+    this.#stalledLeader.tick(nowMs);
     reconfiguration.tick(nowMs);
     transfer.tick(nowMs);
     departure.tick(nowMs);

@@ -31,11 +31,14 @@ export interface TransferParts {
   readonly members: MembershipStore;
   readonly peers: Peers;
   readonly log: Logger;
+  readonly heartbeatMs: number;
 }
 
 export class LeaderTransfer {
   readonly #parts: TransferParts;
   #waiting: Transfer[] = [];
+  /** Stops that wait after their transfer. */
+  readonly #lingering: { readonly untilMs: number; readonly done: () => void }[] = [];
 
   constructor(parts: TransferParts) {
     this.#parts = parts;
@@ -64,14 +67,17 @@ export class LeaderTransfer {
 
   /** Called when the leader has changed or is lost, and regularly for the timeouts. */
   tick(nowMs: number): void {
+    while ((this.#lingering[0]?.untilMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#lingering.shift()?.done();
     if (this.#waiting.length === 0) return;
     this.#waiting = this.#waiting.filter(({ waiter }) => !waiter.gone());
     this.#look();
-    const { peers } = this.#parts;
+    const { peers, member } = this.#parts;
     for (const transfer of this.#waiting) {
       if (transfer.untilMs <= nowMs) this.#fail(transfer, 'timeoutLeaderTransfer');
       // If members stop together, they must not wait for each other.
       else if (transfer.beforeStop && peers.activeSinceMs(transfer.to) === undefined) this.#fail(transfer, 'unhealthy');
+      else if (transfer.beforeStop && member.isLeader && !member.isHandingOver)
+        this.#fail(transfer, 'timeoutLeaderTransfer');
     }
   }
 
@@ -94,7 +100,10 @@ export class LeaderTransfer {
     }
   }
 
-  /** Before a leader stops, it transfers leadership to the voter that has been connected for the longest time. */
+  /**
+   * Transfers leadership before a leader stops, to one connected voter after the other until one takes it. The member
+   * then stays for a moment, to pass on the proposals that were already on their way to it.
+   */
   beforeStop(done: () => void): void {
     const { member, members, log } = this.#parts;
     const local = { 'local-member-id': idToHex(member.memberId) };
@@ -108,25 +117,33 @@ export class LeaderTransfer {
       log.info('skipped leadership transfer for single voting member cluster', ids);
       return done();
     }
-    const failed = (error: ErrorName) => {
-      log.warn('leadership transfer failed', { ...local, error: errors[error].text });
-      done();
+    const untilMs = member.nowMs() + member.requestTimeoutMs;
+    const untried = new Set(voters.map(({ id }) => id));
+    const attempt = (error: ErrorName): void => {
+      const beganMs = member.nowMs();
+      const to = beganMs < untilMs ? this.#successorAmong(untried) : undefined;
+      if (to === undefined) {
+        log.warn('leadership transfer failed', { ...local, error: errors[error].text });
+        return done();
+      }
+      untried.delete(to);
+      const moved = () => {
+        const lingerMs = Math.max(this.#parts.heartbeatMs, member.nowMs() - beganMs);
+        this.#lingering.push({ untilMs: member.nowMs() + lingerMs, done });
+      };
+      const waiter = { gone: () => false, moved, failed: attempt };
+      this.#begin({ from: member.leader, to, waiter, beganMs, untilMs, beforeStop: true });
     };
-    const to = this.#longestConnected(voters.map(({ id }) => id));
-    if (to === undefined) return failed('unhealthy');
-    const beganMs = member.nowMs();
-    const untilMs = beganMs + member.requestTimeoutMs;
-    const waiter = { gone: () => false, moved: done, failed };
-    this.#begin({ from: member.leader, to, waiter, beganMs, untilMs, beforeStop: true });
+    attempt('unhealthy');
   }
 
-  #longestConnected(ids: readonly MemberId[]): MemberId | undefined {
-    let [longest, oldestMs]: [MemberId | undefined, number] = [undefined, Number.POSITIVE_INFINITY];
-    for (const id of ids) {
-      const sinceMs = this.#parts.peers.activeSinceMs(id);
-      if (sinceMs === undefined || sinceMs >= oldestMs) continue;
-      [longest, oldestMs] = [id, sinceMs];
-    }
-    return longest;
+  /** The connected member with the most entries. Among equals, as in etcd, the one that has been connected longest. */
+  #successorAmong(ids: ReadonlySet<MemberId>): MemberId | undefined {
+    const { member, peers } = this.#parts;
+    const connected = member.node.status().progress.flatMap(({ id, match }) => {
+      const sinceMs = peers.activeSinceMs(id);
+      return sinceMs === undefined || !ids.has(id) ? [] : [{ id, match, sinceMs }];
+    });
+    return connected.sort((a, b) => b.match - a.match || a.sinceMs - b.sinceMs)[0]?.id;
   }
 }

@@ -35,6 +35,7 @@ export class Leadership {
 
   /** The last term in which a transfer has begun. Confirmations in that term are valid only for the moment. */
   #handingOverTerm = 0;
+  readonly #waiting = new Set<{ readonly waiter: ReadWaiter }>();
 
   constructor(front: LeadershipFront, { heartbeatMs, electionMs }: LeadershipTimes) {
     this.#front = front;
@@ -58,13 +59,25 @@ export class Leadership {
     if (this.isSure) return waiter.confirmed();
     if (!this.#front.isLeader) return waiter.failed('notPrimaryLessor');
     const askedMs = this.#front.nowMs();
+    const question = { waiter };
+    this.#waiting.add(question);
     this.#front.readIndex({
       confirmed: () => {
+        if (!this.#waiting.delete(question)) return;
         if (!this.#front.isLeader) return waiter.failed('notPrimaryLessor');
         this.#provenMs = Math.max(this.#provenMs, askedMs);
         waiter.confirmed();
       },
-      failed: (error) => waiter.failed(error === 'stopped' ? error : 'notPrimaryLessor'),
+      failed: (error) => {
+        if (this.#waiting.delete(question)) waiter.failed(error === 'stopped' ? error : 'notPrimaryLessor');
+      },
     });
+  }
+
+  /** This member no longer leads. Its waiters fail now, because a stalled disk would hold up their answers. */
+  ended(): void {
+    const waiting = [...this.#waiting];
+    this.#waiting.clear();
+    for (const { waiter } of waiting) waiter.failed('notPrimaryLessor');
   }
 }

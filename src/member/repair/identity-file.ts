@@ -8,7 +8,7 @@
  * Both parts are overwritten in place. A disk writes a sector completely or not at all, so the first part is never
  * torn. The second only says whom to ask for help, and the next start writes it again if it is.
  *
- * Rule: if the file can be read, no message has left this member with a later term or vote than it has.
+ * Rule: if the file can be read, no vote or acknowledgement has left this member with a later term or vote than it has.
  */
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { type ClusterId, idFromHex, idToHex, type MemberId } from '../../base/ids.js';

@@ -68,7 +68,8 @@ export class StateCommitter {
   readonly #memberId: MemberId;
   readonly #neededAfter: () => number;
   readonly #raftApplied: () => number;
-  #committing = false;
+  /** When the commit in progress began, or `Infinity`. */
+  committingSinceMs = Number.POSITIVE_INFINITY;
   /**
    * Bytes of entries in memory that trigger the next early snapshot. The limit is raised if many had to stay after the
    * last one.
@@ -155,6 +156,10 @@ export class StateCommitter {
     if (applied - this.#recorded >= this.#limits.commitEntries || this.#holdsTooMuch) this.commit();
   }
 
+  get #committing(): boolean {
+    return this.committingSinceMs < Number.POSITIVE_INFINITY;
+  }
+
   get #holdsTooMuch(): boolean {
     return this.#storage.dataBytes > this.#bytesMax;
   }
@@ -169,7 +174,8 @@ export class StateCommitter {
   commit(done: () => void = () => {}): void {
     if (this.#committing || this.#paused || this.#state.isPartlyApplied) return;
     if (this.#state.changes === this.#recordedChanges) return done();
-    this.#committing = true;
+    const beganMs = this.#world.nowMs();
+    this.committingSinceMs = beganMs;
     const position = {
       index: this.#state.applied,
       term: this.#state.appliedTerm,
@@ -178,10 +184,9 @@ export class StateCommitter {
     this.#recorded = position.index;
     this.#recordedChanges = this.#state.changes;
     this.#state.record();
-    const beganMs = this.#world.nowMs();
     this.#world.values.commit(() => {
       this.#commitSeconds.observe((this.#world.nowMs() - beganMs) / 1000);
-      this.#committing = false;
+      this.committingSinceMs = Number.POSITIVE_INFINITY;
       this.#durable = position.index;
       if (!this.#paused) this.#snapshot(position);
       done();

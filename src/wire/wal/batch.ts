@@ -12,6 +12,9 @@ export interface WalBatch {
   readonly snapshot: Snapshot | undefined;
   /** False when only the commit index moved: the member can then go on before the batch is durable. */
   readonly mustSync: boolean;
-  /** The member leads others, so its thread must not wait for the disk. Undefined if that has not changed. */
-  readonly sendsHeartbeats?: boolean;
+  /**
+   * The member has heartbeats or renewals to pass on, so its thread must not wait for the disk. Undefined if that has
+   * not changed.
+   */
+  readonly hasPeers?: boolean;
 }

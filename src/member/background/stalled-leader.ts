@@ -1,0 +1,101 @@
+/**
+ * Makes a leader hand over when its disk has stalled. Its heartbeats do not depend on the disk, so no follower would
+ * campaign. But it applies nothing, and so can neither answer its clients nor renew or expire a lease.
+ *
+ * It stays unless another voter would do better: a quorum must work without this member, and the successor must be
+ * caught up and much quicker than the stall is long. Each new leader restarts the time to live of all leases, so a
+ * member that has handed over recently waits longer the next time.
+ */
+import { printDuration } from '../../base/go-text.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import type { Logger } from '../../base/logger.js';
+import type { MemberOptions } from '../options.js';
+import type { Replica } from '../replica.js';
+import type { StateCommitter } from '../snapshot/state-committer.js';
+import type { LeaderTransfer } from './leader-transfer.js';
+
+/** A successor acknowledges entries in this share of the stall. */
+const promptShare = 1 / 4;
+/** The longest wait is then two election timeouts, by which etcd's followers would have campaigned. */
+const doublingsMax = 2;
+const warnEveryMs = 60_000;
+const forgetAfterMs = 600_000;
+/** No request waits for a commit of the values, and a large one takes long on a healthy disk. */
+const valuesFactor = 10;
+
+export interface StalledLeaderParts {
+  readonly member: Replica;
+  readonly committer: Pick<StateCommitter, 'committingSinceMs'>;
+  readonly transfer: Pick<LeaderTransfer, 'move'>;
+  readonly log: Logger;
+}
+
+export class StalledLeader {
+  readonly #parts: StalledLeaderParts;
+  readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
+  #tickMs = Number.NEGATIVE_INFINITY;
+  #committedAtTick = 0;
+  #handOvers = 0;
+  #handOverMs = Number.NEGATIVE_INFINITY;
+  #lastSuccessor: MemberId = noMember;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, parts: StalledLeaderParts) {
+    this.#times = times;
+    this.#parts = parts;
+  }
+
+  tick(nowMs: number): void {
+    const { member } = this.#parts;
+    if (nowMs - this.#handOverMs > forgetAfterMs) this.#handOvers = 0;
+    if (member.isLeader && !member.isHandingOver) this.#check(nowMs);
+    this.#tickMs = nowMs;
+    this.#committedAtTick = member.committed;
+  }
+
+  #check(nowMs: number): void {
+    const { member, committer } = this.#parts;
+    const { electionMs, heartbeatMs } = this.#times;
+    const limitMs = (electionMs / 2) * 2 ** Math.min(this.#handOvers, doublingsMax);
+    // A failed transfer holds up all writes for an election timeout.
+    if (nowMs - this.#handOverMs < electionMs + limitMs) return;
+    // A late tick may come before the news that a write has ended. Only the time up to the previous one is certain.
+    const certainMs = Math.min(nowMs, this.#tickMs + heartbeatMs);
+    const logMs = certainMs - member.logWaitsSinceMs;
+    // If the commit is older than this leadership, the other members' disks may be no better.
+    const valuesMs = committer.committingSinceMs > member.leaderSinceMs ? certainMs - committer.committingSinceMs : 0;
+    if (logMs >= limitMs) this.#stalled('log', logMs, nowMs);
+    else if (valuesMs >= limitMs * valuesFactor) this.#stalled('values', valuesMs, nowMs);
+  }
+
+  #stalled(writing: 'log' | 'values', stalledMs: number, nowMs: number): void {
+    const { member, transfer, log } = this.#parts;
+    const { progress, configuration } = member.node.status();
+    if (configuration.voters.length < 2) return;
+    const prompt = progress.filter(
+      ({ id, match, isLearner }) =>
+        id !== member.memberId &&
+        !isLearner &&
+        match >= this.#committedAtTick &&
+        member.appendTimes.latestMs(id) <= stalledMs * promptShare,
+    );
+    const stored = progress.find(({ id }) => id === member.memberId)?.match ?? 0;
+    // A member whose log has stalled cannot vote.
+    const hasQuorum = writing === 'values' || this.#committedAtTick > stored;
+    const successor = prompt.find(({ id }) => id > this.#lastSuccessor) ?? prompt[0];
+    const fields = { 'local-member-id': idToHex(member.memberId), writing, stalled: printDuration(stalledMs) };
+    if (successor === undefined || !hasQuorum) {
+      if (nowMs - this.#warnedMs < warnEveryMs) return;
+      this.#warnedMs = nowMs;
+      return log.warn('the disk has stalled, but no other member would lead better', fields);
+    }
+    this.#handOvers++;
+    this.#handOverMs = nowMs;
+    this.#lastSuccessor = successor.id;
+    log.warn('the disk has stalled; transferring leadership', {
+      ...fields,
+      'transferee-member-id': idToHex(successor.id),
+    });
+    transfer.move(successor.id, nowMs + this.#times.electionMs, { gone: () => false, moved() {}, failed() {} });
+  }
+}

@@ -24,7 +24,18 @@ const pollTimeoutMs = 2000;
  * @param {ClusterOptions & Pick<MemberOptions, 'dir' | 'flags' | 'env' | 'certificates'>} [options]
  * @returns {Promise<Cluster>}
  */
-export async function startCluster(scope, options = {}) {
+export async function startCluster(scope, options) {
+  const cluster = await createCluster(scope, options);
+  await cluster.boot();
+  return cluster;
+}
+
+/**
+ * Returns a cluster whose members can be changed before `boot` starts them.
+ *
+ * @type {typeof startCluster}
+ */
+export const createCluster = async (scope, options = {}) => {
   const { programs = ['quorate', 'quorate', 'quorate'], faultyLinks, dir = tempDir(scope), ...shared } = options;
   const members = [];
   const proxies = [];
@@ -36,10 +47,8 @@ export async function startCluster(scope, options = {}) {
   }
   const links = faultyLinks ? await Links.start(proxies) : undefined;
   defer(scope, () => links?.close());
-  const cluster = new Cluster(members, links);
-  await cluster.boot();
-  return cluster;
-}
+  return new Cluster(members, links);
+};
 
 export class Cluster {
   #links;

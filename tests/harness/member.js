@@ -12,6 +12,7 @@ import { waitFor } from './wait.js';
 
 /** @import { ConnectOptions } from '../../dist/client/index.js' */
 /** @import { Certificates } from './certificates.js' */
+/** @import { Command } from './programs.js' */
 /** @import { Scope } from './scope.js' */
 
 /** A port that no other test gets until this process ends, so a member finds it free again after a restart. */
@@ -53,6 +54,8 @@ export class Member {
   shouldRun = false;
   /** @type {NodeJS.ProcessEnv} Further variables for the next start. */
   env;
+  /** @type {(command: Command) => Command} Changes the command of each start, as to run it in a control group. */
+  wrap = (command) => command;
   #scope;
   #certificates;
 
@@ -101,7 +104,7 @@ export class Member {
   start() {
     if (this.process?.isRunning) throw new Error(`${this.name} is running already`);
     const command = commandOf(this.program, ...this.#ownFlags(), ...this.flags);
-    this.process = new TestProcess(command, { logFile: this.logFile, env: this.env });
+    this.process = new TestProcess(this.wrap(command), { logFile: this.logFile, env: this.env });
     this.shouldRun = true;
     return this;
   }

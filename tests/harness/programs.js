@@ -88,7 +88,8 @@ export function releaseFolder(commit) {
 export function goProgram(name) {
   // Programs print their file's name in help texts, so a version goes into the folder's name: `3.4/etcdctl`.
   const path = join(goOutput, name.replaceAll('/', '-').replace(/^(.*)-(\d[\d.]*)$/, '$2/$1'));
-  if (built.has(name)) return path;
+  // A parent builds the programs for a test that has no network.
+  if (built.has(name) || process.env.TEST_BUILT?.split(',').includes(name)) return path;
   if (upstream[name] === undefined && !existsSync(join(root, 'tests', 'go', name))) {
     const known = [...ours, ...Object.keys(upstream)].join(', ');
     throw new Error(`unknown program ${name}: use one of ${known}, or a folder of tests/go`);

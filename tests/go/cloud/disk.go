@@ -63,6 +63,15 @@ func (f *slowFile) Write(_ context.Context, _ fs.FileHandle, data []byte, offset
 }
 
 func (f *slowFile) Fsync(context.Context, fs.FileHandle, uint32) syscall.Errno {
-	sleepUntil(time.Now().Add(f.delay))
+	began, path := time.Now(), f.file.Name()+".fault"
+	fault, _ := os.ReadFile(path)
+	if string(fault) == "fail" && os.Remove(path) == nil {
+		return syscall.EIO
+	}
+	delay, err := time.ParseDuration(string(fault))
+	if err != nil {
+		delay = f.delay
+	}
+	sleepUntil(began.Add(delay))
 	return 0
 }

@@ -2,6 +2,8 @@
 //
 //	cloud relay DELAY LISTEN=TARGET...   forwards TCP connections, and delays each direction
 //	cloud disk DELAY FILE MOUNTPOINT     serves FILE as MOUNTPOINT/disk, and delays each sync; put a loop device on it
+//
+// While FILE.fault exists, it holds another delay for the disk, or the word "fail" to fail one sync.
 package main
 
 import (

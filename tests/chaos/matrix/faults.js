@@ -1,0 +1,228 @@
+// @ts-check
+/** The rows of the matrix. Where a fault could miss its member without notice, it checks that it has hit. */
+import { equal, ok } from 'node:assert/strict';
+import { rmSync, writeFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { outputOf, run } from '../../harness/processes.js';
+import { ownClock } from './clock.js';
+import { ControlGroup } from './control-group.js';
+import { Firewall } from './firewall.js';
+
+/**
+ * @typedef {object} Victim
+ * @property {import('../../harness/scope.js').Scope} scope
+ * @property {import('../../harness/cluster.js').Cluster} cluster
+ * @property {import('../../harness/member.js').Member} member
+ * @property {import('./disk.js').Disk} disk
+ *
+ * @typedef {() => unknown} End
+ * @typedef {() => End | Promise<End>} Begin
+ *
+ * @typedef {object} Fault
+ * @property {string} title
+ * @property {(victim: Victim) => Begin | Promise<Begin>} prepare Runs before the member starts.
+ * @property {number} [seconds]
+ * @property {true} [isPlanned] The other members' clients must not lose a request.
+ * @property {true} [faultyDevice]
+ * @property {true} [faultyLinks]
+ * @property {string[]} [memberFlags]
+ * @property {string[]} [userFlags] For `tests/go/cluster/users`.
+ */
+
+/** @type {Record<string, Fault>} */
+const faults = {
+  'disk-frozen': { title: 'disk frozen', prepare: onDisk((disk) => disk.freeze()) },
+  'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: onDisk((disk) => disk.delaySyncs(200)) },
+  'disk-full': { title: 'disk full', userFlags: ['-value-bytes=16000'], prepare: onDisk((disk) => disk.fill()) },
+  'disk-failing': { title: 'one sync fails', faultyDevice: true, prepare: onDisk((disk) => disk.failOneSync()) },
+  'disk-read-only': { title: 'disk read-only', prepare: readOnly },
+  // With fewer writes, none would be in flight at the stop.
+  stopped: { title: 'stopped cleanly', isPlanned: true, userFlags: ['-interval=20ms'], prepare: stopped('SIGTERM') },
+  killed: { title: 'killed', prepare: stopped('SIGKILL') },
+  paused: { title: 'paused', prepare: paused },
+  starved: { title: 'starved of CPU', prepare: starved },
+  'no-memory': { title: 'out of memory', prepare: outOfMemory },
+  'no-descriptors': { title: 'out of descriptors', prepare: outOfDescriptors },
+  'links-cut': { title: 'links cut', prepare: dropping('all') },
+  'links-cut-in': { title: 'inbound links cut', prepare: dropping('inbound') },
+  'links-cut-out': { title: 'outbound links cut', prepare: dropping('outbound') },
+  'links-slow': { title: 'links slow', faultyLinks: true, prepare: delayed },
+  'links-lossy': { title: 'links lossy', prepare: dropping('all', 10) },
+  'clock-jump': { title: 'clock jumps', prepare: clockJump },
+  absent: {
+    title: 'long absence',
+    seconds: 25,
+    memberFlags: ['--snapshot-count=200', '--snapshot-catchup-entries=200'],
+    userFlags: ['-value-bytes=16000'],
+    prepare: absent,
+  },
+};
+
+/** @type {Record<string, Fault>} */
+const faultsOfAll = {
+  killed: { title: 'killed', prepare: crashed },
+  'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: onDisk((disk) => disk.delaySyncs(200)) },
+};
+
+/** @typedef {{ name: string, role: string, fault: Fault }} Cell */
+
+/** @type {(rows: Record<string, Fault>, roles: string[]) => Cell[]} */
+const cellsOf = (rows, roles) =>
+  Object.entries(rows).flatMap(([row, fault]) => roles.map((role) => ({ name: `${row}.${role}`, role, fault })));
+
+export const cells = [...cellsOf(faults, ['leader', 'follower']), ...cellsOf(faultsOfAll, ['all'])];
+
+/**
+ * @param {(disk: Victim['disk']) => End | Promise<End>} begin
+ * @returns {Fault['prepare']}
+ */
+function onDisk(begin) {
+  return (victim) => () => begin(victim.disk);
+}
+
+/**
+ * Only a new mount ends this fault, as after a reboot.
+ *
+ * @param {Victim} victim
+ */
+function readOnly({ cluster, member, disk }) {
+  return async () => {
+    const remount = await disk.makeReadOnly();
+    return async () => {
+      await member.stop('SIGKILL');
+      await remount();
+      cluster.start(member);
+    };
+  };
+}
+
+/** @param {NodeJS.Signals} signal */
+function stopped(signal) {
+  return (/** @type {Victim} */ victim) => () => {
+    const stopping = victim.member.stop(signal);
+    return () => stopping.then(() => victim.cluster.start(victim.member));
+  };
+}
+
+/**
+ * The supervisor starts the member again.
+ *
+ * @param {Victim} victim
+ */
+function crashed({ member }) {
+  return () => {
+    member.process?.signal('SIGKILL');
+    return () => {};
+  };
+}
+
+/** @param {Victim} victim */
+function paused({ member }) {
+  return () => {
+    member.pause();
+    return () => member.resume();
+  };
+}
+
+/** @param {Victim} victim */
+function starved({ scope, member }) {
+  const group = new ControlGroup(scope, 'cpu', member);
+  return () => {
+    group.limitCpu(1);
+    return () => {
+      ok(group.wasThrottled, 'the member had enough CPU');
+      group.limitCpu();
+    };
+  };
+}
+
+/**
+ * Another process fills the member's control group with a file in memory. The member must restart in the same limit.
+ *
+ * @param {Victim} victim
+ */
+function outOfMemory({ scope, member, disk }) {
+  const group = new ControlGroup(scope, 'memory', member);
+  const file = `${disk.path}.ballast`;
+  group.limitMemory(256 << 20);
+  return () => {
+    const first = member.process;
+    writeFileSync(`/proc/${first?.pid}/oom_score_adj`, '1000');
+    const filling = run(group.wrap(['dd', 'if=/dev/zero', `of=${file}`, 'bs=64k', 'count=4096']));
+    return async () => {
+      await filling;
+      equal(first?.isRunning, false, 'the member had enough memory');
+      rmSync(file);
+    };
+  };
+}
+
+/**
+ * The member keeps what it has open, and can open nothing else. A new process has the usual limit.
+ *
+ * @param {Victim} victim
+ */
+function outOfDescriptors({ member }) {
+  return async () => {
+    const first = member.process;
+    const prlimit = (/** @type {string[]} */ ...args) => outputOf(['prlimit', `--pid=${first?.pid}`, ...args]);
+    const usual = (await prlimit('--nofile', '--noheadings', '--output=SOFT')).trim();
+    await prlimit('--nofile=3:');
+    return () => first?.isRunning && prlimit(`--nofile=${usual}:`);
+  };
+}
+
+/** @param {Parameters<Firewall['drop']>} what */
+function dropping(...what) {
+  return async (/** @type {Victim} */ { member }) => {
+    const firewall = await Firewall.around(member);
+    return () => firewall.drop(...what);
+  };
+}
+
+/**
+ * Many kernels lack netem, so a proxy adds the delay.
+ *
+ * @param {Victim} victim
+ */
+function delayed({ cluster, member }) {
+  return () => {
+    for (const peer of cluster.members.filter((each) => each !== member)) {
+      cluster.links.delay(member, peer, 200);
+      cluster.links.delay(peer, member, 200);
+    }
+    return () => cluster.links.heal();
+  };
+}
+
+/**
+ * The clock jumps an hour ahead, and back at the end.
+ *
+ * @param {Victim} victim
+ */
+async function clockJump({ member }) {
+  const clock = await ownClock(member);
+  return () => {
+    clock.setAhead(3600);
+    return async () => {
+      ok((await clock.secondsAhead()) > 3500, 'the clock has not jumped');
+      clock.setAhead(0);
+      // libfaketime reads its file once a second.
+      await sleep(2000);
+    };
+  };
+}
+
+/**
+ * The member misses more than its peers keep in memory, and returns over a narrow link while the writes go on.
+ *
+ * @param {Victim} victim
+ */
+async function absent({ cluster, member }) {
+  const firewall = await Firewall.around(member);
+  return async () => {
+    await member.stop('SIGKILL');
+    await firewall.throttle(30);
+    return () => cluster.start(member);
+  };
+}

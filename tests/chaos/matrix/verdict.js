@@ -1,0 +1,174 @@
+// @ts-check
+/**
+ * Judges a cell by outcomes. A harm counts against a cluster if etcd's cluster did not suffer it too. A broken promise
+ * counts whatever etcd does.
+ */
+import {
+  clustersOf,
+  everyone,
+  lockSeconds,
+  lockWaitMs,
+  othersOf,
+  recoveredAtMs,
+  requests,
+  select,
+  settledMs,
+  succeeded,
+  wasPrompt,
+} from './recording.js';
+
+/** @import { Cell } from './faults.js' */
+/** @import { Event, Recording } from './recording.js' */
+
+/** A new leader restarts the TTL and adds an election timeout, and the election may take two rounds. */
+const lateLockMs = 2 * lockSeconds * 1000 + 4000;
+
+/**
+ * Returns what fails the cell.
+ *
+ * @param {Cell} cell
+ * @param {Record<string, Recording>} recordings
+ * @returns {string[]}
+ */
+export function problemsOf(cell, recordings) {
+  const { etcd } = recordings;
+  if (etcd === undefined) return ['etcd: no recording'];
+  return Object.entries(clustersOf(cell.role)).flatMap(([name, programs]) => {
+    const recording = recordings[name];
+    if (recording === undefined) return [`${name}: no recording`];
+    if (!everyone.every((member) => servedBefore(recording, member)))
+      return [`${name}: did not serve before the fault`];
+    if (name === 'etcd') return [];
+    // What a fault does to a Go member itself is not up to us.
+    const withVictim = programs[0] === 'quorate';
+    const excused = harmsOf(cell, etcd);
+    const worse = harmsOf(cell, recording, withVictim).filter((harm) => !excused.includes(harm));
+    const broken = [...lossesOf(recording), ...(name === 'quorate' ? brokenPromisesOf(cell, recording) : [])];
+    return [...new Set([...worse, ...broken])].map((text) => `${name}: ${text}`);
+  });
+}
+
+/**
+ * Returns the bad outcomes, in words that are the same for every cluster.
+ *
+ * @param {Cell} cell
+ * @param {Recording} recording
+ * @returns {string[]}
+ */
+export function harmsOf({ role, fault }, recording, withVictim = true) {
+  const others = othersOf(role);
+  return [
+    ...harmsOn(recording, others),
+    ...(withVictim && role !== 'all' ? harmsOn(recording, [0]).map((harm) => `victim: ${harm}`) : []),
+    ...named({
+      'requests failed': fault.isPlanned === true && failuresOf(recording, others).length > 0,
+      'no recovery': !hasRecovered(recording),
+    }),
+  ];
+}
+
+/**
+ * @param {Recording} recording
+ * @param {number[]} members
+ */
+function harmsOn(recording, members) {
+  const late = settled(recording);
+  const stopped = requests.filter((kind) => members.some((member) => !serves(late, kind, member)));
+  return [
+    ...stopped.map((kind) => `no ${kind}`),
+    ...named({
+      'leases lost': select(recording.events, 'leaseLost', members).length > 0,
+      'lock late': lockWaitMs(recording, members) > lateLockMs,
+      exits: select(recording.events, 'exit', members).length > 0,
+      '/livez fails': members.some((member) => !serves(late, 'livez', member)),
+      '/readyz wrong': members.some((member) => isReadinessWrong(late, member)),
+    }),
+  ];
+}
+
+/** @param {Recording} recording */
+function lossesOf(recording) {
+  const { events, holdersDiedMs } = recording;
+  const audited = select(events, 'audit', everyone).filter(succeeded);
+  return [
+    ...select(events, 'violation', everyone).map(({ member, error }) => `m${member + 1}: ${error}`),
+    ...named({
+      'a lock had two holders': select(events, 'lock', everyone).some(({ atMs }) => atMs < holdersDiedMs),
+      'the data could not be audited': hasRecovered(recording) && audited.length < everyone.length,
+    }),
+  ];
+}
+
+/**
+ * @param {Cell} cell
+ * @param {Recording} recording
+ */
+function brokenPromisesOf(cell, recording) {
+  const never = /\/readyz wrong|requests failed|no recovery/;
+  return [...harmsOf(cell, recording).filter((harm) => never.test(harm)), ...doctorsMistakesOf(recording)];
+}
+
+/**
+ * A member that is slow but serves may be called either broken or well.
+ *
+ * @param {Recording} recording
+ */
+export function doctorsMistakesOf(recording) {
+  const { doctorDuring, doctorAfter } = recording;
+  if (doctorDuring === undefined || doctorAfter === undefined) return ['doctor did not run'];
+  const late = settled(recording);
+  const isFine = everyone.every((member) => isFlawless(late, member) && serves(late, 'readyz', member));
+  return named({
+    'doctor missed the fault': !doctorDuring.isBroken && everyone.some((member) => isDown(late, member)),
+    'doctor raised a false alarm': doctorDuring.isBroken && isFine,
+    'doctor was wrong after the fault': doctorAfter.isBroken === hasRecovered(recording),
+  });
+}
+
+/**
+ * @param {Recording} recording
+ * @param {number[]} members
+ */
+export function failuresOf({ events, beganMs, stoppedMs }, members) {
+  const failed = events.filter((event) => !succeeded(event) && event.atMs > beganMs && event.atMs < stoppedMs);
+  return requests.flatMap((kind) => select(failed, kind, members));
+}
+
+/**
+ * Only a probe that is wrong throughout counts, because a member may change between a request and a probe.
+ *
+ * @param {Event[]} events
+ * @param {number} member
+ */
+function isReadinessWrong(events, member) {
+  const probes = select(events, 'readyz', [member]);
+  if (probes.length === 0) return false;
+  if (probes.every(wasPrompt)) return isDown(events, member);
+  return probes.every(({ error }) => error?.startsWith('status')) && isFlawless(events, member);
+}
+
+/** @type {(recording: Recording) => Event[]} */
+const settled = ({ events, endedMs }) => events.filter(({ atMs }) => atMs >= endedMs - settledMs && atMs < endedMs);
+
+/** @type {(events: Event[], kind: string, member: number) => boolean} */
+const serves = (events, kind, member) => select(events, kind, [member]).some(succeeded);
+
+/** @type {(events: Event[], member: number) => boolean} */
+const isDown = (events, member) => requests.some((kind) => !serves(events, kind, member));
+
+/** @type {(events: Event[], member: number) => boolean} */
+const isFlawless = (events, member) =>
+  !isDown(events, member) && requests.every((kind) => select(events, kind, [member]).every(wasPrompt));
+
+/** @type {(recording: Recording, member: number) => boolean} */
+function servedBefore({ events, beganMs }, member) {
+  const before = events.filter(({ atMs }) => atMs < beganMs);
+  return !isDown(before, member);
+}
+
+/** @type {(recording: Recording) => boolean} */
+const hasRecovered = (recording) =>
+  recoveredAtMs(recording.events, recording.endedMs) !== undefined && lockWaitMs(recording, everyone) < Infinity;
+
+/** @type {(conditions: Record<string, boolean>) => string[]} */
+const named = (conditions) => Object.keys(conditions).filter((name) => conditions[name]);

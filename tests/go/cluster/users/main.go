@@ -1,0 +1,71 @@
+// Command users is the workload of the fault matrix: what users do with etcd's own client, through every member.
+//
+// It prints what each user sees as lines of JSON, and leaves the verdict to its caller. SIGUSR1 makes the holders of
+// the locks die. SIGTERM ends the load and audits the members' data.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"log"
+	"os"
+	"os/signal"
+	"sync"
+	"syscall"
+	"time"
+)
+
+var (
+	interval   = flag.Duration("interval", 100*time.Millisecond, "between two writes through one member")
+	valueBytes = flag.Int("value-bytes", 1000, "the size of a value")
+	leaseTTL   = flag.Int("lease-ttl", 7, "of the leases that are kept alive, in seconds")
+	lockTTL    = flag.Int("lock-ttl", 3, "of the lease of a lock's holder, in seconds")
+)
+
+type event struct {
+	Kind   string `json:"kind"`
+	Member int    `json:"member"`
+	AtMs   int64  `json:"atMs"`
+	TookMs int64  `json:"tookMs"`
+	Error  string `json:"error,omitempty"`
+}
+
+var output sync.Mutex
+
+func report(kind string, member int, took time.Duration, err error) {
+	output.Lock()
+	defer output.Unlock()
+	line := event{Kind: kind, Member: member, AtMs: time.Now().UnixMilli(), TookMs: took.Milliseconds()}
+	if err != nil {
+		line.Error = err.Error()
+	}
+	must(json.NewEncoder(os.Stdout).Encode(line))
+}
+
+func must(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}
+
+func main() {
+	flag.Parse()
+	running, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	holding, release := signal.NotifyContext(context.Background(), syscall.SIGUSR1)
+	defer release()
+
+	written := &ledger{revisions: map[string]int64{}}
+	var users []*user
+	var started sync.WaitGroup
+	for member, endpoint := range flag.Args() {
+		u := newUser(member, endpoint, written)
+		users = append(users, u)
+		started.Go(func() { u.start(running, holding) })
+	}
+	started.Wait()
+	report("started", 0, 0, nil)
+	<-running.Done()
+	written.audit(users)
+}

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
+)
+
+const (
+	requestTimeout = 5 * time.Second
+	pace           = 100 * time.Millisecond
+	leasesEach     = 5
+	// A lease with this TTL outlasts every fault.
+	longTTL = 3600
+)
+
+// user talks to one member only, so that a failover of the client cannot hide what that member does.
+type user struct {
+	member  int
+	client  *clientv3.Client
+	written *ledger
+}
+
+func newUser(member int, endpoint string, written *ledger) *user {
+	// With the default, the time to recover would be that of the client's backoff.
+	redial := grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff:           backoff.Config{BaseDelay: pace, Multiplier: 1, MaxDelay: pace},
+		MinConnectTimeout: requestTimeout,
+	})
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints:   []string{endpoint},
+		Logger:      zap.NewNop(),
+		DialOptions: []grpc.DialOption{redial},
+	})
+	must(err)
+	return &user{member, client, written}
+}
+
+func (u *user) start(running, holding context.Context) {
+	lease, err := u.client.Grant(running, longTTL)
+	must(err)
+	go u.watch(running)
+	go u.repeat(running, "write", *interval, u.write)
+	go u.repeat(running, "read", pace, u.read)
+	go u.repeat(running, "renewal", pace, func(ctx context.Context) error {
+		_, err := u.client.KeepAliveOnce(ctx, lease.ID)
+		return err
+	})
+	u.contend(running, holding)
+	for range leasesEach {
+		session := u.session(*leaseTTL)
+		go func() {
+			<-session.Done()
+			report("leaseLost", u.member, 0, nil)
+		}()
+		// A fault then meets the leases at different points between two renewals.
+		time.Sleep(time.Duration(*leaseTTL) * time.Second / 3 / leasesEach)
+	}
+}
+
+// repeat does not wait for responses, so a gap between two successes is the member's and not a timeout of ours.
+func (u *user) repeat(running context.Context, kind string, every time.Duration, call func(context.Context) error) {
+	for ticks := time.Tick(every); running.Err() == nil; <-ticks {
+		go func() {
+			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+			defer cancel()
+			began := time.Now()
+			err := call(ctx)
+			report(kind, u.member, time.Since(began), err)
+		}()
+	}
+}
+
+func (u *user) write(ctx context.Context) error {
+	key, value := keyPrefix+rand.Text(), make([]byte, *valueBytes)
+	rand.Read(value)
+	response, err := u.client.Put(ctx, key, string(value))
+	if err == nil {
+		u.written.add(key, response.Header.Revision)
+	}
+	return err
+}
+
+func (u *user) read(ctx context.Context) error {
+	key, revision := u.written.latest()
+	response, err := u.client.Get(ctx, key, clientv3.WithKeysOnly())
+	if err == nil && revision > 0 && response.Count == 0 {
+		u.violation("a read missed the acknowledged write of revision %d", revision)
+	}
+	return err
+}
+
+// watch expects each revision once and in order, because every change of this workload has one key.
+func (u *user) watch(running context.Context) {
+	next := int64(2)
+	for response := range u.client.Watch(running, "", clientv3.WithPrefix(), clientv3.WithRev(next)) {
+		for _, change := range response.Events {
+			if change.Kv.ModRevision != next {
+				u.violation("a watch got revision %d instead of %d", change.Kv.ModRevision, next)
+			}
+			next = change.Kv.ModRevision + 1
+		}
+		report("watch", u.member, 0, response.Err())
+	}
+}
+
+// contend takes a lock, and has another session wait for it. The holder dies without unlocking when holding ends.
+func (u *user) contend(running, holding context.Context) {
+	name := fmt.Sprintf("/lock/%d", u.member)
+	holder, waiter := u.session(*lockTTL), u.session(longTTL)
+	must(concurrency.NewMutex(holder, name).Lock(running))
+	context.AfterFunc(holding, holder.Orphan)
+	go func() {
+		for ; running.Err() == nil; time.Sleep(pace) {
+			if concurrency.NewMutex(waiter, name).Lock(running) == nil {
+				report("lock", u.member, 0, nil)
+				return
+			}
+		}
+	}()
+}
+
+func (u *user) session(ttl int) *concurrency.Session {
+	session, err := concurrency.NewSession(u.client, concurrency.WithTTL(ttl))
+	must(err)
+	return session
+}
+
+func (u *user) violation(format string, args ...any) {
+	report("violation", u.member, 0, fmt.Errorf(format, args...))
+}

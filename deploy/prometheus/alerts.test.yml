@@ -139,6 +139,9 @@ tests:
       - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="well"}', values: "70x20" }
       - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="sick"}', values: "100x20" }
       - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="well"}', values: "100x20" }
+      - { series: 'etcd_mvcc_db_total_size_in_bytes{job="etcd", instance="compacted"}', values: "90x20" }
+      - { series: 'quorate_quota_used_bytes{job="etcd", instance="compacted"}', values: "70x20" }
+      - { series: 'etcd_server_quota_backend_bytes{job="etcd", instance="compacted"}', values: "100x20" }
     alert_rule_test:
       - { alertname: EtcdDatabaseAlmostFull, eval_time: 4m }
       - alertname: EtcdDatabaseAlmostFull

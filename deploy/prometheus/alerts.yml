@@ -84,7 +84,7 @@ groups:
           summary: "From {{ $labels.instance }} to {{ $labels.To }} and back takes {{ $value | humanizeDuration }}."
 
       - alert: EtcdDatabaseAlmostFull
-        expr: etcd_mvcc_db_total_size_in_bytes / etcd_server_quota_backend_bytes > 0.8
+        expr: (quorate_quota_used_bytes or etcd_mvcc_db_total_size_in_bytes) / etcd_server_quota_backend_bytes > 0.8
         for: 5m
         labels:
           severity: warning

@@ -96,7 +96,7 @@ export class KvApplier {
     return cost === 0 || this.#store.values.space?.admits(Math.max(cost - keyOverheadBytes, 0) + 32) !== false;
   }
 
-  /** Whether a request with this cost fits into the quota. */
+  /** Whether a request with this cost fits into the quota. What a compaction has dropped does not count. */
   hasRoom(cost: number): boolean {
     if (this.#quotaBytes === Number.POSITIVE_INFINITY) return true;
     const { values } = this.#store;

@@ -170,3 +170,9 @@ test('vitals are read from a page of metrics', () => {
   ];
   deepEqual(vitalsOf(samplesIn(page.join('\n'))), { openFds: 12, damagedFiles: 3, certificates: { peer: 1.8e9 } });
 });
+
+test('compacted space counts against the quota only on a member that does not say what it uses', () => {
+  const compacted = database(9e8, 6e8);
+  equal(kinds([{ database: compacted }]), 'nearlyFull');
+  equal(kinds([{ database: compacted, vitals: { quotaUsedBytes: 6e8 } }]), '');
+});

@@ -1,8 +1,10 @@
 /** Rules about resources: the quota, the disk, uncompacted revisions, memory and file descriptors. */
+
 import { shellWord } from '../base/shell-word.js';
 import { broken, type Finding, risky } from './finding.js';
 import { type ClusterState, type Database, type MemberState, type Members, revisionOf } from './state.js';
 import { thresholds } from './thresholds.js';
+import { quotaUsedBytesOf } from './vitals.js';
 
 export function spaceFindings(cluster: ClusterState): Finding[] {
   const { members, alarms } = cluster;
@@ -20,19 +22,22 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
   ];
 }
 
-/** The quota counts the whole file, whether it is in use or not. */
+/** A member's database, with the size that counts against its quota. */
+const countedOf = ({ database, vitals }: MemberState): Database | undefined =>
+  database && { ...database, sizeBytes: quotaUsedBytesOf({ ...database, vitals }) };
+
 export const quotaShareOf = (database: Database | undefined): number =>
   database?.quotaBytes ? database.sizeBytes / database.quotaBytes : 0;
 
 /** A member raises the same alarm when its disk is full. */
 const isDiskToBlame = (member: MemberState): boolean =>
-  isDiskLow(member) && quotaShareOf(member.database) < thresholds.quotaShare;
+  isDiskLow(member) && quotaShareOf(countedOf(member)) < thresholds.quotaShare;
 
 function alarmFinding(id: string, members: Members, revision: number): Finding {
   const member = members.find((each) => each.id === id);
   if (member !== undefined && isDiskToBlame(member)) return broken('diskFull', diskValues(member, revision));
   // A member that does not answer tells no metrics, but the database of the others has about the same size.
-  const shares = members.flatMap(({ database }) => (database?.quotaBytes ? quotaShareOf(database) : []));
+  const shares = members.flatMap((each) => (each.database?.quotaBytes ? quotaShareOf(countedOf(each)) : []));
   if (member?.answers === false && shares.length > 0 && Math.max(...shares) < thresholds.quotaShare)
     return broken('diskWasFull', {
       name: member.name,
@@ -47,12 +52,18 @@ function alarmFinding(id: string, members: Members, revision: number): Finding {
 
 /** All members have about the same amount of data, so only the worst is named. */
 function growth(members: Members, revision: number): Finding[] {
-  const known = members.flatMap((member) => (member.database === undefined ? [] : { member, ...member.database }));
+  const known = members.flatMap((member) =>
+    member.database === undefined ? [] : { member, ...member.database, ...countedOf(member) },
+  );
   const [fullest] = known.toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a));
   if (fullest !== undefined && quotaShareOf(fullest) >= thresholds.quotaShare)
     return [{ kind: 'nearlyFull', level: 'risky', revision, ...fullest }];
   const [soonest] = known
-    .map((each) => ({ ...each, seconds: secondsUntilFull(each.member.recentSizes ?? [], each.quotaBytes) }))
+    .map((each) => {
+      const uncounted = (each.member.database?.sizeBytes ?? 0) - each.sizeBytes;
+      const sizes = each.member.recentSizes?.map((size) => (size === null ? null : size - uncounted));
+      return { ...each, seconds: secondsUntilFull(sizes ?? [], each.quotaBytes) };
+    })
     .toSorted((a, b) => a.seconds - b.seconds);
   const isSoon = soonest !== undefined && soonest.seconds < thresholds.fullWithinSeconds;
   return isSoon ? [{ kind: 'filling', level: 'risky', revision, ...soonest }] : [];

@@ -20,6 +20,7 @@ export const vitalMetrics = {
   diskSizeBytes: 'quorate_disk_size_bytes',
   setAsideBytes: 'quorate_disk_set_aside_bytes',
   quotaBytes: 'etcd_server_quota_backend_bytes',
+  quotaUsedBytes: 'quorate_quota_used_bytes',
   keys: 'etcd_debugging_mvcc_keys_total',
   compactRevision: 'etcd_debugging_mvcc_compact_revision',
   compactedAt: 'etcd_debugging_mvcc_db_compaction_last',
@@ -78,3 +79,9 @@ export function samplesIn(page: string): SamplesOf {
       Number(value),
     ]);
 }
+
+/** What counts against the quota. A member that does not say counts its whole file, as etcd does. */
+export const quotaUsedBytesOf = (member: {
+  readonly sizeBytes: number;
+  readonly vitals?: Vitals | undefined;
+}): number => member.vitals?.quotaUsedBytes ?? member.sizeBytes;

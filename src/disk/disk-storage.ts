@@ -52,6 +52,7 @@ export interface DiskStorageOptions extends V2Options {
   readonly unsafeNoFsync: boolean;
   /** The size of the cache for values. */
   readonly cacheBytes?: number;
+  readonly quotaBytes?: number;
   readonly walsMax: number;
   readonly snapshotsMax: number;
   readonly defragThresholdMegabytes?: number;
@@ -104,7 +105,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       faults.failed({ message, path: folders.values, cause, canClose: values?.canClose === true });
     };
     const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
-    const sizes = { cacheBytes: options.cacheBytes, fileBytes: space.valueFileBytes };
+    const sizes = { cacheBytes: options.cacheBytes, quotaBytes: options.quotaBytes, fileBytes: space.valueFileBytes };
     values = new MemberValues(folders, { onFatal, onCollectFailed, counters, space, room: space.data, ...sizes });
     if (await values.catchUp(memberLog.startIndex)) {
       log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });

@@ -21,7 +21,7 @@ export interface HostSettings extends Omit<HostOptions, 'counters' | 'bootstrap'
 
 export function hostOptionsOf(settings: HostSettings, log: Logger): HostOptions {
   const { member, urls, disk, forceNewCluster = false } = settings;
-  const { name, learnersMax, servesV2 } = member;
+  const { name, learnersMax, servesV2, quotaBytes } = member;
   const { dataDir: dir, advertisePeerUrls } = urls;
   const requestTimeoutMs = requestTimeoutMsOf(member.electionMs);
   const counters = new Counters();
@@ -46,7 +46,10 @@ export function hostOptionsOf(settings: HostSettings, log: Logger): HostOptions 
     async openStorage(identity) {
       if (disk === undefined) return memoryStorage(await identity());
       settings.beforeOpen?.();
-      return diskStorage({ ...disk, dir, servesV2, forceNewCluster, log, counters: counters.disk }, identity);
+      return diskStorage(
+        { ...disk, dir, servesV2, quotaBytes, forceNewCluster, log, counters: counters.disk },
+        identity,
+      );
     },
   };
 }

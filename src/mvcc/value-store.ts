@@ -69,8 +69,8 @@ export interface ValueStore {
    */
   view(lost: () => void): ValuesView;
   /**
-   * Closes views, the oldest first, until `sizeBytes()` is below `bytes`. If that cannot be reached by closing all of
-   * them, closes none and returns false.
+   * Closes views, the oldest first, until the bytes in use and those that views hold back are below `bytes`. If that
+   * cannot be reached by closing all of them, closes none and returns false.
    */
   shrinkBelow(bytes: number): boolean;
 

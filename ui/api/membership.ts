@@ -1,4 +1,5 @@
 /** What a list of members says: who votes, how many are a quorum, and who leads. */
+import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Member, View } from '../../src/http/ui-api/views';
 
 export { quorumOf } from '../../src/diagnosis/state';
@@ -9,7 +10,7 @@ export const votersAmong = (members: readonly Member[]): readonly Member[] =>
   members.filter(({ isLearner }) => !isLearner);
 export const viewsOf = (members: readonly Member[]): readonly View[] =>
   members.flatMap(({ view }) => (view === null ? [] : [view]));
-const quotaShareOf = ({ sizeBytes, quotaBytes }: View): number => (quotaBytes ? sizeBytes / quotaBytes : 0);
+const quotaShareOf = (view: View): number => (view.quotaBytes ? quotaUsedBytesOf(view) / view.quotaBytes : 0);
 /** The database that is closest to its quota, or the largest if none has one. */
 export const fullestOf = (members: readonly Member[]): View | undefined =>
   viewsOf(members).toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a) || b.sizeBytes - a.sizeBytes)[0];

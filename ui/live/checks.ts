@@ -5,6 +5,7 @@ import type { Finding } from '../../src/diagnosis/finding';
 import { oldRevisionsOf } from '../../src/diagnosis/space';
 import { type ClusterState, namesOf } from '../../src/diagnosis/state';
 import { thresholds } from '../../src/diagnosis/thresholds';
+import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Cluster, Member, Row } from '../../src/http/ui-api/views';
 import { fullestOf } from '../api/membership';
 import { t } from '../app/texts';
@@ -45,7 +46,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
   const sync = slowest(state.members.map(({ id, syncMs }) => syncMs ?? lately(rowOf(id, 'syncP99'))));
   const answer = Math.max(0, ...state.members.map(({ followerAnswerMs }) => followerAnswerMs ?? 0));
   const fullest = fullestOf(members);
-  const used = fullest?.quotaBytes ? (fullest.sizeBytes / fullest.quotaBytes) * 100 : 0;
+  const used = fullest?.quotaBytes ? (quotaUsedBytesOf(fullest) / fullest.quotaBytes) * 100 : 0;
   const free = fullest ? (1 - fullest.inUseBytes / Math.max(1, fullest.sizeBytes)) * 100 : 0;
   return [
     {

@@ -1,4 +1,5 @@
 /** The size of the database against the quota, and when it will be reached. */
+import { quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import { leader, ownMember } from '../api/cluster';
 import { t } from '../app/texts';
 import { duration, size, sizeParts } from '../components/format';
@@ -16,8 +17,9 @@ export function Space() {
   const member = leader.value?.view == null ? ownMember.value : leader.value;
   if (!member?.view) return null;
   const { sizeBytes, quotaBytes, inUseBytes } = member.view;
-  const forecast = forecastOf(minutesOf(member.id), sizeBytes, quotaBytes);
-  const [amount, unit] = sizeParts(sizeBytes);
+  const usedBytes = quotaUsedBytesOf(member.view);
+  const forecast = forecastOf(minutesOf(member.id), usedBytes, quotaBytes);
+  const [amount, unit] = sizeParts(usedBytes);
   return (
     <section class="space">
       <div class="head">

@@ -41,7 +41,8 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
   let liveBytes = 0;
   for (const valueFile of valueFiles) {
     const live = rules.liveBytesOf(valueFile);
-    const isSparse = live < rules.fileBytes / 2 || (rules.eager && valueFile.droppedRows > 0);
+    const isSparse =
+      live < Math.max(rules.fileBytes, valueFile.length) / 2 || (rules.eager && valueFile.droppedRows > 0);
     if (!isSparse || !rules.takes(valueFile) || liveBytes + live > rules.fileBytes) {
       if (isWorthwhile(run, rules)) return run;
       run = [];
@@ -52,6 +53,13 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
     liveBytes += live;
   }
   return isWorthwhile(run, rules) ? run : [];
+}
+
+/** The file with the largest share of dropped bytes, if that is at least a tenth. */
+export function pickSparsest(valueFiles: readonly ValueFile[], { takes, liveBytesOf }: RunRules): ValueFile[] {
+  const liveShare = (file: ValueFile) => liveBytesOf(file) / file.length;
+  const sparse = valueFiles.filter((file) => takes(file) && liveShare(file) <= 0.9);
+  return sparse.sort((a, b) => liveShare(a) - liveShare(b)).slice(0, 1);
 }
 
 function isWorthwhile(run: readonly ValueFile[], { eager, liveBytesOf }: RunRules): boolean {

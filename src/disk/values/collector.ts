@@ -18,7 +18,7 @@ import { packedEntryBytes } from './block-index.js';
 import { blocksPerChunk, type Catalog } from './catalog.js';
 import type { Writes } from './catalog-room.js';
 import { type Changes, markOf } from './changes.js';
-import { collect, eachDroppedSince, pickRun, type Source } from './collect.js';
+import { collect, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
 import type { HeldFiles } from './held-files.js';
 import type { ValueFile } from './value-file.js';
 import type { ValueFiles } from './value-files.js';
@@ -35,6 +35,8 @@ export interface CollectorParts {
   readonly freeBytes: () => number;
   readonly room: Room | undefined;
   readonly nowMs: () => number;
+  /** Whether files are worth copying before half of them is dropped. */
+  readonly isCrowded: () => boolean;
   /** Called when a copy has ended, ready to be placed or not. */
   readonly copied: () => void;
   /** Called when a copy has failed that nobody has asked for. */
@@ -52,6 +54,8 @@ const pauseMs = 30_000;
 interface Copy {
   readonly sources: readonly Source[];
   readonly into: ValueFile;
+  /** Of the sources, when the copy began. */
+  readonly liveBytes: number;
   isWhole: boolean;
 }
 
@@ -137,12 +141,14 @@ export class Collector {
     const eager = this.#asked.length > 0;
     if (!eager && this.#parts.nowMs() < this.#pausedUntilMs) return;
     const isCommitted = (valueFile: ValueFile) => valueFile !== valueFiles.last && !changes.hasBlocksOf(valueFile);
-    const run = pickRun(valueFiles.all, {
+    const rules: RunRules = {
       fileBytes,
       eager,
       takes: (valueFile) => isCommitted(valueFile) && (!eager || valueFile.number < this.#askedUntil),
       liveBytesOf: (valueFile) => changes.liveBytesOf(valueFile),
-    });
+    };
+    let run = pickRun(valueFiles.all, rules);
+    if (run.length === 0 && !eager && this.#parts.isCrowded()) run = pickSparsest(valueFiles.all, rules);
     if (run.length === 0) return this.finish();
     try {
       this.#start(run);
@@ -160,7 +166,7 @@ export class Collector {
       valueFile,
       leftOut: valueFile.droppedBits(changes.droppedIn(valueFile)),
     }));
-    const copy: Copy = { sources, into: valueFiles.create(), isWhole: false };
+    const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isWhole: false };
     this.#copy = copy;
     const whole = () => {
       copy.isWhole = true;
@@ -187,9 +193,10 @@ export class Collector {
     else this.#parts.failed(faultText(cause));
   }
 
-  #replace({ sources, into }: Copy): void {
+  #replace(copy: Copy): void {
+    const { sources, into } = copy;
     const { catalog, valueFiles, changes } = this.#parts;
-    const committed = this.#carryDrops(sources, into);
+    const committed = this.#carryDrops(copy);
     for (const { valueFile } of sources) {
       changes.forget(valueFile);
       catalog.removeValueFile(valueFile);
@@ -208,12 +215,15 @@ export class Collector {
    * Marks rows in the copy that were dropped while it was being made. Returns those whose drop is already committed,
    * because the catalog must record them now.
    */
-  #carryDrops(sources: readonly Source[], into: ValueFile): number[] {
+  #carryDrops({ sources, into, liveBytes }: Copy): number[] {
     const { changes } = this.#parts;
     const open = new Map(sources.map(({ valueFile }) => [valueFile, new Set(changes.droppedIn(valueFile))]));
     const committed: number[] = [];
+    const files = sources.map(({ valueFile }) => valueFile);
+    const bytesSince = files.reduce((left, { length, droppedBytes }) => left - (length - droppedBytes), liveBytes);
+    const rowsSince = files.reduce((left, { rows, droppedRows }) => left - (rows - droppedRows), into.rows);
+    const bytes = Math.max(0, bytesSince) / rowsSince;
     eachDroppedSince(sources, (row, valueFile, old) => {
-      const bytes = valueFile.droppedBytes / valueFile.droppedRows;
       if (open.get(valueFile)?.has(old)) changes.drop(into, row, bytes);
       else if (into.markDropped(row, bytes)) committed.push(row);
     });

@@ -470,3 +470,23 @@ test('data that a crash left after the last commit is cut off', async () => {
   deepEqual(contents(again), [`2/0 false ${hex(utf8('kept'))}`]);
   await again.close();
 });
+
+test('dropped revisions do not count against the quota, and the files stay below it', async () => {
+  const quotaBytes = 8 << 20;
+  const store = openStoredValues(newFolder(), { onFatal, quotaBytes });
+  const value = new Uint8Array(32_000);
+  const rows = 300;
+  for (let main = 1; main <= rows; main++) store.append(main, 0, false, value);
+  equal(store.shrinkBelow(quotaBytes), false);
+  // No file loses half of its rows.
+  for (let main = 1; main <= rows; main += 3) store.drop(main, 0, false);
+  ok(store.sizeBytes() > quotaBytes);
+  equal(store.shrinkBelow(quotaBytes), true);
+  for (let commits = 0; commits < 2000 && store.sizeBytes() > 0.9 * quotaBytes; commits++) {
+    await committed(store);
+    await new Promise(setImmediate);
+  }
+  ok(store.sizeBytes() <= 0.9 * quotaBytes);
+  for (let main = 1; main <= rows; main++) equal(store.get(main, 0) === undefined, main % 3 === 1);
+  await store.close();
+});

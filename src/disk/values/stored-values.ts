@@ -40,6 +40,8 @@ export interface StoredValuesOptions {
   readonly onCollectFailed?: (why: string) => void;
   /** A new value file is started when the current one reaches this size. */
   readonly fileBytes?: number;
+  /** Near this size, space is reclaimed sooner. */
+  readonly quotaBytes?: number | undefined;
   readonly cacheBytes?: number | undefined;
   /** Without it, a full disk is a failure like any other. */
   readonly room?: Room;
@@ -53,6 +55,7 @@ export interface StoredValuesOptions {
 
 const slabBytes = 1 << 20;
 const defaultFileBytes = 64 << 20;
+const fileBytesMin = 256 << 10;
 export const defaultCacheBytes = 32 << 20;
 
 /** The contents of the folder and the components that work on them. `replace` opens new ones. */
@@ -84,6 +87,7 @@ export class StoredValues implements ValueStore {
   readonly #onCollectFailed: (why: string) => void;
   readonly #freeBytes: () => number;
   readonly #fileBytes: number;
+  readonly #quotaBytes: number;
   readonly #cacheBytes: number;
   readonly #counters: DiskCounters;
   readonly #nowMs: () => number;
@@ -103,7 +107,9 @@ export class StoredValues implements ValueStore {
     this.#folder = folder;
     this.#onFatal = options.onFatal;
     this.#counters = options.counters ?? new DiskCounters();
-    this.#fileBytes = options.fileBytes ?? defaultFileBytes;
+    this.#quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
+    // The last file is never copied, so it must be a small part of the quota.
+    this.#fileBytes = Math.min(options.fileBytes ?? defaultFileBytes, Math.max(fileBytesMin, this.#quotaBytes / 16));
     this.#cacheBytes = options.cacheBytes ?? defaultCacheBytes;
     this.#cache = new BlockCache(this.#cacheBytes);
     this.#nowMs = options.nowMs ?? (() => performance.now());
@@ -146,12 +152,23 @@ export class StoredValues implements ValueStore {
       held,
       counters,
       room,
+      isCrowded: () => this.#isCrowded(),
       copied: () => committer.wake(),
       failed: this.#onCollectFailed,
       freeBytes: this.#freeBytes,
       nowMs: this.#nowMs,
     });
     return { catalog, valueFiles, changes, committer, collector };
+  }
+
+  /**
+   * Monitoring that was set up for etcd compares the size on disk with the quota. Less than a tenth of it is not worth
+   * the copying, and nothing is gained while a view keeps the old files.
+   */
+  #isCrowded(): boolean {
+    const size = this.sizeBytes();
+    if (size <= 0.75 * this.#quotaBytes || this.#held.anyView) return false;
+    return size - this.sizeInUseBytes() > Math.max(size, this.#quotaBytes) / 10;
   }
 
   append(main: number, sub: number, tombstone: boolean, value: Bytes): void {
@@ -230,8 +247,9 @@ export class StoredValues implements ValueStore {
   }
 
   shrinkBelow(bytes: number): boolean {
-    if (this.sizeBytes() - this.#held.bytes >= bytes) return false;
-    while (this.sizeBytes() >= bytes) this.#held.giveUpOldest();
+    const inUse = this.sizeInUseBytes();
+    if (inUse >= bytes) return false;
+    while (inUse + this.#held.bytes >= bytes) this.#held.giveUpOldest();
     return true;
   }
 

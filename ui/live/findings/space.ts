@@ -1,5 +1,6 @@
 /** The quota is reached, or will be soon. */
 
+import { quotaUsedBytesOf } from '../../../src/diagnosis/vitals';
 import { fullestOf } from '../../api/membership';
 import { t } from '../../app/texts';
 import { duration, size, sizeParts } from '../../components/format';
@@ -12,7 +13,7 @@ export const noSpace: FindingPresenter<'noSpace'> = ({ revision }, { cluster }) 
     short: t('no space'),
     title: t('Out of space. Writes are rejected.'),
     text: t('Reads and deletes still work. Compacting the history frees space.'),
-    keyMetric: spaceUsed(fullest?.sizeBytes ?? 0, fullest?.quotaBytes ?? 0),
+    keyMetric: spaceUsed(fullest ? quotaUsedBytesOf(fullest) : 0, fullest?.quotaBytes ?? 0),
     remedy: freeing(revision, {
       text: t('Disarm the alarm to accept writes again.'),
       command: 'quoratectl alarm disarm',

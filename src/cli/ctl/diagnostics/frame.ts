@@ -10,6 +10,7 @@
 import { printBytes } from '../../../base/go-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
+import { quotaUsedBytesOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
 import { syncMsOf } from './counter-sample.js';
 import { compareRevisions } from './data-comparison.js';
@@ -137,6 +138,7 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
   const applied = earlier === undefined ? 0 : (status.raftAppliedIndex - earlier.raftAppliedIndex) / seconds;
   const syncMs = syncMsOf(member.counters, memberIn(before, id)?.counters);
   const quotaBytes = quotaOf(member);
+  const usedBytes = quotaUsedBytesOf({ sizeBytes: status.dbSize, vitals: member.vitals });
   // A leader that was cut off may not know of the next one.
   const isLeader = status.leader === id && status.raftTerm === termOf(now);
   const text = row([
@@ -147,7 +149,7 @@ function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined)
     milliseconds(tookMs),
     syncMs === undefined ? '–' : milliseconds(syncMs),
     printBytes(status.dbSizeInUse),
-    quotaBytes > 0 ? `${Math.floor((status.dbSize / quotaBytes) * 100)}%` : '–',
+    quotaBytes > 0 ? `${Math.floor((usedBytes / quotaBytes) * 100)}%` : '–',
     status.version,
   ]);
   return { text };

@@ -77,7 +77,7 @@ export class Compactor {
   #dropped = new RevisionSet();
   #alive: AliveSearch;
   #anyKept = false;
-  readonly #hasher = new KvHasher();
+  readonly #hasher: KvHasher;
   #nextMain = 0;
   #nextSub = 0;
   #seen = 0;
@@ -87,6 +87,7 @@ export class Compactor {
 
   constructor(store: Store, options: StoreOptions) {
     this.#store = store;
+    this.#hasher = new KvHasher(store.values.checksum);
     this.#alive = new AliveSearch(store, 0);
     this.#batchLimit = options.compactionBatchLimit;
     this.#sleepMs = options.compactionSleepMs;

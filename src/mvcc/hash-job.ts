@@ -53,7 +53,7 @@ class ValueWalk {
 
 export class HashKvJob implements Pinned {
   readonly #store: Store;
-  readonly #hasher = new KvHasher();
+  readonly #hasher: KvHasher;
   readonly #walk = new ValueWalk();
   readonly #kv = new KeyValue();
   readonly #state = new KeyState();
@@ -69,6 +69,7 @@ export class HashKvJob implements Pinned {
 
   constructor(store: Store) {
     this.#store = store;
+    this.#hasher = new KvHasher(store.values.checksum);
     this.#alive = new AliveSearch(store, 0);
   }
 

@@ -1,7 +1,9 @@
 /** Computes the checksum of `HashKV`: which stored revisions it includes, and in which form. */
+
 import type { Bytes } from '../base/bytes.js';
 import { utf8 } from '../base/bytes.js';
 import { crc32c } from '../base/crc32c.js';
+import type { Checksum } from '../wire/wal/format.js';
 import { buckets } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';
 import { revisionBytes, writeRevision } from './revision-bytes.js';
@@ -14,6 +16,8 @@ export class KvHasher {
   #compactRevision = -1;
   #revision = 0;
   #ofNothing = false;
+
+  constructor(private readonly checksum: Checksum = crc32c) {}
 
   begin(compactRevision: number, revision: number, anyAlive: boolean): void {
     this.#ofNothing = !anyAlive;
@@ -32,7 +36,7 @@ export class KvHasher {
   add(main: number, sub: number, tombstone: boolean, value: Bytes): void {
     if (main > this.#revision || (tombstone && main === this.#compactRevision)) return;
     const length = writeRevision(this.#key, 0, main, sub, tombstone);
-    this.#sum = crc32c(value, 0, value.length, crc32c(this.#key, 0, length, this.#sum));
+    this.#sum = this.checksum(value, 0, value.length, crc32c(this.#key, 0, length, this.#sum));
   }
 
   end(): KvHash {

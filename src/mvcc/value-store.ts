@@ -10,8 +10,10 @@
  * - Everything written can be read at once, durable or not.
  * - The store is never ahead of the synced log. The member ensures that.
  */
+
 import type { Bytes } from '../base/bytes.js';
 import type { DiskSpace } from '../base/disk-space.js';
+import type { Checksum } from '../wire/wal/format.js';
 
 /**
  * Called for each value of a scan, with the `tombstone` flag it was appended with. The bytes are valid only during the
@@ -42,6 +44,8 @@ export interface ValuesView {
 export interface ValueStore {
   /** The disks that the values and their log are on. A store in memory has none. */
   readonly space?: DiskSpace | undefined;
+  /** A faster CRC-32C than the core has, for hashing the values. */
+  readonly checksum?: Checksum;
   /** Adds a revision, and copies its value. Revisions arrive in ascending order. */
   append(main: number, sub: number, tombstone: boolean, value: Bytes): void;
   /**

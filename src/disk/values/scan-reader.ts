@@ -66,6 +66,16 @@ export class ScanReader {
     if (this.hasBlock) this.block.seek(main, sub);
   }
 
+  /** The memory for reads. Before its first read, a reader can take over that of a finished one. */
+  get buffer(): Bytes {
+    return this.#buffer;
+  }
+
+  set buffer(bytes: Bytes) {
+    this.#buffer = bytes;
+    this.#view = new DataView(bytes.buffer);
+  }
+
   nextBlock(): void {
     this.#blockAt++;
     this.#open();
@@ -126,8 +136,7 @@ export class ScanReader {
     const length = Math.max(end - offset, Math.min(this.#readBytes, valueFile.writtenBytes - offset));
     if (this.#buffer.length < length) {
       // Not a `Buffer`: callers copy values with `slice`, and `Buffer.slice` does not copy.
-      this.#buffer = new Uint8Array(length);
-      this.#view = new DataView(this.#buffer.buffer);
+      this.buffer = new Uint8Array(length);
     }
     const read = readSync(valueFile.file, this.#buffer, 0, length, offset);
     if (read !== length) throw corrupt(valueFile, offset, offset + length);

@@ -8,6 +8,7 @@
  *
  * Rule: revisions are appended in order, and each keeps its position until it is dropped.
  */
+
 import { mkdirSync } from 'node:fs';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -15,6 +16,7 @@ import { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import { faultText } from '../../base/fault.js';
 import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from '../../mvcc/value-store.js';
+import { checksum } from '../checksum.js';
 import { canMoveOpenFiles } from '../platform.js';
 import type { Room } from '../space/room.js';
 import { Block, BlockWriter, rowHeaderBytes } from './block.js';
@@ -79,6 +81,7 @@ export function committed(values: ValueStore): Promise<void> {
 
 export class StoredValues implements ValueStore {
   readonly space: DiskSpace | undefined;
+  readonly checksum = checksum;
   /** The size of all blocks that were finished since the start. Unlike `sizeBytes`, it never falls. */
   appendedBytes = 0;
   readonly #room: Room | undefined;
@@ -95,6 +98,7 @@ export class StoredValues implements ValueStore {
   #content: Content;
   #cache: BlockCache;
   #writer = new BlockWriter(slabBytes);
+  #scanBuffer = noBytes;
   readonly #block = new Block();
   /** Number of rows in the value file before `#block`. */
   #rowsBefore = 0;
@@ -192,7 +196,15 @@ export class StoredValues implements ValueStore {
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
     const { valueFiles, changes } = this.#content;
     const reader = new ScanReader(valueFiles.all, changes.blocks, this.#writer, true);
+    // A visitor may begin another scan, which then gets a buffer of its own.
+    reader.buffer = this.#scanBuffer;
+    this.#scanBuffer = noBytes;
     reader.begin(main, sub);
+    this.#visitRows(reader, endMain, visit);
+    this.#scanBuffer = reader.buffer;
+  }
+
+  #visitRows(reader: ScanReader, endMain: number, visit: ValueVisitor): void {
     for (; reader.hasBlock; reader.nextBlock()) {
       const { block, valueFile, rowsBefore } = reader;
       for (; block.hasRow; block.next()) {

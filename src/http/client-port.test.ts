@@ -32,6 +32,10 @@ class Probe implements HealthProbe {
     return this.learner;
   }
 
+  reachLeader(done: (error: string | undefined) => void): void {
+    done(undefined);
+  }
+
   read(consistency: string, done: (error: string | undefined) => void): void {
     this.reads.push(consistency);
     done(consistency === 'linearizable' ? this.readError : undefined);

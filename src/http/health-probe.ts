@@ -12,6 +12,8 @@ export interface HealthProbe {
   alarms(): readonly number[];
   hasLeader(): boolean;
   isLearner(): boolean;
+  /** Tries the way that lease renewals take to the leader. Calls `done` once, with the error if there is one. */
+  reachLeader(done: (error: string | undefined) => void): void;
   /**
    * Reads one key like a client, within the request timeout. Calls `done` once, with the text of the error if there is
    * one.

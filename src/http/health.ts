@@ -21,7 +21,9 @@ import type { Family, Sample } from './metrics/metrics-text.js';
 type Check = (probe: HealthProbe, done: (error: string | undefined) => void) => void;
 
 const serializableRead: Check = (probe, done) => probe.read('serializable', done);
-const linearizableRead: Check = (probe, done) => probe.read('linearizable', done);
+/** Covers all that needs the leader, so that a probe which excludes this check stays local to the member. */
+const linearizableRead: Check = (probe, done) =>
+  probe.read('linearizable', (error) => (error === undefined ? probe.reachLeader(done) : done(error)));
 const dataCorruption: Check = (probe, done) => {
   const corrupt = probe.alarms().some((alarm) => alarmName(alarm) === 'CORRUPT');
   done(corrupt ? 'alarm activated: CORRUPT' : undefined);

@@ -17,6 +17,7 @@ import { type LeaderLessor, Lessor } from '../lease/lessor.js';
 import { LeaseStore } from '../lease/store.js';
 import type { ReadWaiter } from '../member/member-api.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
+import { decodeLeaseBatch, encodeLeaseBatch, renewAlone } from '../wire/peer/lease-batch.js';
 import { leasePeerRoutes } from './lease-peers.js';
 import type { HttpResponse } from './message.js';
 
@@ -134,4 +135,16 @@ test('malformed requests', () => {
   }
   equal(shown(leader.ask('/leases/internal', noBytes)), '400 error unmarshalling request\n');
   equal(shown(leader.ask('/leases', noBytes)), '404 lease not found\n');
+});
+
+test('a batch renews live leases, and does not wait for an expired one', () => {
+  const leader = new Leader();
+  leader.store.grant(-8n as LeaseId, 5);
+  leader.clockMs = 6000;
+  const ask = () => leader.ask('/leases/batch', encodeLeaseBatch([7n, -8n, 9n]));
+  deepEqual(decodeLeaseBatch(ask()?.body as Bytes), [60n, renewAlone, 0n]);
+  equal(leader.deadlines.remainingMs(leader.store.slotOf(7n as LeaseId)), 60_000);
+  equal(leader.ask('/leases/batch', new Uint8Array(9))?.status, 400);
+  leader.deadlines.demote();
+  equal(ask()?.status, 400);
 });

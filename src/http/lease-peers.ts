@@ -1,6 +1,7 @@
 /**
  * `/leases` and `/leases/internal` on the peer port: followers renew leases here and ask for their time to live.
  * Requests and responses are those of etcd's `leasehttp`, so that Go members and ours can ask each other.
+ * `/leases/batch` is our own, and renews many leases at once.
  */
 
 import { create, toBinary } from '@bufbuild/protobuf';
@@ -10,11 +11,12 @@ import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../ge
 import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
 import type { Lessor } from '../lease/lessor.js';
 import type { ReadWaiter } from '../member/member-api.js';
-import { leaseBodyType, leasesInternalPath, leasesPath } from '../member/peer-lessor.js';
+import { leaseBodyType, leaseNotFound, leasesInternalPath, leasesPath } from '../member/peer-lessor.js';
 import { type InternalLeases, noInternalLeases } from '../v2/internal-leases.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { writeInternalTimeToLive } from '../wire/messages/lease-time-to-live.js';
+import { decodeLeaseBatch, encodeLeaseBatch, leaseBatchPath, renewAlone } from '../wire/peer/lease-batch.js';
 import { Writer } from '../wire/proto/writer.js';
 import { errorResponse, type Handler, type HttpResponse, type Respond } from './message.js';
 
@@ -24,11 +26,11 @@ const bodyBytesMax = 64 * 1024;
 const wrongMethod = errorResponse(405, 'Method Not Allowed');
 const tooLarge = errorResponse(413, 'request body too large');
 const malformed = errorResponse(400, 'error unmarshalling request');
-const noSuchLease = errorResponse(404, 'lease not found');
+const noSuchLease = errorResponse(404, leaseNotFound);
 const notAppliedInTime = errorResponse(408, 'waiting for node to catch up its applied index has timed out');
 
 export interface LeasePeerParts {
-  readonly lessor: Pick<Lessor, 'renewHere' | 'timeToLiveHere'>;
+  readonly lessor: Pick<Lessor, 'renewHere' | 'renewAllHere' | 'timeToLiveHere'>;
   readonly catchUp: { whenApplied(waiter: ReadWaiter): void };
   /** A Go member passes on what its clients ask about any lease. */
   readonly internal?: InternalLeases;
@@ -37,6 +39,7 @@ export interface LeasePeerParts {
 export function leasePeerRoutes(parts: LeasePeerParts): readonly (readonly [path: string, handler: Handler])[] {
   return [
     [leasesPath, posted((body, respond) => renew(parts, body, respond))],
+    [leaseBatchPath, posted((body, respond) => renewAll(parts, body, respond))],
     [leasesInternalPath, posted((body, respond) => timeToLive(parts, body, respond))],
   ];
 }
@@ -70,6 +73,15 @@ function renew(
         failed: (error) => respond(refusal(error, 400)),
       }),
     failed: () => respond(notAppliedInTime),
+  });
+}
+
+function renewAll({ lessor, internal = noInternalLeases }: LeasePeerParts, body: Uint8Array, respond: Respond): void {
+  const ids = decodeLeaseBatch(body)?.map((id) => internal.visible(id as LeaseId));
+  if (ids === undefined) return respond(malformed);
+  lessor.renewAllHere(ids, {
+    renewed: (seconds) => respond(answerOf(encodeLeaseBatch(seconds.map((each) => BigInt(each ?? renewAlone))))),
+    failed: (error) => respond(refusal(error, 400)),
   });
 }
 

@@ -20,6 +20,11 @@ export interface RenewWaiter {
   failed(error: ErrorName): void;
 }
 
+export interface BatchWaiter {
+  renewed(ttlSeconds: readonly (number | undefined)[]): void;
+  failed(error: ErrorName): void;
+}
+
 export type TimeToLive = {
   /** The remaining whole seconds; -1 if the lease does not exist. */
   readonly ttlSeconds: number;
@@ -100,6 +105,25 @@ export class Lessor implements LeaseFollower {
   /** Renews a lease for another member. Fails if this member does not lead. */
   renewHere(id: LeaseId, waiter: RenewWaiter): void {
     this.#renew({ id, waiter, asksLeader: false });
+  }
+
+  /**
+   * Renews many leases for another member, once all committed entries are applied. The result is undefined for each
+   * lease that would have to wait for a further entry; it needs `renewHere`.
+   */
+  renewAllHere(ids: readonly LeaseId[], waiter: BatchWaiter): void {
+    const { proof, catchUp, deadlines, store } = this.#parts;
+    const failed = (error: ErrorName) => waiter.failed(error);
+    const renew = (id: LeaseId) => {
+      const slot = store.slotOf(id);
+      if (slot < 0) return 0;
+      if (deadlines.isDue(slot) || (this.#parts.forgetCheckpoint !== undefined && this.#hasCheckpoint(slot)))
+        return undefined;
+      deadlines.renew(slot);
+      return store.ttlSecondsOf(slot);
+    };
+    const confirmed = () => (deadlines.leading ? waiter.renewed(ids.map(renew)) : failed('notPrimaryLessor'));
+    catchUp.whenApplied({ confirmed: () => proof.whenSure({ confirmed, failed }), failed });
   }
 
   /** A member that no longer leads must not extend any lease. */

@@ -9,6 +9,7 @@ import { TaskQueue } from '../base/task-queue.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { LeaseInternalRequestSchema, LeaseInternalResponseSchema } from '../gen/leasepb/lease_pb.js';
 import type { RenewWaiter, TimeToLive } from '../lease/lessor.js';
+import { decodeLeaseBatch, encodeLeaseBatch, renewAlone } from '../wire/peer/lease-batch.js';
 import { PeerLessor } from './peer-lessor.js';
 import type { PeerAnswer, PeerRequest } from './peers.js';
 
@@ -21,6 +22,7 @@ class Follower {
   clockMs = 1000;
   leader = other;
   leads = false;
+  takesBatches = false;
   readonly taskQueue = new TaskQueue();
   readonly asked: { to: MemberId; request: PeerRequest; answer: (answer: PeerAnswer | undefined) => void }[] = [];
   readonly told: string[] = [];
@@ -40,7 +42,10 @@ class Follower {
         },
         nowMs: () => this.clockMs,
       },
-      peers: { ask: (to, request, answer) => this.asked.push({ to, request, answer }) },
+      peers: {
+        supports: () => this.takesBatches,
+        ask: (to, request, answer) => this.asked.push({ to, request, answer }),
+      },
       taskQueue: this.taskQueue,
       requestTimeoutMs: 7000,
       leadsHere: () => this.leads,
@@ -142,7 +147,7 @@ test('a time to live', () => {
   const body = create(LeaseInternalResponseSchema, { LeaseTimeToLiveResponse: found });
   answer(status(200, toBinary(LeaseInternalResponseSchema, body)));
   follower.lessor.timeToLive(lease, false, waiter);
-  follower.take().answer(status(404));
+  follower.take().answer(status(404, utf8('lease not found\n')));
   deepEqual(answers, [
     { ttlSeconds: 5, grantedSeconds: 60, keys: Uint8Array.of(0x2a, 1, 0x61) },
     { ttlSeconds: -1, grantedSeconds: 0, keys: noBytes },
@@ -176,4 +181,46 @@ test('queued questions follow a change of leadership', () => {
   follower.leads = true;
   first?.answer(undefined);
   equal(follower.told.filter((told) => told === 'here 77').length, 44);
+});
+
+test('renewals gather while batches are in flight, and one that must wait is sent alone', () => {
+  const follower = new Follower();
+  follower.takesBatches = true;
+  for (let id = 1n; id <= 7n; id++) follower.lessor.renew(id as LeaseId, follower.waiter);
+  equal(follower.asked.length, 4);
+  follower.take().answer(status(200, encodeLeaseBatch([10n])));
+  const { request, answer } = follower.take();
+  deepEqual(decodeLeaseBatch(request.body), [5n, 6n, 7n]);
+  answer(status(200, encodeLeaseBatch([0n, renewAlone, 70n])));
+  follower.take().answer(status(200, renewedBody(6n, 60n)));
+  deepEqual(follower.told, ['renewed 10', 'renewed 0', 'renewed 70', 'renewed 60']);
+});
+
+test('neither an unknown route nor a short response reads as a missing lease', () => {
+  const follower = new Follower();
+  follower.takesBatches = true;
+  follower.lessor.renew(lease, follower.waiter);
+  const paths = [];
+  const unknown = status(404, utf8('404 page not found\n'));
+  for (const response of [status(200), unknown, unknown, status(200, renewedBody(lease, 60n))]) {
+    const { request, answer } = follower.take();
+    paths.push(request.path);
+    answer(response);
+    follower.pass(50);
+  }
+  deepEqual(paths, ['/leases/batch', '/leases/batch', '/leases', '/leases']);
+  deepEqual(follower.told, ['renewed 60']);
+});
+
+test('a new leader is asked without waiting for the old one, in the way that it understands', () => {
+  const follower = new Follower();
+  follower.takesBatches = true;
+  for (let i = 0; i < 6; i++) follower.lessor.renew(lease, follower.waiter);
+  const old = follower.asked.splice(0);
+  follower.leader = third;
+  follower.takesBatches = false;
+  follower.lessor.tick();
+  for (const { answer } of old) answer(status(200, encodeLeaseBatch([1n])));
+  for (const { to, answer } of follower.asked) if (to === third) answer(status(200, renewedBody(lease, 60n)));
+  deepEqual(follower.told, Array(6).fill('renewed 60'));
 });

@@ -2,13 +2,13 @@
  * Lease requests on a member that does not lead. It asks the leader over its peer port, and retries until the leader
  * answers or the request times out. Renewals do not go through raft, so this is the only way.
  *
- * The leader's answers mean the same as in etcd's `leasehttp`: 200 is an answer, and 404 means that the lease
- * does not exist. After any other result (not the leader, not enough applied, no connection), the member that
- * leads by then is asked.
+ * Renewals go in batches if the leader has announced that it takes them. A batch is whatever has gathered while the
+ * previous ones were in flight. Otherwise each question is a request of etcd's `leasehttp`. After any result but an
+ * answer or "lease not found", and as soon as the leader changes, the member that leads by then is asked.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
-import type { Bytes } from '../base/bytes.js';
-import { type LeaseId, noMember } from '../base/ids.js';
+import { type Bytes, text } from '../base/bytes.js';
+import { type LeaseId, type MemberId, noMember } from '../base/ids.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
 import {
   LeaseKeepAliveRequestSchema,
@@ -20,25 +20,29 @@ import { type LeaderLessor, noSuchLease, type RenewWaiter, type TimeToLiveWaiter
 import type { ErrorName } from '../wire/errors.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { readInternalTimeToLive } from '../wire/messages/lease-time-to-live.js';
+import { decodeLeaseBatch, encodeLeaseBatch, leaseBatchMax, leaseBatchPath } from '../wire/peer/lease-batch.js';
 import type { MemberApi } from './member-api.js';
-import type { Peers } from './peers.js';
+import type { PeerAnswer, Peers } from './peers.js';
 
 /** Paths on the peer port, and the content type of their bodies. */
 export const leasesPath = '/leases';
 export const leasesInternalPath = '/leases/internal';
 export const leaseBodyType = 'application/protobuf';
+/** The body of status 404 for a missing lease. An unknown route, or a proxy, responds with that status too. */
+export const leaseNotFound = 'lease not found';
 
 const pauseMs = 50;
 /** Time limit of one attempt. The leader may be cut off, and another may have been elected. */
 const askMsMax = 2000;
 /** Limit on the questions in flight, because each is an HTTP request of its own. The others are queued. */
 const askingMax = 256;
+const batchesMax = 4;
 const ok = 200;
 const notFound = 404;
 
 export interface PeerLessorParts {
   readonly front: Pick<MemberApi, 'leader' | 'memberId' | 'nowMs'>;
-  readonly peers: Pick<Peers, 'ask'>;
+  readonly peers: Pick<Peers, 'ask' | 'supports'>;
   readonly taskQueue: TaskQueue;
   readonly requestTimeoutMs: number;
   /** Whether this member leads, and therefore tracks when leases expire. */
@@ -65,7 +69,8 @@ abstract class LeaderRequest {
 
 class Renewal extends LeaderRequest {
   readonly path = leasesPath;
-  readonly body: Bytes;
+  /** The leader could not answer it in a batch. */
+  isAlone = false;
 
   constructor(
     id: LeaseId,
@@ -73,7 +78,10 @@ class Renewal extends LeaderRequest {
     readonly waiter: RenewWaiter,
   ) {
     super(id, untilMs);
-    this.body = toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: id }));
+  }
+
+  get body(): Bytes {
+    return toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: this.id }));
   }
 
   askHere(lessor: LeaderLessor): void {
@@ -132,13 +140,24 @@ class TimeToLiveRequest extends LeaderRequest {
   }
 }
 
+/** One HTTP request. */
+interface Attempt {
+  readonly to: MemberId;
+  readonly questions: readonly LeaderRequest[];
+}
+
 export class PeerLessor implements LeaderLessor, BackgroundTask {
   readonly #parts: PeerLessorParts;
   #own: LeaderLessor | undefined;
   /** Questions that pause before their next attempt. */
   #waiting: LeaderRequest[] = [];
-  /** The number of questions in flight. */
-  #asking = 0;
+  /** The requests in flight. */
+  readonly #asking = new Set<Attempt>();
+  readonly #batches = new Set<Attempt>();
+  /** Renewals for the next batch. */
+  readonly #gathered: Renewal[] = [];
+  /** True while more renewals are about to follow. */
+  #isGathering = false;
   /** Questions that wait until fewer are in flight, in the order of their arrival. */
   #queued: LeaderRequest[] = [];
 
@@ -159,11 +178,21 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
     this.#ask(new TimeToLiveRequest(id, this.#untilMs(), withKeys, waiter));
   }
 
+  /** Called once per heartbeat interval. A former leader may hang, so its answers are not awaited. */
+  tick(): void {
+    const { leader } = this.#parts.front;
+    const obsolete = [...this.#asking, ...this.#batches].filter(({ to }) => to !== leader);
+    if (obsolete.length === 0 || leader === noMember) return;
+    for (const attempt of obsolete) if (!this.#asking.delete(attempt)) this.#batches.delete(attempt);
+    this.#askAll([...obsolete.flatMap(({ questions }) => questions), ...this.#gathered.splice(0)]);
+    this.#askQueued();
+  }
+
   /** Retries the questions whose pause is over. */
   step(nowMs: number): number {
     const due = this.#waiting.filter(({ askAtMs }) => askAtMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ askAtMs }) => askAtMs > nowMs);
-    for (const question of due) this.#ask(question);
+    this.#askAll(due);
     this.#expireQueued(nowMs);
     let restMs = Number.POSITIVE_INFINITY;
     for (const { askAtMs } of this.#waiting) restMs = Math.min(restMs, askAtMs - nowMs);
@@ -183,21 +212,68 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
     if (leftMs <= 0) return question.failed(leader === noMember ? 'noLeader' : 'timeout');
     if (leader === memberId && this.#own !== undefined && leadsHere()) return question.askHere(this.#own);
     if (leader === noMember || leader === memberId) return this.#askLater(question);
-    if (this.#asking === askingMax) return this.#queue(question);
-    const { path, body } = question;
-    const request = {
-      method: 'POST',
-      path,
-      headers: { 'Content-Type': leaseBodyType },
-      body,
-      timeoutMs: Math.min(leftMs, askMsMax),
-    } as const;
-    this.#asking++;
-    peers.ask(leader, request, (answer) => {
-      this.#asking--;
+    if (question instanceof Renewal && !question.isAlone && peers.supports(leader, 'lease-batches')) {
+      this.#gathered.push(question);
+      return this.#sendBatches();
+    }
+    if (this.#asking.size === askingMax) return this.#queue(question);
+    this.#post(this.#asking, [question], question, (answer) => {
       this.#askQueued();
-      if (answer?.status === notFound) question.noSuchLease();
+      if (answer?.status === notFound && text(answer.body).trim() === leaseNotFound) question.noSuchLease();
       else if (answer?.status !== ok || !question.take(answer.body)) this.#askLater(question);
+    });
+  }
+
+  #askAll(questions: readonly LeaderRequest[]): void {
+    this.#isGathering = true;
+    for (const question of questions) this.#ask(question);
+    this.#isGathering = false;
+    this.#sendBatches();
+  }
+
+  #sendBatches(): void {
+    while (!this.#isGathering && this.#gathered.length > 0 && this.#batches.size < batchesMax) {
+      const renewals = this.#gathered.splice(0, leaseBatchMax);
+      const body = encodeLeaseBatch(renewals.map(({ id }) => id));
+      this.#post(this.#batches, renewals, { path: leaseBatchPath, body }, (answer) => {
+        // Each response lets its client send another renewal.
+        this.#isGathering = true;
+        this.#takeBatch(renewals, answer);
+        // The leader may have changed since these were gathered.
+        this.#askAll(this.#gathered.splice(0));
+      });
+    }
+  }
+
+  #takeBatch(renewals: readonly Renewal[], answer: PeerAnswer | undefined): void {
+    const decoded = answer?.status === ok ? decodeLeaseBatch(answer.body) : undefined;
+    const seconds = decoded?.length === renewals.length ? decoded : [];
+    for (const [at, renewal] of renewals.entries()) {
+      const ttlSeconds = seconds[at];
+      if (ttlSeconds !== undefined && ttlSeconds >= 0n) renewal.waiter.renewed(Number(ttlSeconds));
+      else if (ttlSeconds === undefined && answer?.status !== notFound) this.#askLater(renewal);
+      else {
+        renewal.isAlone = true;
+        this.#ask(renewal);
+      }
+    }
+  }
+
+  /** The request counts in `inFlight` until it has ended. */
+  #post(
+    inFlight: Set<Attempt>,
+    questions: readonly LeaderRequest[],
+    { path, body }: Pick<LeaderRequest, 'path' | 'body'>,
+    answered: (answer: PeerAnswer | undefined) => void,
+  ): void {
+    const { front, peers } = this.#parts;
+    const leftMs = questions.reduce((latest, { untilMs }) => Math.max(latest, untilMs), 0) - front.nowMs();
+    const timeoutMs = Math.max(1, Math.min(leftMs, askMsMax));
+    const attempt = { to: front.leader, questions };
+    inFlight.add(attempt);
+    const headers = { 'Content-Type': leaseBodyType };
+    peers.ask(attempt.to, { method: 'POST', path, headers, body, timeoutMs }, (answer) => {
+      if (inFlight.delete(attempt)) answered(answer);
     });
   }
 
@@ -207,7 +283,7 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
   }
 
   #askQueued(): void {
-    while (this.#asking < askingMax) {
+    while (this.#asking.size < askingMax) {
       const question = this.#queued.shift();
       if (question === undefined) return;
       this.#ask(question);

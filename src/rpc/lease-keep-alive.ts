@@ -1,5 +1,6 @@
 /**
- * `etcdserverpb.Lease/LeaseKeepAlive`: a stream of keep-alive requests. Each is answered before the next one is read.
+ * `etcdserverpb.Lease/LeaseKeepAlive`: a stream of keep-alive requests. They are answered in order, but do not wait for
+ * each other. Otherwise a client of a follower could renew only one lease per round trip to the leader.
  *
  * The header of a response has the revision from before the renewal. Otherwise a lease that was revoked at revision 3
  * could appear alive at revision 4.
@@ -15,62 +16,95 @@ import type { Span } from '../wire/traces/span.js';
 import type { LeaseParts } from './lease.js';
 import { checkLease } from './lease-permission.js';
 
-/** One client's stream, and the waiter for its current renewal. */
-class KeepAliveStream implements RenewWaiter {
-  isWaiting = false;
-  isHalfClosed = false;
-  id: LeaseId = 0n as LeaseId;
-  /** The span of the current renewal, if the call is traced. */
-  span: Span | undefined = undefined;
+/** Limits on unanswered renewals, of one stream and of all. Beyond them, a stream reads on when its own are answered. */
+const streamRenewalsMax = 1024;
+const renewalsMax = 4096;
+
+class Renewal implements RenewWaiter {
   revision = 0;
+  /** The time to live in seconds, or an error. */
+  result: number | ErrorName | undefined = undefined;
+
+  constructor(
+    readonly stream: KeepAliveStream,
+    readonly id: LeaseId,
+    readonly span: Span | undefined,
+  ) {}
+
+  renewed(ttlSeconds: number): void {
+    this.span?.end();
+    this.stream.settle(this, ttlSeconds);
+  }
+
+  failed(error: ErrorName): void {
+    this.stream.settle(this, error);
+  }
+}
+
+class KeepAliveStream {
+  isHalfClosed = false;
+  /** Oldest first. */
+  readonly #unanswered: Renewal[] = [];
+  /** The newest request has not passed its permission check. If it fails, no later one may take effect. */
+  #isUnauthorized = false;
 
   constructor(
     readonly call: Call,
     readonly parts: LeaseParts,
+    readonly inFlight: { count: number },
   ) {}
 
   /** A caller may renew a lease only if it may write all keys that are attached to it. */
-  authorize(id: LeaseId): void {
-    const { answers } = this.parts;
-    const caller = answers.admitted(this.call);
-    if (caller === undefined) return;
-    this.isWaiting = true;
-    checkLease(this.parts, caller, { id, access: 'write' }, (refusal) => {
-      if (refusal === undefined) this.begin(id);
-      else this.failed(refusal);
-    });
-    if (this.isWaiting) this.call.pause();
+  add(id: LeaseId): void {
+    const { call, parts } = this;
+    const renewal = new Renewal(this, id, call.span?.child('lease_renew', { id }));
+    const { isOpen } = parts.answers.guard;
+    const caller = isOpen ? undefined : parts.answers.admitted(call);
+    if (!isOpen && caller === undefined) return;
+    this.#unanswered.push(renewal);
+    this.inFlight.count++;
+    if (caller === undefined) this.#begin(renewal);
+    else {
+      this.#isUnauthorized = true;
+      checkLease(parts, caller, { id, access: 'write' }, (refusal) => {
+        if (refusal === undefined) this.#begin(renewal);
+        else renewal.failed(refusal);
+      });
+    }
+    if (!this.#hasRoom) call.pause();
   }
 
-  begin(id: LeaseId): void {
-    this.id = id;
-    this.revision = this.parts.answers.front.revision;
-    this.isWaiting = true;
-    this.parts.lessor.renew(this.parts.answers.internalLeases.visible(id), this);
-    // The next request is read only after this one is answered and the client has room for more.
-    if (this.isWaiting || !this.call.writable) this.call.pause();
+  #begin(renewal: Renewal): void {
+    const { answers, lessor } = this.parts;
+    this.#isUnauthorized = false;
+    renewal.revision = answers.front.revision;
+    lessor.renew(answers.internalLeases.visible(renewal.id), renewal);
   }
 
-  renewed(ttlSeconds: number): void {
-    this.isWaiting = false;
-    this.span?.end();
-    const { answers } = this.parts;
-    const writer = answers.begin(this.revision);
-    writeLeaseKeepAliveResponse(writer, answers.header, this.id, ttlSeconds);
-    this.call.send(writer.bytes, 0, writer.at);
+  get #hasRoom(): boolean {
+    const { length } = this.#unanswered;
+    if (this.#isUnauthorized || !this.call.writable) return false;
+    return length === 0 || (length < streamRenewalsMax && this.inFlight.count < renewalsMax);
+  }
+
+  settle(renewal: Renewal, result: number | ErrorName): void {
+    const { call, parts } = this;
+    renewal.result = result;
+    this.inFlight.count--;
+    for (let next = this.#unanswered[0]; next?.result !== undefined && !call.ended; next = this.#unanswered[0]) {
+      if (typeof next.result === 'string') return call.fail(errors[next.result].code, errors[next.result].text);
+      this.#unanswered.shift();
+      const writer = parts.answers.begin(next.revision);
+      writeLeaseKeepAliveResponse(writer, parts.answers.header, next.id, next.result);
+      call.send(writer.bytes, 0, writer.at);
+    }
     this.advance();
   }
 
-  failed(error: ErrorName): void {
-    this.isWaiting = false;
-    const { code, text } = errors[error];
-    this.call.fail(code, text);
-  }
-
   advance(): void {
-    if (this.isWaiting || !this.call.writable) return;
-    if (this.isHalfClosed) this.call.end();
-    else this.call.resume();
+    if (!this.#hasRoom) return;
+    if (!this.isHalfClosed) this.call.resume();
+    else if (this.#unanswered.length === 0) this.call.end();
   }
 }
 
@@ -78,6 +112,7 @@ export class KeepAliveMethod implements Method {
   readonly kind = 'bidi';
   readonly standing = true;
   readonly #parts: LeaseParts;
+  readonly #inFlight = { count: 0 };
   readonly #request = new LeaseKeepAliveRequest();
 
   constructor(parts: LeaseParts) {
@@ -85,7 +120,8 @@ export class KeepAliveMethod implements Method {
   }
 
   open(call: Call): void {
-    if (!this.#parts.answers.refusedWithoutLeader(call)) call.state = new KeepAliveStream(call, this.#parts);
+    if (!this.#parts.answers.refusedWithoutLeader(call))
+      call.state = new KeepAliveStream(call, this.#parts, this.#inFlight);
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
@@ -97,10 +133,7 @@ export class KeepAliveMethod implements Method {
       call.fail(code, text);
       return;
     }
-    const { id } = this.#request;
-    stream.span = call.span?.child('lease_renew', { id });
-    if (this.#parts.answers.guard.isOpen) stream.begin(id);
-    else stream.authorize(id);
+    stream.add(this.#request.id);
   }
 
   halfClosed(call: Call): void {

@@ -174,7 +174,7 @@ test('keep-alive requests are answered in order; an unknown lease has a TTL of 0
   server.beat(call, 1n);
   deepEqual(beats(call), ['1 60 @1']);
   server.beat(call, 9n);
-  ok(call.paused, 'the lease may be granted in an entry that is not applied yet');
+  deepEqual(beats(call), ['1 60 @1'], 'the lease may be granted in an entry that is not applied yet');
   server.member.settle();
   deepEqual(beats(call), ['1 60 @1', '9 0 @1']);
   equal(call.paused, false);
@@ -232,6 +232,23 @@ test('a follower asks the leader, and so does a leader that steps down during a 
   question.write(toBinary(LeaseTimeToLiveRequestSchema, create(LeaseTimeToLiveRequestSchema, { ID: 1n })));
   server.questions[0]?.answered({ ttlSeconds: 7, grantedSeconds: 10, keys: noBytes });
   equal(outcomeOf(question, LeaseTimeToLiveResponseSchema).TTL, 7n);
+});
+
+test('a follower forwards a limited number of renewals at once, and answers in order', () => {
+  const server = new Server();
+  server.member.deadlines.demote();
+  const call = server.open('LeaseKeepAlive');
+  for (let id = 1n; !call.paused; id++) server.beat(call, id);
+  equal(server.renewals.length, 1024);
+  server.renewals[1]?.renewed(20);
+  server.renewals[3]?.failed('timeout');
+  deepEqual(beats(call), []);
+  server.renewals[0]?.renewed(10);
+  equal(call.paused, false);
+  server.renewals[4]?.renewed(50);
+  server.renewals[2]?.renewed(30);
+  deepEqual(beats(call), ['1 10 @1', '2 20 @1', '3 30 @1']);
+  equal(call.status?.code, 14);
 });
 
 test('leadership is lost while a time to live is looked up', () => {

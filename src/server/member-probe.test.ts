@@ -1,7 +1,12 @@
-// Proves: a member counts as a voter for /readyz only once its own list of members says so.
-import { equal } from 'node:assert/strict';
+// Proves: a member counts as a voter for /readyz only once its own list of members says so, and is ready only if
+// it can renew leases.
+import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { noBytes } from '../base/bytes.js';
+import { silentLogger } from '../base/logger.js';
+import { HealthCounters, healthRoutes } from '../http/health.js';
 import type { Assembled } from '../member/assembly.js';
+import { MemoryCluster } from './fixtures/memory-cluster.js';
 import { MemberProbe } from './member-probe.js';
 
 function isLearner(isListed: boolean): boolean {
@@ -13,4 +18,24 @@ function isLearner(isListed: boolean): boolean {
 test('a member that has joined and still replays the log has no vote', () => {
   equal(isLearner(false), true);
   equal(isLearner(true), false);
+});
+
+test('a follower whose requests do not reach the leader is alive, but not ready', () => {
+  const few = new MemoryCluster(3);
+  const { parts } = few.member(few.untilLed().id === 1n ? 2 : 1);
+  few.settle();
+  const routes = new Map(
+    healthRoutes({ probe: new MemberProbe(parts), counters: new HealthCounters(), log: silentLogger }),
+  );
+  const statuses = () =>
+    ['/readyz', '/livez', '/health'].map((path) => {
+      const request = { method: 'GET', path, body: noBytes, query: '', host: '', headers: {}, secure: false };
+      const found: number[] = [];
+      routes.get(path)?.(request, ({ status }) => found.push(status));
+      few.pass(200);
+      return found[0];
+    });
+  deepEqual(statuses(), [503, 200, 200]);
+  few.answer = (_member, _request, answered) => answered({ status: 405, body: noBytes });
+  deepEqual(statuses(), [200, 200, 200]);
 });

@@ -5,12 +5,15 @@
  * Source: etcd waits for the request timeout of 7 s instead. Most probes give up before that.
  */
 import { utf8 } from '../base/bytes.js';
-import { noMember } from '../base/ids.js';
+import { idToHex, noMember } from '../base/ids.js';
 import type { HealthProbe } from '../http/health-probe.js';
 import type { Assembled } from '../member/assembly.js';
+import { leasesPath } from '../member/peer-lessor.js';
+import { getRequest } from '../member/peers.js';
 import { errors } from '../wire/errors.js';
 
 const someKey = utf8('health');
+const methodNotAllowed = 405;
 
 type Done = (error: string | undefined) => void;
 
@@ -55,6 +58,17 @@ export class MemberProbe implements HealthProbe {
         this.#answer(done, undefined);
       },
       failed: (error) => this.#answer(done, errors[error].text),
+    });
+  }
+
+  /** Raft's streams stay open when no new connection can be made, for example after a certificate has expired. */
+  reachLeader(done: Done): void {
+    const { member, peers, options } = this.#assembled;
+    const { leader } = member;
+    if (member.isLeader || leader === noMember) return done(undefined);
+    peers.ask(leader, getRequest(leasesPath, options.electionMs), (answer) => {
+      if (answer?.status === methodNotAllowed || member.leader !== leader) done(undefined);
+      else done(`cannot renew leases: the leader ${idToHex(leader)} does not answer at its peer URLs`);
     });
   }
 

@@ -151,5 +151,6 @@ function lessorOf({ member, leases, deadlines, leaseTasks, peers, options }: Ass
     }),
   });
   leader.answerHere(lessor);
+  member.onTick(() => leader.tick());
   return lessor;
 }

@@ -169,7 +169,13 @@ export const suites = [
     name: 'stalled-disk',
     args: nodeTest('tests/e2e/stalled-disk.test.js'),
     needs: ['fsfreeze'],
-    proves: "while the leader's file system is frozen, its heartbeats go on and no write is lost",
+    proves: "while the leader's file system is frozen, another member takes over, and no write or lease is lost",
+  },
+  {
+    name: 'renewals',
+    args: nodeTest('tests/e2e/renewals.test.js'),
+    needs: ['go'],
+    proves: '20,000 short leases stay alive through followers on a busy machine',
   },
   {
     name: 'in-place',

@@ -154,6 +154,7 @@ export const routeDemands = {
     '/downgrade/enabled': 'nothing',
     '/leases': 'nothing',
     '/leases/internal': 'nothing',
+    '/leases/batch': 'nothing',
     // The database is sent only to the peer URL of a member.
     '/quorate/repair': 'nothing',
     // It only makes the member compare its hash earlier, a few times in an interval at most.

@@ -14,6 +14,7 @@ import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import { type DataDirectory, makeDataDirectory } from '../wire/wal/data-directory.js';
+import type { LogFiles } from '../wire/wal/entry-reader.js';
 import { metadataBytes } from '../wire/wal/records.js';
 import { SnapDirectory } from '../wire/wal/snap-directory.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
@@ -242,6 +243,10 @@ class DiskStorage implements Storage {
     const failed = (cause: unknown) =>
       faults.failed({ message: 'failed to open snapshot backend', path, cause, canClose: false });
     values.restore(index).then(done, failed);
+  }
+
+  logFiles(delivered: () => void): LogFiles {
+    return this.#parts.memberLog.files(delivered);
   }
 
   release(index: number): void {

@@ -3,13 +3,18 @@
  *
  * Rule: the process ends if the disk fails (`startWal`), so only a missing folder is reported.
  */
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { DiskCounters } from '../base/counters.js';
+import { faultText } from '../base/fault.js';
 import { emptyLog, type RecoveredLog } from '../member/recovered-log.js';
 import type { HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
+import type { LogFiles } from '../wire/wal/entry-reader.js';
 import { damageAdvice, type OpenWal, type WalRefusal } from '../wire/wal/open.js';
 import { decodeMetadata, type WalMetadata } from '../wire/wal/records.js';
 import type { WalWriter } from '../wire/wal/writer.js';
+import { checksum } from './checksum.js';
 import { DamagedFile } from './damage.js';
 import { LogTrimmer } from './space/log-trimmer.js';
 import type { MemberSpace } from './space/member-space.js';
@@ -48,6 +53,7 @@ export class MemberLog {
   readonly release: (index: number) => void;
   readonly writer: WalWriter;
   readonly trimmer: LogTrimmer;
+  readonly #directory: string;
   readonly #stop: (stopped: () => void) => void;
   #persisted: (batches: number) => void = () => {};
   #recovered: RecoveredLog;
@@ -87,6 +93,7 @@ export class MemberLog {
       writer.release(index);
       this.trimmer.released();
     };
+    this.#directory = options.directory;
     this.#stop = stop;
     this.#recovered = recoveredOf(wal);
   }
@@ -96,6 +103,15 @@ export class MemberLog {
     const recovered = this.#recovered;
     this.#recovered = emptyLog;
     return recovered;
+  }
+
+  files(delivered: () => void): LogFiles {
+    return {
+      checksum,
+      segments: () => this.writer.segments,
+      read: ({ name }, offset, length, done) =>
+        void readPart(join(this.#directory, name), offset, length).catch(faultText).then(done).then(delivered),
+    };
   }
 
   onPersisted(listener: (batches: number) => void): void {
@@ -110,5 +126,16 @@ export class MemberLog {
     this.#persisted = () => {};
     if (hardState !== undefined) this.append({ entries: [], hardState, snapshot: undefined, mustSync: false });
     return new Promise((resolve) => this.#stop(resolve));
+  }
+}
+
+async function readPart(path: string, offset: number, length: number): Promise<Uint8Array> {
+  const file = await open(path, 'r');
+  try {
+    // A damaged length must not decide how much is allocated.
+    const bytes = new Uint8Array(Math.min(length, Math.max(0, (await file.stat()).size - offset)));
+    return bytes.subarray(0, (await file.read(bytes, 0, bytes.length, offset)).bytesRead);
+  } finally {
+    await file.close();
   }
 }

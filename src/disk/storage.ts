@@ -9,6 +9,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
+import type { LogFiles } from '../wire/wal/entry-reader.js';
 import type { DamageHandler } from './faults.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
 import type { LogHold } from './space/log-trimmer.js';
@@ -46,6 +47,8 @@ export interface Storage {
   /** Appends a batch to the log. The callback of `onPersisted` is told when batches are durable, in order. */
   readonly append: (batch: WalBatch) => void;
   onPersisted(listener: (batches: number) => void): void;
+  /** See `World.logFiles`. `delivered` is called after each read. */
+  logFiles?(delivered: () => void): LogFiles;
   /** Writes a `.snap` file. See `World.saveSnapshot`. */
   saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void;
   /** Receives the database of the snapshot at `index`, which `restore` uses later. */

@@ -375,6 +375,7 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () 
     wallMs: () => Date.now(),
     random: (below) => randomInt(below),
     persist: storage.append,
+    logFiles: storage.logFiles?.(() => turn.begin()),
     saveSnapshot: (snapshot, done, failed) => storage.saveSnapshot(snapshot, guard(done), failed),
     release: (index) => storage.release(index),
     send: (to, message) => peers.send(to, message),

@@ -94,7 +94,7 @@ test('a renewal of an expired lease is answered when the lease is revoked, or wh
   const request = { method: 'POST', path: '/leases', body, query: '', host: '', headers: {}, secure: false };
   const routes = new Map(
     leasePeerRoutes({
-      lessor: { renewHere: (_id, waiter) => waiter.failed('notPrimaryLessor'), timeToLiveHere() {} },
+      lessor: { renewAllHere() {}, renewHere: (_id, waiter) => waiter.failed('notPrimaryLessor'), timeToLiveHere() {} },
       catchUp: { whenApplied: (waiter) => waiter.confirmed() },
     }),
   );

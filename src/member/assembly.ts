@@ -45,6 +45,7 @@ import { Repair, type RepairHost } from './repair/repair.js';
 import { Replica } from './replica.js';
 import { ReplicatedState, type ReplicatedStateParts } from './replicated-state.js';
 import { RequestIds } from './request-ids.js';
+import { RetainedLog } from './retained-log.js';
 import { SkippedEntries } from './skipped-entries.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
 import { timedDump } from './snapshot/database-dump.js';
@@ -161,7 +162,13 @@ function coreOf(
   const applier = new Applier({ machine, members, values, events, log, skipped }, position);
 
   const storage = raftStorage(recovered, position);
-  const node = raftNode(options, { storage, applied: position.index, world, log });
+  const retained = new RetainedLog({
+    memory: storage,
+    files: world.logFiles,
+    log,
+    loaded: (): void => node.resumeAppends(),
+  });
+  const node = raftNode(options, { storage: retained, applied: position.index, world, log });
   /** Undefined while an entry is partly applied: some records then belong to the state before it, and some do not. */
   const dump = (): DatabaseDump | undefined => {
     if (applier.isPartlyApplied) return undefined;
@@ -180,6 +187,7 @@ function coreOf(
     world,
     state: applier,
     storage,
+    retained,
     snapshotIndex: recovered.snapshot.index,
     persistSnapshot: (snapshot, durable) => member.persistSnapshot(snapshot, durable),
     commitSeconds: counters.disk.commitSeconds,

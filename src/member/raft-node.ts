@@ -4,8 +4,8 @@ import type { Logger } from '../base/logger.js';
 import { type Member as ClusterMember, encodeContext } from '../cluster/member.js';
 import { defaults } from '../raft/config.js';
 import type { RaftLogger } from '../raft/logger.js';
-import type { MemoryStorage } from '../raft/memory-storage.js';
 import { RawNode } from '../raft/raw-node.js';
+import type { Storage } from '../raft/storage.js';
 import { inFlightBytesMax } from './admission.js';
 import type { MemberOptions } from './options.js';
 import type { World } from './world.js';
@@ -22,7 +22,7 @@ const inflightBytesMax = 64 << 20;
 export const uncommittedBytesMax = 5 * inFlightBytesMax;
 
 export interface RaftNodeParts {
-  readonly storage: MemoryStorage;
+  readonly storage: Storage;
   /** The last applied index. Raft delivers the entries after it. */
   readonly applied: number;
   readonly world: Pick<World, 'random'>;

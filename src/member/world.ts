@@ -6,6 +6,7 @@ import type { MemberId } from '../base/ids.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { Message, Snapshot } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
+import type { LogFiles } from '../wire/wal/entry-reader.js';
 import type { Peers } from './peers.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
 
@@ -40,6 +41,8 @@ export interface World {
    * values are durable. Until then, the member begins no commit and reads nothing from `values` except its sizes.
    */
   restore(index: number, done: () => void): void;
+  /** For reading the log back. A member in memory has none. */
+  readonly logFiles?: LogFiles | undefined;
   readonly peers: Peers;
   readonly values: ValueStore;
 }

@@ -31,6 +31,7 @@ import { isLocalMessage, isLocalTarget, isResponse, newMessage } from './message
 import { Raft, type Role } from './raft.js';
 import { type Ready, storageAppend, storageAppendResponse, storageApply, storageApplyResponse } from './ready.js';
 import type { Refusal } from './refusal.js';
+import { sendAppend } from './replication.js';
 import { type BasicStatus, basicStatus, type SoftState, type Status, status } from './status.js';
 import { step } from './step.js';
 
@@ -174,6 +175,13 @@ export class RawNode {
     report.from = id;
     report.reject = outcome === 'failed';
     step(this.raft, report);
+  }
+
+  /** Sends followers the entries that storage did not have at hand before. */
+  resumeAppends(): void {
+    const { raft } = this;
+    if (raft.role !== 'leader') return;
+    for (const to of raft.tracker.progresses) while (to.id !== raft.id && sendAppend(raft, to, false)) {}
   }
 
   hasReady(): boolean {

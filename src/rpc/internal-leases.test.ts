@@ -15,6 +15,7 @@ import { MemoryServers } from '../server/fixtures/memory-servers.js';
 import { askV2, serveV2 } from '../server/fixtures/v2-member.js';
 import { internalLeases } from '../v2/internal-leases.js';
 import { memberMarker, storeLease } from '../v2/marker-leases.js';
+import { encodeLeaseBatch } from '../wire/peer/lease-batch.js';
 
 const { leaseGrant, leaseRevoke, leaseKeepAlive, leaseTimeToLive, leaseLeases } = Lease.method;
 const notFound = 'etcdserver: requested lease not found';
@@ -58,10 +59,15 @@ test('no request reaches an internal lease', () => {
 test('a Go member that asks on the peer port does not find it either', () => {
   const { parts } = withV2Key(1).member(1);
   const sought: bigint[] = [];
-  const lessor = { renewHere: (id: bigint) => sought.push(id), timeToLiveHere: (id: bigint) => sought.push(id) };
+  const lessor = {
+    renewAllHere: (ids: readonly bigint[]) => sought.push(...ids),
+    renewHere: (id: bigint) => sought.push(id),
+    timeToLiveHere: (id: bigint) => sought.push(id),
+  };
   const routes = leasePeerRoutes({ lessor, catchUp: parts.member, internal: internalLeases(parts) });
   const bodies = [
     toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: storeLease })),
+    encodeLeaseBatch([storeLease]),
     toBinary(
       LeaseInternalRequestSchema,
       create(LeaseInternalRequestSchema, { LeaseTimeToLiveRequest: { ID: storeLease } }),
@@ -69,7 +75,7 @@ test('a Go member that asks on the peer port does not find it either', () => {
   ];
   for (const [i, [path, handle]] of routes.entries())
     handle({ method: 'POST', path, query: '', host: '', headers: {}, body: bodies[i] ?? key, secure: false }, () => {});
-  deepEqual(sought, [0n, 0n]);
+  deepEqual(sought, [0n, 0n, 0n]);
 });
 
 test('no client can grant one, also where v2 is not used, but similar ids are free', () => {

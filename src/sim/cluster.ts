@@ -78,6 +78,7 @@ export class SimCluster {
       member: { ...options.member, servesV2: usesV2(seed) },
     };
     this.network = new SimNetwork(schedule, random.fork());
+    if (random.oneIn(4)) this.network.unannounced = ['lease-batches', 'bound-proposals'];
     tamper(fault, this.network);
     const nowMs = () => schedule.nowMs;
     this.checker = new ClusterChecker(nowMs);
@@ -371,6 +372,8 @@ function worldOptions(random: Random, fault: ClusterFault): WorldOptions {
     compactionBatchLimit: random.pick([5, 1000]),
     diskPace: 3,
     member: {
+      // With little memory, lagging followers are served from the log's files.
+      logBytesMax: random.pick([1500, 1 << 24]),
       preVote: !random.oneIn(3),
       strictReconfigCheck: random.oneIn(3),
       fastLeaseKeepAlive: !random.oneIn(3),

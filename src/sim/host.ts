@@ -84,6 +84,7 @@ export class SimHost implements PeerProcess {
       restore: (index, done) => storage.restore(index, done),
       ...site.network.begin(this),
       values: storage.values,
+      logFiles: storage.logFiles,
     };
     this.server = new Server(serverOptions(world), {
       world: port,

@@ -11,7 +11,7 @@
 import { concatBytes } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import type { Random } from '../base/random.js';
-import type { PeerAnswer, PeerRequest, Peers } from '../member/peers.js';
+import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../member/peers.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import { AppendDecoder, AppendEncoder } from '../wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder, writeUint64 } from '../wire/peer/message-stream.js';
@@ -53,6 +53,8 @@ export interface Tampering {
 export class SimNetwork {
   readonly quality: LinkQuality = { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 };
   tampering: Tampering = {};
+  /** Members do without these, as they do with Go members. */
+  unannounced: readonly PeerFeature[] = [];
   /** Called for each message when it is sent. */
   onSend: (from: MemberId, message: Message) => void = () => {};
   messages = 0;
@@ -160,8 +162,8 @@ class SimPeers implements Peers {
     if (other !== undefined) this.network.link(this.own, other).cut();
   }
 
-  supports(): boolean {
-    return true;
+  supports(_id: MemberId, feature: PeerFeature): boolean {
+    return !this.network.unannounced.includes(feature);
   }
 
   activeSinceMs(id: MemberId): number | undefined {

@@ -15,12 +15,14 @@ import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import { makeDataDirectory } from '../wire/wal/data-directory.js';
 import type { DiskFailure } from '../wire/wal/disk.js';
+import type { LogFiles } from '../wire/wal/entry-reader.js';
 import { createWal, type OpenWal, openWalAt, walExists } from '../wire/wal/open.js';
 import { metadataBytes } from '../wire/wal/records.js';
 import type { StartPosition } from '../wire/wal/replay.js';
 import { SnapDirectory } from '../wire/wal/snap-directory.js';
 import { WalWriter } from '../wire/wal/writer.js';
 import { Violation } from './checker.js';
+import type { SimDisk } from './disk.js';
 import type { Fault } from './faults.js';
 import { ReceivedDatabases } from './received.js';
 import { SimDamage } from './repairs.js';
@@ -46,6 +48,7 @@ export class SimStorage {
   readonly values: SimValues;
   readonly databases: ReceivedDatabases;
   readonly snaps: SnapDirectory;
+  readonly logFiles: LogFiles;
   readonly #world: SimWorld;
   readonly #writer: WalWriter;
   readonly #events: StorageEvents;
@@ -67,6 +70,7 @@ export class SimStorage {
       failed: rethrow,
       persisted: (batches) => options.fault === 'reportedBeforeDurable' || events.persisted(batches),
     });
+    this.logFiles = simLogFiles(disk, folders.wal, this.#writer);
     const logged = recoveredFrom(wal, options.fault);
     this.recovered = directory?.opened(identity, logged) ?? logged;
     events.recovered(this.recovered);
@@ -177,4 +181,21 @@ function recoveredFrom(wal: OpenWal, fault: Fault): RecoveredLog {
 
 function rethrow(failure: DiskFailure): never {
   throw failure;
+}
+
+export function simLogFiles(disk: SimDisk, folder: string, writer: WalWriter): LogFiles {
+  return {
+    checksum: crc32c,
+    segments: () => writer.segments,
+    read({ name }, offset, length, done) {
+      const path = `${folder}/${name}`;
+      const result = () => disk.peek(path)?.subarray(offset, offset + length) ?? 'no such file';
+      disk.later(
+        'read',
+        path,
+        (failure) => done(failure?.message ?? result()),
+        () => {},
+      );
+    },
+  };
 }

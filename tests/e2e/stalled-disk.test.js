@@ -1,7 +1,8 @@
-// Proves: a leader whose real file system is frozen keeps sending heartbeats, so the term does not change, and no write
-// is lost. Needs Linux and root.
-import { equal, ok } from 'node:assert/strict';
+// Proves: when the leader's real file system is frozen, another member takes over. No write and no lease is lost, and the
+// stalled member stays alive but is not ready. Needs Linux and root.
+import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,9 +12,8 @@ import { defer } from '../harness/scope.js';
 import { SmallDisk } from '../harness/small-disk.js';
 import { waitFor } from '../harness/wait.js';
 
-const electionTimeoutMs = 2000;
-/** A follower campaigns after one to two election timeouts. */
-const stallMs = 4 * electionTimeoutMs;
+const ttlSeconds = 4;
+const stallMs = 2500 * ttlSeconds;
 
 for (const [writers, bytes] of [
   [1, 100],
@@ -21,7 +21,7 @@ for (const [writers, bytes] of [
 ]) {
   test(`the leader's disk stalls under ${writers} × ${bytes} bytes`, async (t) => {
     const disk = await SmallDisk.mount(t, { megabytes: 1500, type: 'ext4' });
-    const cluster = await startCluster(t, { flags: [`--election-timeout=${electionTimeoutMs}`] });
+    const cluster = await startCluster(t);
     const [stalled, follower] = cluster.members;
     await stalled.stop();
     const dataDir = join(disk.path, 'data');
@@ -36,12 +36,14 @@ for (const [writers, bytes] of [
     const etcd = follower.connect();
     let [next, acknowledged, isWriting] = [0, 0, true];
     const write = async () => {
-      // At full speed, the value store would soon lag so far that writes are held back.
       for (; isWriting; acknowledged++) await Promise.all([etcd.put(`k/${next++}`, randomBytes(bytes)), sleep(40)]);
     };
     const writing = Promise.all(Array.from({ length: writers }, write));
     await waitFor('writes', () => acknowledged > 20 * writers);
-    const { raftTerm } = await etcd.maintenance.status();
+    for (const member of cluster.members) {
+      const lease = await member.connect().lease(ttlSeconds);
+      await etcd.put(`holder/${member.name}`, '', { lease });
+    }
 
     // A process that waits for a frozen file system cannot be killed, so the thaw must come first in any case.
     const thaw = () => outputOf(['fsfreeze', '--unfreeze', disk.path]);
@@ -49,14 +51,20 @@ for (const [writers, bytes] of [
     await outputOf(['fsfreeze', '--freeze', disk.path]);
     const before = acknowledged;
     await sleep(stallMs);
-    const during = await etcd.maintenance.status();
+    const leader = await cluster.leader();
+    const probes = ['/livez', '/readyz'].map((path) =>
+      fetch(stalled.url + path, { signal: AbortSignal.timeout(10_000) }),
+    );
+    const statuses = (await Promise.all(probes)).map(({ status }) => status);
     t.diagnostic(`${acknowledged - before} puts were acknowledged during the stall`);
     await thaw();
     isWriting = false;
     await writing;
 
-    ok(raftTerm > 0);
-    equal(during.raftTerm, raftTerm, 'there was no election');
+    notEqual(leader.name, stalled.name);
+    match(readFileSync(stalled.logFile, 'utf8'), /the disk has stalled; transferring leadership/);
+    deepEqual(statuses, [200, 503]);
+    equal((await etcd.list({ prefix: 'holder/' })).pairs.length, 3);
     await stalled.restart('SIGKILL');
     equal((await stalled.connect().list({ prefix: 'k/' }, { keysOnly: true })).pairs.length, acknowledged);
   });

@@ -18,7 +18,7 @@ export const member = {
     'snapshot-catchup-entries',
     5000,
     uint64,
-    'Entries to keep in memory after a snapshot, so that a slow follower can catch up without one.',
+    'Entries to keep after a snapshot, so that a slow follower can catch up without one.',
   ),
   maxSnapshots: option(
     'max-snapshots',

@@ -10,6 +10,7 @@ import { MemoryValues } from '../../mvcc/memory-values.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
 import { noPeers } from '../peers.js';
+import { RetainedLog } from '../retained-log.js';
 import { StateCommitter } from './state-committer.js';
 
 const entryBytes = 1000;
@@ -58,6 +59,7 @@ function stage(voters: readonly bigint[], neededAfter: number, save: (done: () =
     world,
     state,
     storage,
+    retained: new RetainedLog({ memory: storage, files: undefined, log: silentLogger, loaded() {} }),
     snapshotIndex: 0,
     persistSnapshot,
     commitSeconds: new Histogram([1]),

@@ -14,11 +14,12 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import type { ConfState, Snapshot } from '../../wire/raftpb/types.js';
+import type { RetainedLog } from '../retained-log.js';
 import type { World } from '../world.js';
 
 export interface CommitLimits {
   readonly snapshotCount: number;
-  /** Entries before a snapshot that stay in memory, for followers that lag. A member without followers keeps none. */
+  /** Entries before a snapshot that are retained for followers that lag. A member without followers keeps none. */
   readonly catchUpEntries: number;
   /** Bytes of entries in memory that trigger an early snapshot. After it, up to half of them may stay. */
   readonly logBytesMax: number;
@@ -26,9 +27,11 @@ export interface CommitLimits {
   readonly commitEntries: number;
 }
 
-/** Limits for a reachable follower that is still catching up: a multiple of `logBytesMax`, and a number of entries. */
-const awaitedFactor = 16;
+/** The memory for a reachable follower that is still catching up, as a multiple of `logBytesMax`. */
+const awaitedFactor = { withFiles: 2, withoutFiles: 16 };
 const awaitedEntriesMax = 1_000_000;
+/** About as much as `--max-wals` keeps on disk anyway. */
+const onDiskBytesMax = 256 << 20;
 
 /** The state that is made durable. */
 export interface CommittedState {
@@ -61,6 +64,7 @@ export class StateCommitter {
   readonly #world: World;
   readonly #state: CommittedState;
   readonly #storage: MemoryStorage;
+  readonly #retained: RetainedLog;
   readonly #persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
   readonly #commitSeconds: Histogram;
   readonly #marshalSeconds: Histogram;
@@ -102,6 +106,7 @@ export class StateCommitter {
       readonly world: World;
       readonly state: CommittedState;
       readonly storage: MemoryStorage;
+      readonly retained: RetainedLog;
       readonly snapshotIndex: number;
       readonly persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
       readonly commitSeconds: Histogram;
@@ -122,6 +127,7 @@ export class StateCommitter {
     this.#world = parts.world;
     this.#state = parts.state;
     this.#storage = parts.storage;
+    this.#retained = parts.retained;
     this.#persistSnapshot = parts.persistSnapshot;
     this.#snapshotIndex = parts.snapshotIndex;
     this.#commitSeconds = parts.commitSeconds;
@@ -267,7 +273,8 @@ export class StateCommitter {
       this.#persistSnapshot(snapshot, () => {
         this.#taking = false;
         // The log is released one snapshot late, so that a start has two snapshots to choose from.
-        this.#world.release(before);
+        const first = this.#retained.firstIndex();
+        this.#world.release(first < storage.firstIndex() ? Math.min(before, first - 1) : before);
       });
       this.#workEnded();
     };
@@ -281,7 +288,7 @@ export class StateCommitter {
     this.#compactLog(position);
   }
 
-  /** Drops entries from memory that no follower is expected to need, or that exceed the limits. */
+  /** Drops the entries that no follower is expected to need, or that exceed the limits. */
   #compactLog({ index, confState }: Position): void {
     const { catchUpEntries, logBytesMax } = this.#limits;
     const storage = this.#storage;
@@ -290,10 +297,15 @@ export class StateCommitter {
     // More is kept for a known follower that is catching up than for an unknown one, because a snapshot costs more than
     // memory.
     const isAwaited = needed < index;
-    const bytesMax = isAwaited ? logBytesMax * awaitedFactor : logBytesMax / 2;
+    const { values } = this.#world;
+    const factor = this.#retained.hasFiles ? awaitedFactor.withFiles : awaitedFactor.withoutFiles;
+    const bytesMax = logBytesMax * (isAwaited ? factor : 1 / 2);
     const tooOld = isAwaited ? index - awaitedEntriesMax : 0;
     const keepFrom = Math.min(index, this.#raftApplied(), Math.max(wanted, tooOld, storage.indexBefore(bytesMax)));
-    if (keepFrom >= storage.firstIndex()) storage.compact(keepFrom);
+    this.#retained.moveToDisk(keepFrom);
+    // A follower that can catch up at all misses less than the size of the database while it receives a snapshot.
+    const diskBytesMax = Math.max(onDiskBytesMax, isAwaited ? 2 * values.sizeBytes() : 0);
+    this.#retained.compact(values.space?.wantsSnapshot === true ? index : wanted, diskBytesMax);
     this.#bytesMax = Math.max(logBytesMax, storage.dataBytes + logBytesMax / 2);
   }
 }

@@ -54,6 +54,8 @@ export class AuthStore {
   readonly #startRevision: number;
   isEnabled = false;
   revision = 1;
+  /** An estimate, for all users and roles. */
+  memoryBytes = 0;
 
   constructor(values: ValueStore, tokens: Pick<Tokens, 'revoke' | 'revokeAll'>) {
     this.#values = values;
@@ -75,6 +77,8 @@ export class AuthStore {
     values.scanRecords(buckets.authRoles, (name, value) =>
       this.#roles.set(text(name), fromBinary(RoleSchema, value.slice())),
     );
+    this.memoryBytes = 0;
+    for (const each of [...this.#users.values(), ...this.#roles.values()]) this.memoryBytes += memoryBytesOf(each);
     const recorded = values.getRecord(buckets.auth, authRevisionKey);
     this.revision = recorded === undefined ? 1 : uint64Of(recorded);
     this.isEnabled = values.getRecord(buckets.auth, authEnabledKey)?.[0] === 1;
@@ -125,6 +129,7 @@ export class AuthStore {
 
   deleteUser(name: string): Refusal {
     if (this.isEnabled && name === root) return 'invalidAuthManagement';
+    this.memoryBytes -= memoryBytesOf(this.#users.get(name));
     if (!this.#users.delete(name)) return 'userNotFound';
     this.#values.deleteRecord(buckets.authUsers, utf8(name));
     this.#changed();
@@ -186,6 +191,7 @@ export class AuthStore {
   /** Also removes the role from all users. */
   deleteRole(name: string): Refusal {
     if (this.isEnabled && name === root) return 'invalidAuthManagement';
+    this.memoryBytes -= memoryBytesOf(this.#roles.get(name));
     if (!this.#roles.delete(name)) return 'roleNotFound';
     this.#values.deleteRecord(buckets.authRoles, utf8(name));
     // In byte order, because a member that was restarted holds the users in another order than one that added them.
@@ -295,11 +301,13 @@ export class AuthStore {
   // Records
 
   #putUser(user: User): void {
+    this.memoryBytes += memoryBytesOf(user) - memoryBytesOf(this.#users.get(text(user.name)));
     this.#users.set(text(user.name), user);
     this.#values.setRecord(buckets.authUsers, user.name, toBinary(UserSchema, user));
   }
 
   #putRole(role: Role): void {
+    this.memoryBytes += memoryBytesOf(role) - memoryBytesOf(this.#roles.get(text(role.name)));
     this.#roles.set(text(role.name), role);
     this.#values.setRecord(buckets.authRoles, role.name, toBinary(RoleSchema, role));
   }
@@ -314,6 +322,21 @@ export class AuthStore {
     this.revision++;
     this.#values.setRecord(buckets.auth, authRevisionKey, uint64Bytes(this.revision));
   }
+}
+
+const objectBytes = 200;
+
+/** Names are held as bytes and as text, and a list or a snapshot copies everything more than once. */
+function memoryBytesOf(record: User | Role | undefined): number {
+  if (record === undefined) return 0;
+  const contentBytes =
+    'roles' in record
+      ? record.roles.reduce((bytes, role) => bytes + 16 + role.length, record.password.length)
+      : record.keyPermission.reduce(
+          (bytes, { key, rangeEnd }) => bytes + objectBytes + key.length + rangeEnd.length,
+          0,
+        );
+  return 4 * (objectBytes + 2 * record.name.length + contentBytes);
 }
 
 const withoutRole = (user: User, role: string): User => ({

@@ -8,6 +8,7 @@ import { faultText } from '../base/fault.js';
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
+import { memoryBudgetOf } from '../member/resources/memory-budget.js';
 import { repairConfState } from '../member/trusted-members.js';
 import type { WalBatch } from '../member/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
@@ -54,6 +55,7 @@ export interface DiskStorageOptions extends V2Options {
   /** The size of the cache for values. */
   readonly cacheBytes?: number;
   readonly quotaBytes?: number;
+  readonly memoryLimitBytes?: number;
   readonly walsMax: number;
   readonly snapshotsMax: number;
   readonly defragThresholdMegabytes?: number;
@@ -75,7 +77,8 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const directory = resolve(logFolderOf({ dataDir: dir, walDir: options.walDir }));
   const isNew = !logExists(directory);
   if (options.walDir !== '') refuseStaleLog(dir, directory);
-  if (hasGoDatabase(dir)) await leaveEtcd({ ...options, dataDir: dir, walDir: directory });
+  const budget = memoryBudgetOf(options.memoryLimitBytes);
+  if (hasGoDatabase(dir)) await leaveEtcd({ ...options, budget, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir)));
   if (isNew && applied > 0) throw withoutLog(directory);
   const made = isNew ? metadataBytes(await identity()) : undefined;
@@ -94,7 +97,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const missing = (cause: Error) =>
     queueMicrotask(() => faults.failed({ message: 'the disk failed; stopping', path: directory, cause }));
   const logOptions = { directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space, missing };
-  const memberLog = new MemberLog(logOptions);
+  const memberLog = new MemberLog({ ...logOptions, payloads: { applied, appliedBytesMax: budget.appliedLogBytes } });
   let values: MemberValues | undefined;
   try {
     refuseGap(folders, applied, memberLog.startIndex);
@@ -106,7 +109,12 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       faults.failed({ message, path: folders.values, cause, canClose: values?.canClose === true });
     };
     const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
-    const sizes = { cacheBytes: options.cacheBytes, quotaBytes: options.quotaBytes, fileBytes: space.valueFileBytes };
+    const sizes = {
+      cacheBytes: options.cacheBytes,
+      quotaBytes: options.quotaBytes,
+      unwrittenBytesMax: budget.unwrittenBytes,
+      fileBytes: space.valueFileBytes,
+    };
     values = new MemberValues(folders, { onFatal, onCollectFailed, counters, space, room: space.data, ...sizes });
     if (await values.catchUp(memberLog.startIndex)) {
       log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });

@@ -75,13 +75,19 @@ export class NodeDisk implements Disk {
       try {
         const { size } = fstatSync(descriptor);
         const bytes = reuse !== undefined && reuse.length >= size ? reuse : new Uint8Array(size);
-        let length = 0;
-        while (length < size) {
-          const read = readSync(descriptor, bytes, length, size - length, length);
-          if (read === 0) break;
-          length += read;
-        }
-        return { bytes, length };
+        return { bytes, length: fill(descriptor, bytes.subarray(0, size), 0) };
+      } finally {
+        closeSync(descriptor);
+      }
+    });
+  }
+
+  readInto(path: string, into: Uint8Array, offset: number): number {
+    return reportingFailures(path, () => {
+      const descriptor = openSync(path, 'r');
+      try {
+        fill(descriptor, into, offset);
+        return fstatSync(descriptor).size;
       } finally {
         closeSync(descriptor);
       }
@@ -246,6 +252,17 @@ class NodeFile implements DiskFile {
     this.#isWriting = false;
     this.#done(failure);
   }
+}
+
+/** Returns how many bytes the file had for `into`. */
+function fill(descriptor: number, into: Uint8Array, offset: number): number {
+  let length = 0;
+  while (length < into.length) {
+    const read = readSync(descriptor, into, length, into.length - length, offset + length);
+    if (read === 0) break;
+    length += read;
+  }
+  return length;
 }
 
 function reportingFailures<T>(path: string, call: () => T): T {

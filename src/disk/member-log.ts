@@ -33,10 +33,11 @@ export function identityOf({ tail }: OpenWal): WalMetadata {
   return identity;
 }
 
-export const recoveredOf = ({ snapshot, hardState, entries }: OpenWal): RecoveredLog => ({
+export const recoveredOf = ({ snapshot, hardState, entries, omittedTo = 0 }: OpenWal): RecoveredLog => ({
   snapshot,
   hardState: hardState.term === 0 ? undefined : hardState,
   entries,
+  omittedTo,
 });
 
 const damageOf = (directory: string, { text }: WalRefusal): DamagedFile =>
@@ -90,6 +91,8 @@ export class MemberLog {
     this.writer = writer;
     this.trimmer = new LogTrimmer(writer, { ...options, keepsAll: options.walsMax === 0 });
     this.release = (index) => {
+      // Raft has copied them long ago, but the host still refers to what it started from.
+      wal.entries.length = 0;
       writer.release(index);
       this.trimmer.released();
     };

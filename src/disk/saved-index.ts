@@ -18,6 +18,7 @@ import { UnfinishedFile } from './unfinished-file.js';
 
 /** With fewer revisions, a start is fast without a saved index. */
 const revisionsMin = 10_000;
+const unusedBytesMax = 8 << 20;
 
 /**
  * Writes the index to its file and its checksum to a record, which the caller must commit. The store must not change in
@@ -28,6 +29,8 @@ export function saveIndex(folder: string, store: Store): void {
   values.deleteRecord(buckets.local, savedIndexKey);
   if (!(index instanceof PagedKeyIndex) || !store.compactor.idle) return;
   if (index.liveKeys + index.history.used < revisionsMin) return;
+  // Only a rebuilt index gives back the memory of keys that are gone.
+  if (index.sizeBytes > 2 * index.usedBytes + unusedBytesMax) return;
   const path = join(folder, 'index');
   // The old copy is useless now, and the disk may have no room for two.
   rmSync(path, { force: true });

@@ -2,8 +2,10 @@
  * A restore without `--wal-dir` puts its log into the data directory. If the member then starts with the `--wal-dir` that
  * it always had, it finds its old log there, and would apply that to the restored data a second time.
  */
+
 import { Unservable } from '../base/unservable.js';
 import { isFromBackup } from '../member/recovered-log.js';
+import { withoutPayloads } from '../wire/wal/replay.js';
 import { isGoDataDir } from './go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { recoveredOf } from './member-log.js';
@@ -31,6 +33,6 @@ export function refuseStaleLog(dataDir: string, walDir: string): void {
 
 /** Undefined unless a restore has made the log, and no member has run on it. */
 function restoredIndexOf(directory: string): number | undefined {
-  const log = openStoppedLog(directory, undefined);
+  const log = openStoppedLog(directory, undefined, false, withoutPayloads);
   return typeof log !== 'string' && isFromBackup(recoveredOf(log)) ? log.snapshot.index : undefined;
 }

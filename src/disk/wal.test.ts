@@ -39,9 +39,9 @@ function start(directory: string, more: Partial<WalOptions> = {}) {
 /** Records which files are read. */
 class CountingDisk extends NodeDisk {
   readonly filesRead: string[] = [];
-  override read(path: string, reuse?: Uint8Array) {
-    this.filesRead.push(basename(path));
-    return super.read(path, reuse);
+  override readInto(path: string, into: Uint8Array, offset: number): number {
+    if (offset === 0) this.filesRead.push(basename(path));
+    return super.readInto(path, into, offset);
   }
 }
 

@@ -9,7 +9,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
 import type { DiskFailure } from '../wire/wal/disk.js';
 import { createWal, type OpenWal, openWalAt, type WalRefusal, walExists } from '../wire/wal/open.js';
-import type { StartPosition } from '../wire/wal/replay.js';
+import type { PayloadLimits, StartPosition } from '../wire/wal/replay.js';
 import { WalWriter } from '../wire/wal/writer.js';
 import { checksum } from './checksum.js';
 import { NodeDisk } from './disk.js';
@@ -34,6 +34,7 @@ export interface WalOptions {
   readonly from?: StartPosition | undefined;
   /** See `OpenOptions`. */
   readonly applied?: number;
+  readonly payloads?: PayloadLimits;
   /** Called when `batches` more are durable, in order. */
   readonly persisted: (batches: number) => void;
   readonly unsafeNoFsync: boolean;
@@ -74,7 +75,7 @@ export function startWal(options: WalOptions): WalStart {
   const { unsafeNoFsync, volume, mayBlock } = options;
   const diskOptions = { unsafeNoFsync, observe, mayBlock, locksFiles: true };
   const disk = volume === undefined ? new NodeDisk(diskOptions) : new ReservedDisk(volume, diskOptions);
-  const open = { disk, directory, checksum, applied: options.applied };
+  const open = { disk, directory, checksum, applied: options.applied, payloads: options.payloads };
   const opening = walExists(disk, directory)
     ? openWalAt(open, options.from)
     : { ok: true as const, wal: createWal(open, options.metadata()) };

@@ -21,7 +21,7 @@ export interface HostSettings extends Omit<HostOptions, 'counters' | 'bootstrap'
 
 export function hostOptionsOf(settings: HostSettings, log: Logger): HostOptions {
   const { member, urls, disk, forceNewCluster = false } = settings;
-  const { name, learnersMax, servesV2, quotaBytes } = member;
+  const { name, learnersMax, servesV2, quotaBytes, memoryLimitBytes } = member;
   const { dataDir: dir, advertisePeerUrls } = urls;
   const requestTimeoutMs = requestTimeoutMsOf(member.electionMs);
   const counters = new Counters();
@@ -47,7 +47,7 @@ export function hostOptionsOf(settings: HostSettings, log: Logger): HostOptions 
       if (disk === undefined) return memoryStorage(await identity());
       settings.beforeOpen?.();
       return diskStorage(
-        { ...disk, dir, servesV2, quotaBytes, forceNewCluster, log, counters: counters.disk },
+        { ...disk, dir, servesV2, quotaBytes, memoryLimitBytes, forceNewCluster, log, counters: counters.disk },
         identity,
       );
     },

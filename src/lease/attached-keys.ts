@@ -45,6 +45,11 @@ export class AttachedKeys {
     return this.#table.size;
   }
 
+  /** The columns and the arena grow by doubling, and exist twice while they do. */
+  get memoryBytes(): number {
+    return 112 * this.size + 2 * (this.#arenaEnd - this.#deadBytes);
+  }
+
   countOf(lease: number): number {
     return this.#count[lease] ?? 0;
   }

@@ -81,6 +81,11 @@ export class LeaseStore implements LeaseAttachments {
     this.#followers.push(follower);
   }
 
+  /** With the deadlines, and with room for the columns to double. */
+  get memoryBytes(): number {
+    return 200 * this.size + this.#keys.memoryBytes;
+  }
+
   get size(): number {
     return this.#table.size;
   }

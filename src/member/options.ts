@@ -35,6 +35,8 @@ export interface MemberOptions {
   readonly logBytesMax: number;
   /** The limits for requests in memory are multiplied by this. It is below 1 where memory is short. */
   readonly bufferScale: number;
+  /** The memory of the process, which `resources/memory-budget.ts` divides. `Infinity` for no limit. */
+  readonly memoryLimitBytes: number;
   /** Applied values are committed in the background at this interval, or after this many entries. */
   readonly commitIntervalMs: number;
   readonly commitEntries: number;
@@ -98,6 +100,7 @@ export const memberDefaults = {
   catchUpEntries: 5000,
   logBytesMax: 16 * 1024 ** 2,
   bufferScale: 1,
+  memoryLimitBytes: Number.POSITIVE_INFINITY,
   commitIntervalMs: 100,
   commitEntries: 10_000,
   compactionBatchLimit: 1000,

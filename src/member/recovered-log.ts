@@ -11,6 +11,8 @@ export interface RecoveredLog {
   readonly snapshot: { readonly index: number; readonly term: number; readonly confState: ConfState | undefined };
   readonly hardState: HardState | undefined;
   readonly entries: readonly Entry[];
+  /** Applied entries up to this index may lack their data, so raft must not get them. */
+  readonly omittedTo?: number;
 }
 
 export const emptyLog: RecoveredLog = {
@@ -57,7 +59,9 @@ export function raftStorage(
   applied: { readonly index: number; readonly confState: ConfState },
 ): MemoryStorage {
   const storage = new MemoryStorage();
-  const { index, term } = recovered.snapshot;
+  const { omittedTo = 0 } = recovered;
+  check(omittedTo <= applied.index, 'entries that are still to be applied have their data');
+  const { index, term } = recovered.entries.find((entry) => entry.index === omittedTo) ?? recovered.snapshot;
   storage.applySnapshot({ data: new Uint8Array(0), metadata: { index, term, confState: applied.confState } });
   storage.append(recovered.entries);
   const { hardState } = recovered;

@@ -41,6 +41,8 @@ export type DroppedVisitor = (main: number, sub: number, tombstone: boolean) => 
 export interface KeyIndex {
   /** Number of live keys at the newest revision. */
   readonly liveKeys: number;
+  /** The memory in use, with what deleting all keys would add. Undefined if it is not known. */
+  readonly memoryBytes?: number;
   /** Memory of the index in bytes, including older revisions. */
   readonly sizeBytes: number;
 

@@ -44,6 +44,8 @@ export interface ValuesView {
 export interface ValueStore {
   /** The disks that the values and their log are on. A store in memory has none. */
   readonly space?: DiskSpace | undefined;
+  /** The memory that it takes to find the values on disk. */
+  readonly memoryBytes?: number;
   /** A faster CRC-32C than the core has, for hashing the values. */
   readonly checksum?: Checksum;
   /** Adds a revision, and copies its value. Revisions arrive in ascending order. */

@@ -17,6 +17,10 @@ export class History {
   /** The size of each, because reading it from an old event would miss the processor's cache. */
   readonly #sizes = new Uint32Array(eventsMax);
   #bytes = 0;
+
+  get bytes(): number {
+    return this.#bytes;
+  }
   /** Everything since this index is known. */
   start = 1;
   #last = 0;

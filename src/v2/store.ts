@@ -310,6 +310,11 @@ export class V2Store {
     return event;
   }
 
+  /** Objects in the heap need as much again for their garbage. */
+  get memoryBytes(): number {
+    return 2 * this.#tree.bytes + this.#history.bytes;
+  }
+
   #isFull(moreBytes: number): boolean {
     return moreBytes > 0 && this.#tree.bytes + moreBytes > this.#bytesMax;
   }

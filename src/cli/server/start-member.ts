@@ -45,7 +45,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const localAddress = localAddressOf(config, log);
   const tracing = tracingOf(config, log);
   const settings: HostSettings = {
-    member: { ...memberOptions(config), ...sizes.member },
+    member: { ...memberOptions(config), ...sizes.member, memoryLimitBytes: limitBytes },
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
     cluster: () => ({

@@ -9,6 +9,7 @@
  * Rule: until step 4, etcd's own files are unchanged and no client was served. Either program can start after a kill at
  * any point. Ours then begins again, because etcd may have run in between.
  */
+
 import { existsSync, linkSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { uint64Of } from '../../base/bytes.js';
@@ -19,6 +20,8 @@ import type { Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { loadMembers } from '../../member/recorded-members.js';
+import type { MemoryBudget } from '../../member/resources/memory-budget.js';
+import { stateFits } from '../../member/resources/state-size.js';
 import { replayMembers } from '../../member/trusted-members.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
@@ -49,6 +52,7 @@ interface Conversion extends V2Options {
   /** The folder of the log. */
   readonly walDir: string;
   readonly log: Logger;
+  readonly budget: MemoryBudget;
 }
 
 /** Operators delete this folder when they no longer need it. */
@@ -107,15 +111,26 @@ async function convertInPlace(conversion: Conversion): Promise<void> {
   log.info('converted the data directory of etcd', { took: printDuration(performance.now() - beganMs) });
 }
 
-function openLog({ dataDir, walDir }: Conversion): OpenWal {
+function openLog({ dataDir, walDir, budget }: Conversion): OpenWal {
   if (!logExists(walDir)) {
     throw new Unservable(
       `the data directory has the database of an etcd, but there is no log in ${walDir}`,
       `start with the --wal-dir that etcd had; if there is only the database, run quorateutl snapshot restore ${databaseIn(dataDir)} --skip-hash-check`,
     );
   }
-  const wal = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)));
+  const payloads = {
+    applied: appliedInDatabase(dataDir),
+    appliedBytesMax: 0,
+    unappliedBytesMax: budget.unappliedLogBytes,
+  };
+  const wal = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)), false, payloads);
   if (typeof wal === 'string') throw new DamagedFile(walDir, wal);
+  if ((wal.omittedTo ?? 0) > payloads.applied) {
+    throw new Unservable(
+      `etcd has left more unapplied entries in ${walDir} than fit in the memory limit of ${printBytes(budget.limitBytes)}; nothing was changed`,
+      'start etcd once more and stop it when it has caught up, or raise the memory limit',
+    );
+  }
   return wal;
 }
 
@@ -179,10 +194,19 @@ async function fill(
     if (conversion.forceNewCluster !== true) refuseTooOld(values, dataDir, wal);
     if (hasV2)
       await importV2Data({ dataDir, log: recoveredOf(wal), self: identityOf(wal).memberId }, values, conversion);
+    refuseTooLarge(values, conversion);
   } finally {
     await values.close();
   }
   syncFolderNow(folder);
+}
+
+function refuseTooLarge(values: StoredValues, { dataDir, budget }: Conversion): void {
+  if (stateFits(values, budget.stateBytes)) return;
+  throw new Unservable(
+    `the keys, revisions and leases in ${dataDir} do not fit in the memory limit of ${printBytes(budget.limitBytes)}; nothing was changed`,
+    'raise the memory limit, or delete keys and compact the history with etcd first',
+  );
 }
 
 /** Members of etcd 3.4 stop for good at the first entry that a later version proposes. */

@@ -7,6 +7,7 @@
  *
  * The original is not changed. No member starts on the result before it is complete and durable.
  */
+
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text, utf8 } from '../../base/bytes.js';
@@ -19,6 +20,7 @@ import { type DataDirectory, makeDataDirectory } from '../../wire/wal/data-direc
 import { parseSegmentName } from '../../wire/wal/format.js';
 import { type OpenWal, openWalAt } from '../../wire/wal/open.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
+import { withoutPayloads } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
@@ -118,7 +120,8 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
   if (!isVacant(to)) throw new Error(`${to} is not empty`);
   const directory = logFolderOf({ dataDir: from, walDir });
   if (!logExists(directory)) throw new Error(`there is no log in ${directory}: name the member's --wal-dir`);
-  const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(from)));
+  const payloads = isGoDataDir(from) ? withoutPayloads : undefined;
+  const log = openStoppedLog(directory, newestSnapshot(snapFolderOf(from)), false, payloads);
   if (typeof log === 'string') throw new Error(log);
   const fill = async (unfinished: string): Promise<State> => {
     const folders = makeDataDirectory(new NodeDisk(), unfinished);

@@ -2,7 +2,7 @@
 import { silentLogger } from '../../base/logger.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
 import { type OpenWal, openWalAt } from '../../wire/wal/open.js';
-import type { StartPosition } from '../../wire/wal/replay.js';
+import type { PayloadLimits, StartPosition } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { checksum } from '../checksum.js';
 import { UnchangedDisk } from './unchanged-disk.js';
@@ -19,13 +19,14 @@ export function snapshotAt(snapFolder: string, index: number): Snapshot | undefi
   return new SnapDirectory(disk, snapFolder, checksum, silentLogger).at(index);
 }
 
-/** Returns the reason if the log cannot be read. For `untilDamage`, see `OpenOptions`. */
+/** Returns the reason if the log cannot be read. For `untilDamage` and `payloads`, see `OpenOptions`. */
 export function openStoppedLog(
   directory: string,
   newest: StartPosition | undefined,
   untilDamage = false,
+  payloads?: PayloadLimits,
 ): OpenWal | string {
-  const opening = openWalAt({ disk, directory, checksum, untilDamage }, newest);
+  const opening = openWalAt({ disk, directory, checksum, untilDamage, payloads }, newest);
   // The rest is advice for somebody who has just tried to start the member.
   return opening.ok ? opening.wal : opening.refusal.text.replace(/; .*/s, '');
 }

@@ -5,8 +5,7 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
-import { frameHeaderBytes } from '../../wire/wal/format.js';
-import { lastWritten, SegmentReader } from '../../wire/wal/segment-reader.js';
+import { frameBytesAt, lastWritten, SegmentReader } from '../../wire/wal/segment-reader.js';
 import { decodeSnapFile } from '../../wire/wal/snap-file.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
@@ -94,14 +93,6 @@ class SegmentScan {
     }
     return undefined;
   }
-}
-
-/** The size of a frame with header and padding. 0 if its length is 0, or if there is no whole header. */
-function frameBytesAt(bytes: Bytes, offset: number): number {
-  if (offset + frameHeaderBytes > bytes.length) return 0;
-  let length = 0;
-  for (let i = 6; i >= 0; i--) length = length * 256 + (bytes[offset + i] as number);
-  return length === 0 ? 0 : frameHeaderBytes + Math.ceil(length / 8) * 8;
 }
 
 export function* snapChecks(folder: string): Generator<FileCheck> {

@@ -75,7 +75,7 @@ const leaseName = Buffer.from('lease\0lease-1');
 test('a changed record is refused at the start, and when it is read', async (t) => {
   const folder = await written(t);
   overwrite(folder, 'granted', 'Granted');
-  const refusal = /book.lmdb: the entry lease of the catalog is damaged; with other members alive/;
+  const refusal = /book.lmdb: the entry lease of the catalog is damaged; keep its files/;
   throws(() => checkCatalog(folder), refusal);
   const store = openStoredValues(folder, { onFatal });
   throws(() => store.getRecord('lease', lease), refusal);

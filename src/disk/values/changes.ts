@@ -3,10 +3,10 @@
  *
  * Rule: a finished block stays readable here until its file contains it.
  */
-import type { Bytes } from '../../base/bytes.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { BlockWriter } from './block.js';
 import type { ValueFile } from './value-file.js';
-import type { UnwrittenBlock } from './write-blocks.js';
+import { type UnwrittenBlock, writeBlocksNow } from './write-blocks.js';
 
 /** The state of a value file when a commit was requested, and what that commit adds to the catalog. */
 export interface ValueFileMark {
@@ -29,6 +29,11 @@ export class Changes {
   readonly #blocks: UnwrittenBlock[] = [];
   /** Blocks from this position on belong to no commit yet. */
   #sealedBlocks = 0;
+  /** The size of `blocks`. */
+  bytes = 0;
+  /** An empty block for each file that `spill` has written to, so that the next commit syncs it. */
+  #spilled: UnwrittenBlock[] = [];
+  #hasSpillFailed = false;
   #writer: BlockWriter | undefined;
   #byValueFile = new Map<ValueFile, Change>();
 
@@ -41,6 +46,7 @@ export class Changes {
   addBlock(valueFile: ValueFile, writer: BlockWriter): void {
     this.#of(valueFile);
     this.#writer = writer;
+    this.bytes += writer.length;
     this.#blocks.push(valueFile.addBlock(writer));
   }
 
@@ -62,7 +68,7 @@ export class Changes {
 
   /** Assigns all changes since the last call to a commit. */
   seal(): { readonly blocks: readonly UnwrittenBlock[]; readonly marks: readonly ValueFileMark[] } {
-    const blocks = this.#blocks.slice(this.#sealedBlocks);
+    const blocks = this.#spilled.splice(0).concat(this.#blocks.slice(this.#sealedBlocks));
     this.#sealedBlocks = this.#blocks.length;
     const marks = [...this.#byValueFile].map(([valueFile, { fromBlock, dropped }]) =>
       markOf(valueFile, fromBlock, dropped),
@@ -71,15 +77,47 @@ export class Changes {
     return { blocks, marks };
   }
 
-  /** Called when the files contain the oldest `count` blocks. */
-  written(count: number): void {
+  /** Called when the files contain the blocks of the oldest commits. */
+  written(blocks: readonly UnwrittenBlock[]): void {
+    const count = blocks.filter(({ valueFile, offset }) => offset >= valueFile.writtenBytes).length;
+    this.#release(count, 0);
+    this.#sealedBlocks -= count;
+    this.#hasSpillFailed = false;
+  }
+
+  /**
+   * Writes all blocks now, without a sync. One entry can change any amount of data, and no commit may begin in the middle
+   * of it. After a crash, a start cuts these bytes off.
+   */
+  spill(): void {
+    if (this.#hasSpillFailed) return;
+    try {
+      writeBlocksNow(this.#blocks);
+    } catch {
+      // The commit writes the same blocks, and knows what to do about a failure.
+      this.#hasSpillFailed = true;
+      return;
+    }
+    const unsealed = this.#blocks.slice(this.#sealedBlocks);
+    for (const { valueFile, offset } of unsealed) {
+      if (this.#spilled.at(-1)?.valueFile === valueFile) continue;
+      this.#spilled.push({ valueFile, offset, slab: noBytes, view: new DataView(noBytes.buffer), start: 0, end: 0 });
+    }
+    // A running commit still reads its blocks, and their last slab may be that of the first block after them.
+    const shared = unsealed.filter(({ slab }) => slab === unsealed[0]?.slab).length;
+    this.#release(this.#blocks.length, this.#sealedBlocks + shared);
+    this.#sealedBlocks = 0;
+  }
+
+  /** Forgets the oldest `count` blocks. The memory of those from `reusedFrom` on is used again. */
+  #release(count: number, reusedFrom: number): void {
     const slabs: Bytes[] = [];
-    for (const { valueFile, offset, slab, start, end } of this.#blocks.splice(0, count)) {
+    for (const [at, { valueFile, offset, slab, start, end }] of this.#blocks.splice(0, count).entries()) {
       valueFile.writtenBytes = offset + end - start;
-      if (slab !== slabs.at(-1) && slab !== this.#blocks[0]?.slab) slabs.push(slab);
+      this.bytes -= end - start;
+      if (at >= reusedFrom && slab !== slabs.at(-1) && slab !== this.#blocks[0]?.slab) slabs.push(slab);
     }
     this.#writer?.reuse(slabs);
-    this.#sealedBlocks -= count;
   }
 
   /** Whether the file has blocks that belong to no commit yet. */

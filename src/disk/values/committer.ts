@@ -127,7 +127,7 @@ export class Committer {
     if (blocks.length > 0) {
       await writeBlocks(blocks, room?.repeat.bind(room));
       if (blocks.some(({ offset }) => offset === 0)) await syncFolder(folder);
-      changes.written(blocks.length);
+      changes.written(blocks);
     }
     if (room !== undefined) await catalog.makeRoom(writesOf(commits));
     const spillMs = performance.now();

@@ -490,3 +490,25 @@ test('dropped revisions do not count against the quota, and the files stay below
   for (let main = 1; main <= rows; main++) equal(store.get(main, 0) === undefined, main % 3 === 1);
   await store.close();
 });
+
+test('values beyond the memory limit are written early, and count only once they are committed', async () => {
+  const folder = newFolder();
+  const unwrittenBytesMax = 3 << 20;
+  let store = openStoredValues(folder, { onFatal, unwrittenBytesMax, fileBytes: 5 << 20 });
+  const contentOf = (main: number) => new Uint8Array(150_000 + main).fill(main);
+  const commits: Promise<void>[] = [];
+  for (let main = 1; main <= 200; main++) {
+    store.append(main, 0, false, contentOf(main));
+    ok(store.unwrittenBytes <= unwrittenBytesMax + 160_000);
+    // These commits are still running when their blocks are written early.
+    if ([10, 12, 70, 150].includes(main)) commits.push(committed(store));
+    if (main === 100) await commits[0];
+  }
+  for (let main = 1; main <= 200; main++) deepEqual(store.get(main, 0)?.slice(), contentOf(main));
+  await Promise.all(commits);
+  await store.close();
+  store = openStoredValues(folder, { onFatal });
+  for (let main = 1; main <= 200; main++)
+    deepEqual(store.get(main, 0)?.slice(), main > 150 ? undefined : contentOf(main));
+  await store.close();
+});

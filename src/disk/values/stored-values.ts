@@ -21,6 +21,7 @@ import { canMoveOpenFiles } from '../platform.js';
 import type { Room } from '../space/room.js';
 import { Block, BlockWriter, rowHeaderBytes } from './block.js';
 import { BlockCache } from './block-cache.js';
+import { packedEntryBytes } from './block-index.js';
 import { Catalog, catalogIn } from './catalog.js';
 import { Changes } from './changes.js';
 import { type Collected, Collector } from './collector.js';
@@ -44,6 +45,8 @@ export interface StoredValuesOptions {
   readonly fileBytes?: number;
   /** Near this size, space is reclaimed sooner. */
   readonly quotaBytes?: number | undefined;
+  /** More than this is written to the files without waiting for a commit. */
+  readonly unwrittenBytesMax?: number;
   readonly cacheBytes?: number | undefined;
   /** Without it, a full disk is a failure like any other. */
   readonly room?: Room;
@@ -91,6 +94,7 @@ export class StoredValues implements ValueStore {
   readonly #freeBytes: () => number;
   readonly #fileBytes: number;
   readonly #quotaBytes: number;
+  readonly #unwrittenBytesMax: number;
   readonly #cacheBytes: number;
   readonly #counters: DiskCounters;
   readonly #nowMs: () => number;
@@ -114,6 +118,7 @@ export class StoredValues implements ValueStore {
     this.#quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
     // The last file is never copied, so it must be a small part of the quota.
     this.#fileBytes = Math.min(options.fileBytes ?? defaultFileBytes, Math.max(fileBytesMin, this.#quotaBytes / 16));
+    this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     this.#cacheBytes = options.cacheBytes ?? defaultCacheBytes;
     this.#cache = new BlockCache(this.#cacheBytes);
     this.#nowMs = options.nowMs ?? (() => performance.now());
@@ -181,6 +186,7 @@ export class StoredValues implements ValueStore {
     check(main > lastMain || (main === lastMain && sub > lastSub), 'revisions are appended in ascending order');
     if (!writer.fits(value.length)) {
       this.#finishBlock();
+      if (this.unwrittenBytes > this.#unwrittenBytesMax) this.#content.changes.spill();
       writer.begin(value.length);
     }
     writer.add(main, sub, tombstone, value);
@@ -289,7 +295,11 @@ export class StoredValues implements ValueStore {
 
   /** Finished blocks that are still in memory. */
   get unwrittenBytes(): number {
-    return this.#content.changes.blocks.reduce((bytes, { start, end }) => bytes + end - start, 0);
+    return this.#content.changes.bytes;
+  }
+
+  get memoryBytes(): number {
+    return this.#content.valueFiles.all.reduce((bytes, { index }) => bytes + index.count * packedEntryBytes, 0);
   }
 
   sizeInUseBytes(): number {

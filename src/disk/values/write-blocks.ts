@@ -22,24 +22,33 @@ const writeAt = promisify(write);
 /** Handles a failed write: see `Room`. */
 export type Repeat = (...args: Parameters<Room['repeat']>) => Promise<void> | void;
 
-export async function writeBlocks(blocks: readonly UnwrittenBlock[], repeat?: Repeat): Promise<void> {
-  const files = new Set<number>();
+/** Blocks that are adjacent in both the slab and the file are written together. */
+function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: number; bytes: Bytes; offset: number }> {
   for (let from = 0; from < blocks.length; ) {
     const first = blocks[from] as UnwrittenBlock;
     let last = first;
-    // Blocks that are adjacent in both the slab and the file are written together.
     for (from++; from < blocks.length; from++) {
       const next = blocks[from] as UnwrittenBlock;
-      if (next.slab !== first.slab || next.valueFile !== first.valueFile) break;
+      if (next.slab !== first.slab || next.valueFile !== first.valueFile || next.start !== last.end) break;
       last = next;
     }
-    const { file } = first.valueFile;
-    const bytes = first.slab.subarray(first.start, last.end);
+    yield { file: first.valueFile.file, bytes: first.slab.subarray(first.start, last.end), offset: first.offset };
+  }
+}
+
+/** Does not sync. */
+export function writeBlocksNow(blocks: readonly UnwrittenBlock[]): void {
+  for (const { file, bytes, offset } of writesOf(blocks)) writeFullyNow(file, bytes, offset);
+}
+
+export async function writeBlocks(blocks: readonly UnwrittenBlock[], repeat?: Repeat): Promise<void> {
+  const files = new Set<number>();
+  for (const { file, bytes, offset } of writesOf(blocks)) {
     try {
-      await writeFully(file, bytes, first.offset);
+      await writeFully(file, bytes, offset);
     } catch (cause) {
       if (repeat === undefined) throw cause;
-      await repeat(cause, bytes.length, () => writeFullyNow(file, bytes, first.offset));
+      await repeat(cause, bytes.length, () => writeFullyNow(file, bytes, offset));
     }
     files.add(file);
   }

@@ -14,9 +14,9 @@ import { type DroppedVisitor, type KeyIndex, KeyState, type KeyVisitor } from '.
 import { Compaction } from './compaction.js';
 import { KeyBuffer } from './key-buffer.js';
 import { LeafEntry } from './leaf-entry.js';
-import { milestoneEvery, noRecord, OlderRevisions } from './older-revisions.js';
+import { milestoneEvery, noRecord, OlderRevisions, recordWords } from './older-revisions.js';
 import { PageTree } from './page-tree.js';
-import { noPage } from './pages.js';
+import { noPage, pageBytes } from './pages.js';
 import { leaseTail, lifeTail, SlottedPage, subTail } from './slotted-page.js';
 
 /** Sizes of the memory chunks as powers of two. Tests use small ones. */
@@ -49,6 +49,16 @@ export class PagedKeyIndex implements KeyIndex {
 
   get sizeBytes(): number {
     return this.tree.pool.sizeBytes + this.history.sizeBytes;
+  }
+
+  /** `sizeBytes` without what is free for reuse. */
+  get usedBytes(): number {
+    return this.tree.pool.usedPages * pageBytes + this.history.used * recordWords * 4;
+  }
+
+  get memoryBytes(): number {
+    // A deletion moves the key's last put to the history and widens its entry, which may split its page.
+    return this.usedBytes + this.#liveKeys * 2 * recordWords * 4;
   }
 
   /** Takes over the number of live keys from another index, see `saved-index.ts`. */

@@ -49,6 +49,8 @@ export interface Disk {
   list(directory: string): string[] | undefined;
   /** Reads the whole file, into `reuse` if that is long enough. Only the first `length` bytes belong to the file. */
   read(path: string, reuse?: Bytes): { readonly bytes: Bytes; readonly length: number };
+  /** Fills `into` from `offset` on, as far as the file goes, and returns the file's length. Without it, files are read whole. */
+  readInto?(path: string, into: Bytes, offset: number): number;
   /** Creates missing parents too. Only the owner has access. */
   makeDirectoryNow(path: string): void;
   /** Opens a file whose writes go through to the disk. A missing file is created, with access for the owner only. */

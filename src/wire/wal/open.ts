@@ -6,6 +6,7 @@
  * position and a way to recover, because the unreadable part may have been acknowledged to a client or counted in a
  * quorum.
  */
+
 import type { Bytes } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
 import { Writer } from '../proto/writer.js';
@@ -15,8 +16,9 @@ import { type Disk, DiskFailure } from './disk.js';
 import { WalEncoder } from './encoder.js';
 import { type Checksum, frameHeaderBytes, parentOf, segmentBytes, segmentName } from './format.js';
 import type { SnapshotPosition } from './records.js';
-import { type StartPosition, WalReplay } from './replay.js';
+import { type PayloadLimits, type StartPosition, WalReplay } from './replay.js';
 import { type SegmentEnd, SegmentReader } from './segment-reader.js';
+import { SegmentWindow } from './segment-window.js';
 
 /** The position at which writing continues. */
 export interface WalTail {
@@ -46,6 +48,8 @@ export interface OpenWal {
   /** All snapshots recorded in the segments that were read, oldest first. */
   readonly snapshots: readonly SnapshotPosition[];
   readonly entries: Entry[];
+  /** Entries up to this index may lack their data: see `PayloadLimits`. */
+  readonly omittedTo?: number;
   readonly repaired: WalRepair | undefined;
   /** Names in the directory that do not belong there. */
   readonly ignored: readonly string[];
@@ -78,13 +82,15 @@ export interface OpenOptions {
    * can be told from a torn write.
    */
   readonly applied?: number | undefined;
+  /** Without it, all entries have their data. */
+  readonly payloads?: PayloadLimits | undefined;
   /** Tests use smaller segments. */
   readonly segmentBytes?: number;
 }
 
 /** The way out of any damage to a member's files. */
 export const damageAdvice =
-  'with other members alive, remove this member, delete its data directory and add it again; ' +
+  'keep its files; if the other members have a quorum without it, remove this member and add it again; ' +
   'alone, restore a backup with `quorateutl snapshot restore`';
 
 /** Whether the directory contains a log. */
@@ -128,7 +134,7 @@ export function openWal(options: OpenOptions): WalOpening {
   const selected = selectSegments(listed.segments, options.from?.index);
   if (typeof selected === 'string') return refuse(selected);
   const reader = new SegmentReader(options.checksum);
-  const replay = new WalReplay(options.from);
+  const replay = new WalReplay(options.from, options.payloads);
   const end = readSegments(options, selected, reader, replay);
   if ('refusal' in end) return { ok: false, refusal: end.refusal };
   const failure = replay.finish();
@@ -146,7 +152,7 @@ export function openWal(options: OpenOptions): WalOpening {
     wasRepaired: listed.ignored.includes(`${last.name}.broken`),
   });
   if (lost !== undefined) return { ok: false, refusal: damage(lost, last.name, end.end.offset) };
-  const repaired = end.end.kind === 'torn' ? cut(disk, directory, last.name, reader, end.end) : undefined;
+  const repaired = end.end.kind === 'torn' ? cut(disk, directory, last.name, end.end) : undefined;
   if (repaired === undefined) trim(disk, `${directory}/${last.name}`, end.end.offset);
   if (options.applied !== undefined) extend(options, `${directory}/${last.name}`, reader);
   for (const name of listed.temporary) disk.removeNow(`${directory}/${name}`);
@@ -160,8 +166,11 @@ export function openWal(options: OpenOptions): WalOpening {
     hardState: replay.hardState,
     metadata: replay.metadata,
   };
-  const { hardState, snapshots, entries } = replay;
-  return { ok: true, wal: { tail, hardState, snapshot, snapshots, entries, repaired, ignored: listed.ignored } };
+  const { hardState, snapshots, entries, omittedTo } = replay;
+  return {
+    ok: true,
+    wal: { tail, hardState, snapshot, snapshots, entries, omittedTo, repaired, ignored: listed.ignored },
+  };
 }
 
 /**
@@ -175,7 +184,7 @@ export function openWalAt(options: OpenOptions, newest: StartPosition | undefine
 }
 
 interface LogEnd {
-  /** Holds the last segment. */
+  /** At the end of the last segment. */
   readonly reader: SegmentReader;
   readonly replay: WalReplay;
   readonly end: SegmentEnd;
@@ -208,18 +217,17 @@ function extend(options: OpenOptions, path: string, reader: SegmentReader): void
 
 type ReadEnd = { readonly end: SegmentEnd } | { readonly refusal: WalRefusal };
 
-/** Reads all segments into `replay`. They share one buffer, which holds the last segment at the end. */
+/** Reads all segments into `replay`. */
 function readSegments(
   { disk, directory, untilDamage = false }: OpenOptions,
   segments: readonly Segment[],
   reader: SegmentReader,
   replay: WalReplay,
 ): ReadEnd {
+  const window = new SegmentWindow(disk);
   for (const segment of segments) {
     const last = segment === segments.at(-1);
-    const file = disk.read(`${directory}/${segment.name}`, reader.bytes);
-    reader.open(file.bytes, file.length, last);
-    for (let before = 0; reader.next(); before = reader.offset) {
+    for (const before of window.records(`${directory}/${segment.name}`, reader, last)) {
       const failure = replay.take(reader);
       if (failure === undefined) continue;
       return untilDamage ? endAt(before) : { refusal: damage(failure, segment.name, before) };
@@ -254,11 +262,12 @@ function trim(disk: Disk, path: string, offset: number): void {
 }
 
 /** Nothing reads the copy, so it stays empty if the disk has no room for it. */
-function keepCopy(disk: Disk, path: string, bytes: Bytes, length: number): void {
+function keepCopy(disk: Disk, segment: string, length: number): void {
+  const path = `${segment}.broken`;
   disk.removeNow(path);
   const copy = disk.open(path);
   try {
-    if (disk.isTight?.() !== true) copy.writeNow(bytes, length, 0);
+    if (disk.isTight?.() !== true) new SegmentWindow(disk).copy(segment, copy, length);
   } catch (cause) {
     if (!(cause instanceof DiskFailure) || cause.code === 'EIO') throw cause;
     copy.truncateNow(0);
@@ -267,16 +276,15 @@ function keepCopy(disk: Disk, path: string, bytes: Bytes, length: number): void 
   copy.close();
 }
 
-/** Cuts the torn end off the segment that `reader` still holds, and fills its place with zeroes. */
+/** Cuts the torn end off a segment, and fills its place with zeroes. */
 function cut(
   disk: Disk,
   directory: string,
   name: string,
-  reader: SegmentReader,
   end: { readonly offset: number; readonly writtenTo: number },
 ): WalRepair {
   const path = `${directory}/${name}`;
-  keepCopy(disk, `${path}.broken`, reader.bytes, end.writtenTo);
+  keepCopy(disk, path, end.writtenTo);
   disk.syncDirectoryNow(directory);
   const file = disk.open(path);
   const { sizeBytes } = file;

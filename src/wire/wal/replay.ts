@@ -6,10 +6,13 @@
  * overwritten them. A member starts at the newest committed snapshot, so entries up to it are dropped while the log is
  * read: even a log of many segments needs memory for its last entries only.
  */
+
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
+import { InternalRaftRequest } from '../messages/raft-request.js';
+import { decodeFailure } from '../proto/failure.js';
 import { decodeEntry, decodeHardState } from '../raftpb/codec.js';
-import type { Entry, HardState } from '../raftpb/types.js';
+import { type Entry, entryType, type HardState } from '../raftpb/types.js';
 import { recordType } from './format.js';
 import { decodePosition, type SnapshotPosition } from './records.js';
 import type { SegmentReader } from './segment-reader.js';
@@ -18,6 +21,30 @@ import type { SegmentReader } from './segment-reader.js';
 export interface StartPosition {
   readonly index: number;
   readonly term: number;
+}
+
+/**
+ * etcd takes a snapshot after a number of entries, so gigabytes of applied requests may follow the last one. Beyond these
+ * limits, requests of v3 clients are read without their data.
+ */
+export interface PayloadLimits {
+  /** The database has the entries up to this index. */
+  readonly applied: number;
+  readonly appliedBytesMax: number;
+  /** For a caller that checks whether `omittedTo` exceeds `applied`. By default, all later entries keep their data. */
+  readonly unappliedBytesMax?: number;
+}
+
+/** For a caller that looks only at positions, membership and v2 requests. */
+export const withoutPayloads: PayloadLimits = { applied: Number.POSITIVE_INFINITY, appliedBytesMax: 0 };
+
+/** In `InternalRaftRequest`, the fields from here on are about the cluster or the v2 store. */
+const firstClusterField = 1300;
+const request = new InternalRaftRequest();
+
+function isClientRequest({ type, data }: Entry): boolean {
+  if (type !== entryType.normal || request.decode(data, 0, data.length) !== decodeFailure.none) return false;
+  return request.field > 0 && request.field < firstClusterField;
 }
 
 const roomBytes = 256 << 10;
@@ -31,6 +58,10 @@ export class WalReplay {
   entries: Entry[] = [];
   /** Index of the last entry or snapshot written. The next segment is named after it. */
   lastIndex = 0;
+  /** The last entry that was read without its data, or 0. */
+  omittedTo = 0;
+  #appliedBytes = 0;
+  #unappliedBytes = 0;
 
   /** The index before the first of `entries`. */
   #base: number;
@@ -44,7 +75,10 @@ export class WalReplay {
   #aside: { readonly base: number; readonly entries: Entry[] } | undefined;
 
   /** Without `from`, the newest committed snapshot is the start. */
-  constructor(readonly from?: StartPosition) {
+  constructor(
+    readonly from?: StartPosition,
+    readonly payloads?: PayloadLimits,
+  ) {
     this.#base = from?.index ?? 0;
     this.#anchored = from !== undefined;
   }
@@ -59,7 +93,7 @@ export class WalReplay {
         const entry = decodeEntry(bytes, dataStart, dataEnd);
         // A record's checksum does not cover its type, so a damaged one may pass for another.
         if (typeof entry === 'number' || entry.term === 0) return 'an entry is not well formed';
-        entry.data = this.#keep(entry.data);
+        entry.data = this.#dataOf(entry);
         return this.#takeEntry(entry);
       }
       case recordType.state: {
@@ -96,6 +130,21 @@ export class WalReplay {
     if (this.#base !== start.index && this.entries.length > 0) return this.#gap(start, this.entries[0] as Entry, 0);
     this.#base = start.index;
     return undefined;
+  }
+
+  #dataOf(entry: Entry): Bytes {
+    if (entry.index <= (this.from?.index ?? 0)) return noBytes;
+    if (!this.#exceedsLimit(entry) || !isClientRequest(entry)) return this.#keep(entry.data);
+    this.omittedTo = Math.max(this.omittedTo, entry.index);
+    return noBytes;
+  }
+
+  #exceedsLimit({ index, data }: Entry): boolean {
+    if (this.payloads === undefined) return false;
+    const { applied, appliedBytesMax, unappliedBytesMax = Number.POSITIVE_INFINITY } = this.payloads;
+    if (index <= applied) this.#appliedBytes += data.length;
+    else this.#unappliedBytes += data.length;
+    return index <= applied ? this.#appliedBytes > appliedBytesMax : this.#unappliedBytes > unappliedBytesMax;
   }
 
   /**

@@ -70,6 +70,14 @@ export class SegmentReader {
     this.#recordsRead = 0;
   }
 
+  /** Continues the same segment in other memory, where its next frame is at `offset`. */
+  moveTo(bytes: Bytes, offset: number): void {
+    this.bytes = bytes;
+    this.length = bytes.length;
+    this.offset = offset;
+    this.end = undefined;
+  }
+
   /** Reads the next record. Returns false at the end of the segment and sets `end`. */
   next(): boolean {
     check(this.end === undefined, 'nothing is read past the end of a segment');
@@ -184,6 +192,14 @@ export class SegmentReader {
     this.end = { kind: 'damaged', offset: this.offset, writtenTo, what };
     return false;
   }
+}
+
+/** The size of a frame with header and padding. 0 if its length is 0, or if there is no whole header. */
+export function frameBytesAt(bytes: Bytes, offset: number): number {
+  if (offset + frameHeaderBytes > bytes.length) return 0;
+  let length = 0;
+  for (let i = 6; i >= 0; i--) length = length * 256 + (bytes[offset + i] as number);
+  return length === 0 ? 0 : frameHeaderBytes + Math.ceil(length / 8) * 8;
 }
 
 /** The position after the last non-zero byte of `bytes[start, end)`, or `start` when all are zero. */

@@ -2,6 +2,7 @@
  * Checks the log of a stopped member. Each segment is read by itself, so that damage in one does not hide that of the
  * next. Then the log is opened as at a start, without changing it.
  */
+
 import { join } from 'node:path';
 import { idToHex } from '../../../base/ids.js';
 import { decodeEntry, decodeHardState } from '../../../wire/raftpb/codec.js';
@@ -15,6 +16,7 @@ import {
 } from '../../../wire/wal/format.js';
 import type { OpenWal } from '../../../wire/wal/open.js';
 import { decodeMetadata, decodePosition } from '../../../wire/wal/records.js';
+import { withoutPayloads } from '../../../wire/wal/replay.js';
 import { lastWritten, SegmentReader } from '../../../wire/wal/segment-reader.js';
 import { checksum } from '../../checksum.js';
 import { openStoppedLog } from '../stopped-log.js';
@@ -43,7 +45,7 @@ export function verifyLog(
   }
   const before = findings.all.length;
   verifySegments({ directory, segmentBytes }, segments, findings);
-  const log = openStoppedLog(directory, newest?.metadata);
+  const log = openStoppedLog(directory, newest?.metadata, false, withoutPayloads);
   if (typeof log !== 'string') return log;
   // What was found in a single segment says more than why the whole cannot be opened.
   if (findings.all.slice(before).every(({ severity }) => severity === 'harmless'))

@@ -1,4 +1,5 @@
 /** Reads the files of a stopped etcd as a first start would, but writes nothing and takes no lock. */
+
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { AlarmStore } from '../../../../apply/alarm-store.js';
@@ -27,6 +28,7 @@ import { buckets } from '../../../../mvcc/buckets.js';
 import { MemoryValues } from '../../../../mvcc/memory-values.js';
 import { BoltFile } from '../../../../wire/bolt/bolt-file.js';
 import type { OpenWal } from '../../../../wire/wal/open.js';
+import { withoutPayloads } from '../../../../wire/wal/replay.js';
 import { refusalOf } from '../../../utl/stopped-directory.js';
 import {
   accountFindings,
@@ -66,7 +68,7 @@ export async function examineMember(member: StoppedMember): Promise<Examination>
   if (!logExists(walDir)) return only(obstacle(`There is no log in ${walDir}.`, 'Name the --wal-dir that etcd had.'));
   const damage = verify({ ...member, progress() {} }).findings.filter(({ severity }) => severity === 'damage');
   if (damage.length > 0) return only(...damage.map(({ path, what }) => damaged(path, what)));
-  const log = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)));
+  const log = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)), false, withoutPayloads);
   return typeof log === 'string' ? only(damaged(walDir, log)) : examineFiles(member, log);
 }
 

@@ -1,0 +1,38 @@
+/**
+ * The memory that the replicated state needs. It is counted from the state and not measured on the process, so garbage
+ * and requests in flight are never taken for growth, and it falls as soon as a compaction has run.
+ */
+import type { AuthStore } from '../../auth/store.js';
+import { LeaseStore } from '../../lease/store.js';
+import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
+import { StoreLoader } from '../../mvcc/loader.js';
+import { Store } from '../../mvcc/store.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import type { V2Store } from '../../v2/store.js';
+
+export interface SizedState {
+  readonly store: Store;
+  readonly leases: LeaseStore;
+  readonly auth?: AuthStore;
+  readonly v2?: V2Store;
+}
+
+export function stateBytesOf({ store, leases, auth, v2 }: SizedState): number {
+  return [store.index, store.values, leases, auth, v2].reduce((bytes, part) => bytes + (part?.memoryBytes ?? 0), 0);
+}
+
+/** No key or lease takes more memory than this multiple of its size on disk. */
+const memoryPerStoredByte = 10;
+const sliceRevisions = 256;
+
+/** Whether the keys and leases in `values` fit in `bytesMax`. Finding out takes little more memory than that. */
+export function stateFits(values: ValueStore, bytesMax: number): boolean {
+  if (values.sizeBytes() * memoryPerStoredByte < bytesMax) return true;
+  const leases = new LeaseStore(values, 0);
+  const store = new Store({ index: new PagedKeyIndex(), values, leases });
+  const loader = new StoreLoader(store);
+  const fits = () => stateBytesOf({ store, leases }) < bytesMax;
+  while (fits() && !leases.load(4000));
+  while (fits() && !loader.step(sliceRevisions));
+  return fits();
+}

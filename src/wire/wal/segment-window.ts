@@ -1,0 +1,72 @@
+/** Reads segments through a small buffer, because a whole segment takes a quarter of a small member's memory. */
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import type { Disk, DiskFile } from './disk.js';
+import { frameBytesAt, lastWritten, type SegmentReader } from './segment-reader.js';
+
+type Source = Pick<Disk, 'read' | 'readInto'>;
+
+export class SegmentWindow {
+  readonly #disk: Source;
+  readonly #windowBytes: number;
+  #buffer = noBytes;
+  #fileBytes = 0;
+
+  /** `windowBytes` is a multiple of 8. */
+  constructor(disk: Source, windowBytes = 1 << 20) {
+    this.#disk = disk;
+    this.#windowBytes = windowBytes;
+  }
+
+  /**
+   * Lets `reader` read each record of a segment, and yields the record's offset. Afterwards, `reader` has the segment's
+   * `end` and `length`.
+   */
+  *records(path: string, reader: SegmentReader, isLast: boolean): Generator<number, void> {
+    reader.open(noBytes, 0, isLast);
+    let offset = 0;
+    for (let wanted = this.#windowBytes; reader.end === undefined; ) {
+      const bytes = this.#read(path, offset, wanted);
+      let frameBytes = frameBytesAt(bytes, 0);
+      if (frameBytes === 0 || offset + frameBytes > this.#fileBytes) break;
+      reader.moveTo(bytes, 0);
+      wanted = Math.max(this.#windowBytes, frameBytes);
+      while (frameBytes > 0 && reader.offset + frameBytes <= bytes.length && reader.next()) {
+        yield offset;
+        offset += frameBytes;
+        frameBytes = frameBytesAt(bytes, reader.offset);
+      }
+    }
+    // Telling a torn write from damage takes all that follows.
+    reader.moveTo(this.#restOf(path, offset), offset);
+    for (; reader.next(); offset = reader.offset) yield offset;
+  }
+
+  /** Copies the first `length` bytes of a segment. */
+  copy(path: string, to: DiskFile, length: number): void {
+    for (let at = 0; at < length; at += this.#windowBytes) {
+      const bytes = this.#read(path, at, Math.min(this.#windowBytes, length - at));
+      to.writeNow(bytes, bytes.length, at);
+    }
+  }
+
+  /** The file without what comes before `offset`. The system gives no memory to zeroes that were never written. */
+  #restOf(path: string, offset: number): Bytes {
+    const file = new Uint8Array(this.#fileBytes);
+    for (let at = offset; at < file.length; at += this.#windowBytes) {
+      const bytes = this.#read(path, at, Math.min(this.#windowBytes, file.length - at));
+      file.set(bytes.subarray(0, lastWritten(bytes, 0, bytes.length)), at);
+    }
+    return file;
+  }
+
+  /** The result is shorter if the file ends, and valid until the next read. */
+  #read(path: string, offset: number, length: number): Bytes {
+    if (this.#disk.readInto === undefined) {
+      ({ bytes: this.#buffer, length: this.#fileBytes } = this.#disk.read(path, this.#buffer));
+      return this.#buffer.subarray(offset, Math.min(offset + length, this.#fileBytes));
+    }
+    if (this.#buffer.length < length) this.#buffer = new Uint8Array(length);
+    this.#fileBytes = this.#disk.readInto(path, this.#buffer.subarray(0, length), offset);
+    return this.#buffer.subarray(0, Math.max(0, Math.min(length, this.#fileBytes - offset)));
+  }
+}

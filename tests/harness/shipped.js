@@ -46,7 +46,7 @@ export function shippedEnv() {
  */
 export function withHeapOf([program, ...args], { NODE_OPTIONS = '' }) {
   const isOverridden = (/** @type {string} */ arg) =>
-    arg.startsWith('--max-old-space-size-percentage=') && NODE_OPTIONS.includes('--max-old-space-size=');
+    arg.startsWith('--max-old-space-size') && NODE_OPTIONS.includes('--max-old-space-size=');
   return [program, ...args.filter((arg) => !isOverridden(arg))];
 }
 

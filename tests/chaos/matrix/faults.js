@@ -3,9 +3,9 @@
 import { equal, ok } from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ControlGroup } from '../../harness/control-group.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { ownClock } from './clock.js';
-import { ControlGroup } from './control-group.js';
 import { Firewall } from './firewall.js';
 
 /**

@@ -2,11 +2,11 @@
 /** A control group of version 1 or 2 for one member, which joins it at every start. */
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { defer } from '../../harness/scope.js';
+import { defer } from './scope.js';
 
-/** @import { Member } from '../../harness/member.js' */
-/** @import { Command } from '../../harness/programs.js' */
-/** @import { Scope } from '../../harness/scope.js' */
+/** @import { Member } from './member.js' */
+/** @import { Command } from './programs.js' */
+/** @import { Scope } from './scope.js' */
 
 const isV1 = existsSync('/sys/fs/cgroup/memory');
 
@@ -22,7 +22,7 @@ export class ControlGroup {
     const own = new RegExp(`[:,]${controller}(?:,\\w+)*:(.*)`).exec(readFileSync('/proc/self/cgroup', 'utf8'))?.[1];
     // In version 2, a group that has processes cannot have groups with limits.
     const parent = isV1 ? `/sys/fs/cgroup/${controller}${own}` : '/sys/fs/cgroup';
-    this.#folder = join(parent, `quorate-matrix-${process.pid}-${member.port}`);
+    this.#folder = join(parent, `quorate-test-${process.pid}-${member.port}`);
     mkdirSync(this.#folder);
     defer(scope, () => member.stop('SIGKILL').then(() => rmdirSync(this.#folder)));
     member.wrap = (command) => this.wrap(command);

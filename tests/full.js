@@ -3,7 +3,8 @@
  * `npm run test:full [NAME...]`: runs the named suites of the full tier, by default all of them. `--list` describes them.
  *
  * Suites run one at a time, except that two of those marked `parallel` share the machine. Each one's output goes to
- * `tmp/full/NAME.log`. A suite fails if a program that it needs is missing, because skipping it would look like success.
+ * `tmp/full/NAME.log`. A suite fails if a program that it needs is missing or if it skips a test, because either would
+ * look like success.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -11,6 +12,7 @@ import { delimiter, dirname, join, relative } from 'node:path';
 import { build, install } from '../tools/run.js';
 import { run } from './harness/processes.js';
 import { nodeProgram, root } from './harness/programs.js';
+import { requireRoot } from './harness/root.js';
 import { shippedNode } from './harness/shipped.js';
 import { suites } from './suites.js';
 
@@ -76,10 +78,12 @@ async function runAll(queue) {
 async function runSuite({ args, needs, node, env }, logFile) {
   const absent = missing(needs);
   if (absent.length > 0) return `needs ${absent.join(', ')} on the PATH`;
+  const isUnitTests = args[0] === 'tools/test.js';
+  if (isUnitTests && process.platform === 'linux') requireRoot('for the cases that `npm test` skips without it');
   // Unit tests and installations with npm are about the user's own Node.
-  const usual = needs.includes('npm') || args[0] === 'tools/test.js' ? process.execPath : releaseNode;
+  const usual = needs.includes('npm') || isUnitTests ? process.execPath : releaseNode;
   const program = node === undefined ? usual : nodeProgram(node);
-  const { code } = await run([program, ...args], {
+  const { code, stdout } = await run([program, ...args], {
     cwd: root,
     // Programs that start with `#!/usr/bin/env node` must get the same Node.
     env: { ...env, PATH: `${dirname(program)}${delimiter}${process.env.PATH}` },
@@ -87,7 +91,10 @@ async function runSuite({ args, needs, node, env }, logFile) {
     echo: chosen.length === 1,
     timeoutMs: suiteTimeoutMs,
   });
-  return code === 0 ? undefined : `exited with ${code}`;
+  if (code !== 0) return `exited with ${code}`;
+  // Other systems lack signals, namespaces or control groups.
+  const hasSkipped = process.platform === 'linux' && /^(ℹ|#) (skipped|todo) [1-9]/m.test(stdout);
+  return hasSkipped ? 'skipped a test' : undefined;
 }
 
 /** @param {string[]} programs */

@@ -20,6 +20,7 @@ import { serves } from '../harness/kill-points.js';
 import { Member, startMember } from '../harness/member.js';
 import { outputOf, run, TestProcess } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
+import { requireRoot } from '../harness/root.js';
 import { defer, tempDir } from '../harness/scope.js';
 import { call } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
@@ -173,9 +174,8 @@ test('a member that cannot lock files says so', async (t) => {
   match(member.process.stderr, /cannot lock the data directory.*no binary/);
 });
 
-test('optional work fails on a full disk, cleans up, and the member serves on', {
-  skip: process.getuid() !== 0,
-}, async (t) => {
+test('optional work fails on a full disk, cleans up, and the member serves on', async (t) => {
+  requireRoot('to mount a small disk');
   const dir = tempDir(t);
   await outputOf(['mount', '-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', dir]);
   defer(t, () => run(['umount', '-l', dir]));

@@ -14,7 +14,7 @@ import { waitFor } from '../harness/wait.js';
 
 const noSpace = /database space exceeded/;
 const timeoutMs = Number(process.env.FULL_DISK_TIMEOUT_MS ?? 180_000);
-const types = process.getuid() === 0 ? ['tmpfs', 'ext4'] : ['tmpfs'];
+const types = ['tmpfs', 'ext4'];
 
 const onDisk = (disk) => [`--data-dir=${join(disk.path, 'data')}`];
 const alarmsOf = async (etcd) => (await etcd.maintenance.alarms()).map(({ kind }) => kind);

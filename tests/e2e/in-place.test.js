@@ -11,6 +11,7 @@ import { killAtEachStep, serves } from '../harness/kill-points.js';
 import { Member, startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
+import { requireRoot } from '../harness/root.js';
 import { defer, tempDir } from '../harness/scope.js';
 import { call, fillState, hashesOf, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
@@ -373,7 +374,8 @@ test('a member that joins a cluster with v2 keys refuses its snapshot', async (t
   match(ours.process.tail, /keys or users of the v2 API, which a member that joins it would lose/);
 });
 
-test('a disk without room is refused', { skip: process.getuid() !== 0 }, async (t) => {
+test('a disk without room is refused', async (t) => {
+  requireRoot('to mount a small disk');
   const dir = tempDir(t);
   await outputOf(['mount', '-t', 'tmpfs', '-o', 'size=220m', 'tmpfs', dir]);
   defer(t, () => run(['umount', '-l', dir]));

@@ -92,8 +92,8 @@ test('npm pack', async (t) => {
 
 test('a git URL', (t) => checkInstall(t, '--omit=dev', `git+file://${repository}`));
 
-test('all ways give the same files, without tests, simulator or sources', (t) => {
-  if (fileLists.size < 2) return t.skip('fewer than two ways have installed a package');
+test('all ways give the same files, without tests, simulator or sources', () => {
+  ok(fileLists.size >= 2, 'fewer than two ways have installed a package');
   const [first] = fileLists.values();
   for (const files of fileLists.values()) deepEqual(files, first);
   const unwanted = /\.test\.(d\.ts|[cm]?js)$|\.map$|(^|\/)(src|sim|tests|tools)\/|(?<!\.d)\.ts$/;

@@ -6,6 +6,7 @@
 import { appendFileSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { outputOf, TestProcess } from './processes.js';
+import { requireRoot } from './root.js';
 import { defer, tempDir } from './scope.js';
 import { waitFor } from './wait.js';
 
@@ -24,6 +25,7 @@ export class SmallDisk {
     mkdirSync(point);
     let source = ['-t', 'tmpfs', '-o', `size=${megabytes}m,nr_inodes=${inodes}`, 'tmpfs'];
     if (type === 'ext4') {
+      requireRoot('to mount ext4');
       writeFileSync(image, '');
       truncateSync(image, megabytes << 20);
       await outputOf(['mkfs.ext4', '-q', '-m', '0', '-b', '4096', '-N', String(inodes), image]);

@@ -9,6 +9,7 @@ import { Client } from '../../harness/client.js';
 import { slowDisk } from '../../harness/cloud.js';
 import { Cluster } from '../../harness/cluster.js';
 import { Member } from '../../harness/member.js';
+import { requireRoot } from '../../harness/root.js';
 import { defer } from '../../harness/scope.js';
 
 const mib = 2 ** 20;
@@ -29,7 +30,8 @@ function startCapped(t, member) {
   writeFileSync(`${groups}${own}/cgroup.procs`, `${process.pid}`);
 }
 
-test('ten times the sustainable load', { skip: process.getuid?.() !== 0 && 'needs root' }, async (t) => {
+test('ten times the sustainable load', async (t) => {
+  requireRoot('for slow disks and memory limits');
   const members = [];
   for (const name of ['a', 'b', 'c']) members.push(await Member.create(t, { name, dir: await slowDisk(t, 40) }));
   for (const member of members) {

@@ -10,6 +10,7 @@ import { serves } from '../../harness/kill-points.js';
 import { freePort, Member, startMember } from '../../harness/member.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
+import { requireRoot } from '../../harness/root.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { fillState, hashesOf } from '../../harness/stored-state.js';
 import { waitFor } from '../../harness/wait.js';
@@ -176,7 +177,8 @@ test('flags, a file, a log elsewhere, and damage', async (t) => {
   match(await check(blocked, filesOf(member), `--wal-dir=${walDir}`), /db is damaged/);
 });
 
-test('a disk without room', { skip: process.getuid() !== 0 }, async (t) => {
+test('a disk without room', async (t) => {
+  requireRoot('to mount a small disk');
   const dir = tempDir(t);
   await outputOf(['mount', '-t', 'tmpfs', '-o', 'size=220m', 'tmpfs', dir]);
   defer(t, () => run(['umount', '-l', dir]));

@@ -132,13 +132,17 @@ export class MemberLog {
   }
 }
 
+const uncheckedBytesMax = 2 << 20;
+
 async function readPart(path: string, offset: number, length: number): Promise<Uint8Array> {
   const file = await open(path, 'r');
   try {
     // A damaged length must not decide how much is allocated.
-    const bytes = new Uint8Array(Math.min(length, Math.max(0, (await file.stat()).size - offset)));
+    const leftBytes = length <= uncheckedBytesMax ? length : Math.max(0, (await file.stat()).size - offset);
+    const bytes = new Uint8Array(Math.min(length, leftBytes));
     return bytes.subarray(0, (await file.read(bytes, 0, bytes.length, offset)).bytesRead);
   } finally {
-    await file.close();
+    // Nothing was written, and waiting would cost the follower another turn.
+    file.close().catch(() => {});
   }
 }

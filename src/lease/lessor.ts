@@ -42,6 +42,8 @@ export interface TimeToLiveWaiter {
 
 /** The leader's lessor, asked over the network, with retries until it answers or the request times out. */
 export interface LeaderLessor {
+  /** Each renewal needs a request of its own, because the leader takes no batches. */
+  readonly renewsSingly?: boolean;
   renew(id: LeaseId, waiter: RenewWaiter): void;
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void;
 }
@@ -95,6 +97,10 @@ export class Lessor implements LeaseFollower {
     this.#parts = parts;
     parts.store.follow(this);
     parts.deadlines.whenDemoted(() => this.#retry());
+  }
+
+  get renewsSingly(): boolean {
+    return this.#parts.leader.renewsSingly === true;
   }
 
   renew(id: LeaseId, waiter: RenewWaiter): void {

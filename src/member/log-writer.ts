@@ -55,11 +55,16 @@ export class LogWriter {
   #receivedIndex = 0;
   /** The last confirmation to raft that its log is stored. */
   #lastConfirmation: Message | undefined;
-  /** Since when a batch has been in flight without any becoming durable, or `Infinity`. */
-  waitsSinceMs = Number.POSITIVE_INFINITY;
+  /** When each of `#writing` was given to the log. */
+  readonly #beganMs: number[] = [];
 
   constructor(parts: LogWriterParts) {
     this.#parts = parts;
+  }
+
+  /** When the oldest batch in flight was given to the log, or `Infinity`. */
+  get waitsSinceMs(): number {
+    return this.#beganMs[0] ?? Number.POSITIVE_INFINITY;
   }
 
   /** Carries out one of raft's append messages. */
@@ -83,7 +88,8 @@ export class LogWriter {
 
   #persist(written: Written): void {
     const { world } = this.#parts;
-    if (this.#writing.push(written) === 1) this.waitsSinceMs = world.nowMs();
+    this.#writing.push(written);
+    this.#beganMs.push(world.nowMs());
     world.persist(written.batch);
   }
 
@@ -91,7 +97,7 @@ export class LogWriter {
   persisted(): void {
     const written = this.#writing.shift();
     check(written !== undefined, 'the log confirms only batches that it was given');
-    this.waitsSinceMs = this.#writing.length === 0 ? Number.POSITIVE_INFINITY : this.#parts.world.nowMs();
+    this.#beganMs.shift();
     if (written.batch.hardState !== undefined) this.#parts.stored(written.batch.hardState);
     if (written.received === undefined) this.#complete(written);
     else this.#install(written, written.received);
@@ -136,8 +142,10 @@ export class LogWriter {
    */
   #respondInOrder(responses: readonly Message[]): void {
     const last = this.#writing.at(-1);
-    if (last === undefined) this.#deliver(responses);
-    else last.responses = [...last.responses, ...responses];
+    if (last === undefined) return this.#deliver(responses);
+    // While the disk stalls, each heartbeat brings the same ones again.
+    const fresh = responses.filter((response) => !last.responses.some((other) => isSame(response, other)));
+    if (fresh.length > 0) last.responses = [...last.responses, ...fresh];
   }
 
   #complete({ batch: { entries }, responses, durable }: Written): void {
@@ -193,6 +201,29 @@ export class LogWriter {
       for (const message of held) this.write(message);
     });
   }
+}
+
+const isSame = (a: Message, b: Message): boolean =>
+  a.index === b.index &&
+  a.type === b.type &&
+  a.to === b.to &&
+  a.term === b.term &&
+  a.logTerm === b.logTerm &&
+  a.reject === b.reject &&
+  a.snapshot === b.snapshot;
+
+const asksForVote = ({ type }: Message): boolean => type === messageType.vote || type === messageType.preVote;
+
+/**
+ * Makes a candidate's requests for votes wait for its log, like responses. Otherwise the others could elect it in a term
+ * that it has not stored. After a crash it could then lead that term again, with different entries.
+ */
+export function afterOwnVote(messages: readonly Message[]): readonly Message[] {
+  if (!messages.some(asksForVote)) return messages;
+  const append = messages.find(({ type }) => type === messageType.storageAppend);
+  check(append !== undefined, "a candidate's own vote waits for its log");
+  append.responses = [...messages.filter(asksForVote), ...append.responses];
+  return messages.filter((message) => !asksForVote(message));
 }
 
 /** Raft is safe only if no node ever votes twice in a term, or forgets a term or a commit index. */

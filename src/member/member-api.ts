@@ -26,6 +26,11 @@ export interface ProposalWaiter {
    * reason.
    */
   gone?(): boolean;
+  /**
+   * Whether to propose the request again if it was lost with a leader. Only while its client waits: afterwards, the
+   * request could undo a later one. Once false, it must stay false.
+   */
+  mayRepeat?(): boolean;
 }
 
 export interface ReadWaiter {

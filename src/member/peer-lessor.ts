@@ -170,6 +170,11 @@ export class PeerLessor implements LeaderLessor, BackgroundTask {
     this.#own = lessor;
   }
 
+  get renewsSingly(): boolean {
+    const { front, peers } = this.#parts;
+    return front.leader !== front.memberId && !peers.supports(front.leader, 'lease-batches');
+  }
+
   renew(id: LeaseId, waiter: RenewWaiter): void {
     this.#ask(new Renewal(id, this.#untilMs(), waiter));
   }

@@ -110,3 +110,11 @@ test('no write is applied twice, whichever messages are late or lost while leade
     equal(few.member(1).replica.revision, 1 + written, `seed ${seed}`);
   }
 });
+
+test('a proposal whose client has gone is not repeated', () => {
+  const { few, leader, followers } = started();
+  leader.crash();
+  followers[0].put('k', '1', false);
+  few.pass(4000);
+  equal(few.leader?.replica.revision, 1);
+});

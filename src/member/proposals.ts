@@ -11,7 +11,7 @@ import type { InFlight } from './admission.js';
 import type { ProposalWaiter } from './member-api.js';
 
 class Pending {
-  /** The log entry, if it may be proposed again after it was lost. */
+  /** The log entry, in case it has to be proposed again. */
   entry: Bytes | undefined = undefined;
 
   constructor(
@@ -44,16 +44,11 @@ export class Proposals {
     return pending;
   }
 
-  neverRepeat(id: number): void {
-    const pending = this.#pending.get(id);
-    if (pending !== undefined) pending.entry = undefined;
-  }
-
-  /** The proposals between two ids that may be repeated and whose clients still wait, oldest first. */
+  /** The proposals between two ids that may be repeated, oldest first. */
   *repeatable(afterId: number, beforeId: number): Generator<{ readonly id: number; readonly entry: Bytes }> {
-    for (const { id, entry } of this.#pending.values()) {
+    for (const { id, entry, waiter } of this.#pending.values()) {
       if (id >= beforeId) return;
-      if (id > afterId && entry !== undefined && this.has(id)) yield { id, entry };
+      if (id > afterId && entry !== undefined && waiter.mayRepeat?.() === true) yield { id, entry };
     }
   }
 

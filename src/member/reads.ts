@@ -15,6 +15,8 @@ import type { ReadWaiter } from './member-api.js';
 const roundAloneMs = 20;
 /** A question that raft has not answered for this long is repeated. Source: etcd `readIndexRetryTime`. */
 export const retryMs = 500;
+/** A member may take long to catch up. But on a stalled disk, reads must not pile up for ever. */
+const applyWaitMsMax = 60_000;
 
 interface Round {
   readonly waiters: ReadWaiter[];
@@ -112,6 +114,7 @@ export class Reads {
    */
   expire(nowMs: number, timeoutMs: number): number {
     let expired = 0;
+    this.#fail((round) => round.index !== undefined && nowMs - round.startedMs >= applyWaitMsMax, 'timeout');
     // Without a leader, no round starts. Reads that arrived after the first one time out slightly early, together with
     // it.
     if (this.#gathering.length > 0 && nowMs - this.#gatheringSinceMs >= timeoutMs) {

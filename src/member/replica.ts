@@ -28,7 +28,7 @@ import { ApplyTimes } from './apply-times.js';
 import { CommittedEntries } from './committed-entries.js';
 import { ConfChangeProposals } from './conf-change-proposals.js';
 import { KnownLeader } from './known-leader.js';
-import { LogWriter } from './log-writer.js';
+import { afterOwnVote, LogWriter } from './log-writer.js';
 import type { MemberApi, ProposalWaiter, ReadWaiter, RequestField } from './member-api.js';
 import { requestTimeoutMsOf } from './options.js';
 import { PeerMessages } from './peer-messages.js';
@@ -188,7 +188,7 @@ export class Replica implements MemberApi {
     return this.#world.nowMs() - this.#leader.transferMs < this.#config.electionMs;
   }
 
-  /** Since when the log has had a write in flight without finishing one, or `Infinity`. */
+  /** When the oldest write to the log that is not durable yet began, or `Infinity`. */
   get logWaitsSinceMs(): number {
     return this.#logWriter.waitsSinceMs;
   }
@@ -305,9 +305,7 @@ export class Replica implements MemberApi {
   proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
     if (!this.isLeader) return waiter.failed('notLeader');
     const id = this.propose(field, bytes, 0, bytes.length, waiter);
-    if (id === noRequest) return;
-    this.#batch.forLeader(id);
-    this.#proposals.neverRepeat(id);
+    if (id !== noRequest) this.#batch.forLeader(id);
   }
 
   /** Confirms once everything that is known to be committed now is applied. Fails after one second, as in etcd. */
@@ -545,7 +543,7 @@ export class Replica implements MemberApi {
       }
       if (ready.softState !== undefined) this.#leadership(ready.softState.lead);
       for (const readState of ready.readStates) this.#reads.answered(readState);
-      for (const message of ready.messages) this.#handleMessage(message);
+      for (const message of afterOwnVote(ready.messages)) this.#handleMessage(message);
       this.#campaignAlone();
     }
     if (!this.#parts.restoring.active) {

@@ -15,10 +15,10 @@ import type { Storage, Unreadable } from '../raft/storage.js';
 import type { Entry } from '../wire/raftpb/types.js';
 import { EntryReader, type LogFiles } from '../wire/wal/entry-reader.js';
 
-/** Reading a chunk of the smallest entries takes a few milliseconds. */
-const chunkBytes = 256 << 10;
+/** A read takes two turns, and must bring more than a busy leader appends in them. */
+const chunkBytes = 1 << 20;
 /** Each lagging follower needs one. */
-const cursorsMax = 16;
+const cursorsMax = 8;
 
 /** Consecutive entries of one term, up to `last`. */
 interface Run {

@@ -24,6 +24,10 @@ export class TracedProposal implements ProposalWaiter {
     return this.waiter.gone?.() === true;
   }
 
+  mayRepeat(): boolean {
+    return this.waiter.mayRepeat?.() === true;
+  }
+
   /** The request was not refused. */
   sent(): void {
     (this.own ?? this.call).event('Send raft proposal');

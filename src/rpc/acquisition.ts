@@ -39,7 +39,6 @@ import type { WatchHub } from '../mvcc/watch/hub.js';
 import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
 import { bareError, type ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
-import type { Span } from '../wire/traces/span.js';
 import type { Answers } from './answers.js';
 import type { SpaceQuota } from './lease.js';
 
@@ -101,12 +100,12 @@ export class Acquisition {
   readonly parts: AcquisitionParts;
   /** The caller when the call began. A step may come hours later, when users and permissions have changed. */
   readonly #caller: Caller;
-  readonly #span: Span | undefined;
+  readonly #call: Call;
 
-  constructor(parts: AcquisitionParts, caller: Caller, span: Span | undefined) {
+  constructor(parts: AcquisitionParts, caller: Caller, call: Call) {
     this.parts = parts;
     this.#caller = caller;
-    this.#span = span;
+    this.#call = call;
   }
 
   /** The caller's permission to read these keys, for as long as the call lasts. */
@@ -126,7 +125,7 @@ export class Acquisition {
     if (typeof caller === 'string') refused(caller);
     // Later steps are taken for the caller as it is then, so the first one must not be taken with an old token.
     else if (caller.username !== '' && caller.authRevision < guard.revision) refused('authOldRevision');
-    else return new Acquisition(parts, caller, call.span);
+    else return new Acquisition(parts, caller, call);
     return undefined;
   }
 
@@ -245,7 +244,8 @@ export class Acquisition {
     if (typeof caller === 'string') return step.failed(caller);
     front.propose(field, bytes, 0, bytes.length, {
       caller,
-      span: this.#span,
+      span: this.#call.span,
+      mayRepeat: () => !this.#call.ended,
       applied: (outcome) => (outcome.kind === 'refused' ? step.failed(outcome.error) : step.done(outcome)),
       failed: (error) => step.failed(error),
     });

@@ -91,6 +91,7 @@ export function whenApplied<Response extends DescMessage>(
   return {
     caller: reply.caller,
     span: reply.call.span,
+    mayRepeat: () => !reply.call.ended,
     applied: (outcome) => (outcome.kind === 'refused' ? reply.refuse(outcome.error) : answer(outcome)),
     failed: (error) => reply.refuse(error),
   };

@@ -16,9 +16,11 @@ import type { Span } from '../wire/traces/span.js';
 import type { LeaseParts } from './lease.js';
 import { checkLease } from './lease-permission.js';
 
-/** Limits on unanswered renewals, of one stream and of all. Beyond them, a stream reads on when its own are answered. */
-const streamRenewalsMax = 1024;
-const renewalsMax = 4096;
+/**
+ * Limits on unanswered renewals, of one stream and of all. Beyond them, a stream reads on when its own are answered.
+ * Without batches, each takes a connection to the leader, and more would only use up their timeout in a queue.
+ */
+const limits = { batched: { stream: 1024, all: 4096 }, single: { stream: 16, all: 128 } };
 
 class Renewal implements RenewWaiter {
   revision = 0;
@@ -84,7 +86,9 @@ class KeepAliveStream {
   get #hasRoom(): boolean {
     const { length } = this.#unanswered;
     if (this.#isUnauthorized || !this.call.writable) return false;
-    return length === 0 || (length < streamRenewalsMax && this.inFlight.count < renewalsMax);
+    if (length === 0) return true;
+    const { stream, all } = this.parts.lessor.renewsSingly ? limits.single : limits.batched;
+    return length < stream && this.inFlight.count < all;
   }
 
   settle(renewal: Renewal, result: number | ErrorName): void {

@@ -85,6 +85,10 @@ export class WriteReply implements ProposalWaiter {
     refuse(this.call, error);
   }
 
+  mayRepeat(): boolean {
+    return !this.gone();
+  }
+
   gone(): boolean {
     return this.call.ended;
   }

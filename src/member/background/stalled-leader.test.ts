@@ -95,3 +95,15 @@ test('a leader hands over if only the disk of its values has stalled', () => {
   write(1500);
   notEqual(few.untilLed(), leader);
 });
+
+test('a member is not elected in a term that it has not stored', () => {
+  const { few, leader, followers, term } = started();
+  followers[0].isStalled = true;
+  leader.replica.transferLeader(followers[0].id);
+  few.pass(90);
+  equal(followers[0].replica.term, term + 1);
+  equal(followers[0].replica.isLeader, false);
+  followers[0].isStalled = false;
+  few.pass(90);
+  equal(few.leader, followers[0]);
+});

@@ -80,8 +80,9 @@ export class StalledLeader {
         member.appendTimes.latestMs(id) <= stalledMs * promptShare,
     );
     const stored = progress.find(({ id }) => id === member.memberId)?.match ?? 0;
-    // A member whose log has stalled cannot vote.
-    const hasQuorum = writing === 'values' || this.#committedAtTick > stored;
+    // This member cannot store a vote.
+    const hasQuorum =
+      writing === 'log' ? this.#committedAtTick > stored : prompt.length > configuration.voters.length / 2;
     const successor = prompt.find(({ id }) => id > this.#lastSuccessor) ?? prompt[0];
     const fields = { 'local-member-id': idToHex(member.memberId), writing, stalled: printDuration(stalledMs) };
     if (successor === undefined || !hasQuorum) {

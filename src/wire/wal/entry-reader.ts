@@ -8,8 +8,8 @@ import type { Bytes } from '../../base/bytes.js';
 import { decodeEntry } from '../raftpb/codec.js';
 import type { Entry } from '../raftpb/types.js';
 import type { Segment } from './directory.js';
-import { type Checksum, frameHeaderBytes, recordType } from './format.js';
-import { SegmentReader } from './segment-reader.js';
+import { type Checksum, recordType } from './format.js';
+import { frameBytesAt, SegmentReader } from './segment-reader.js';
 
 export interface LogFiles {
   readonly checksum: Checksum;
@@ -60,15 +60,13 @@ export class EntryReader {
   #parse(chunk: Bytes, segment: Segment, last: number): Entry[] | undefined {
     if (chunk.length < this.#frameBytes) return undefined;
     const records = this.#records;
-    const view = new DataView(chunk.buffer, chunk.byteOffset, chunk.length);
     const entries: Entry[] = [];
     records.open(chunk, chunk.length, false);
     this.#frameBytes = 0;
-    while (this.next <= last && records.offset + frameHeaderBytes <= chunk.length) {
-      const length = view.getUint32(records.offset, true);
-      const frameBytes = frameHeaderBytes + length + (-length & 7);
+    while (this.next <= last) {
+      const frameBytes = frameBytesAt(chunk, records.offset);
       if (records.offset + frameBytes > chunk.length) this.#frameBytes = frameBytes;
-      if (length === 0 || this.#frameBytes > 0) break;
+      if (frameBytes === 0 || this.#frameBytes > 0) break;
       if (!records.next()) return undefined;
       if (records.type !== recordType.entry) continue;
       const entry = decodeEntry(chunk, records.dataStart, records.dataEnd);

@@ -281,6 +281,11 @@ test('a removed member learns of it and stops, and the others ignore it', () => 
   few.until(() => told.length > 0, 'the change');
   deepEqual(told, ['done']);
   ok(leader.peerChanges.includes(`remove ${gone.id}`));
+  // The leader sends it nothing more. The transport tells it why its own messages are rejected.
+  few.lose = ({ from, to }) => {
+    if (few.member(Number(to)).parts.members.isRemoved(from)) few.member(Number(from)).parts.departure.removedByPeer();
+    return false;
+  };
   few.until(() => gone.hasLeft, 'its own removal');
   const { term } = leader.replica;
   few.pass(5000);

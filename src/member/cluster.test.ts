@@ -336,3 +336,26 @@ test('a member that lags too far behind in applying refuses new requests', () =>
   const put = leader.put('k');
   few.until(() => put.length > 0, 'a write');
 });
+
+test('a follower that installs a snapshot keeps its leader in office, but draws few probes', () => {
+  const few = new MemoryCluster(3, { snapshotCount: 5, catchUpEntries: 1 });
+  const leader = few.untilLed();
+  few.settle();
+  const lagging = few.member(3);
+  few.isolate(3);
+  for (let i = 0; i < 40; i++) {
+    leader.put('k');
+    few.pass(100);
+  }
+  few.heal();
+  few.until(() => lagging.received.size > 0, 'a snapshot');
+  lagging.isStalled = true;
+  few.member(2).crash();
+  few.sent.clear();
+  for (let turn = 0; turn < 300; turn++) {
+    leader.read('k');
+    few.turn();
+  }
+  equal(few.leader, leader);
+  ok((few.sent.get(messageType.app) ?? 0) <= 12);
+});

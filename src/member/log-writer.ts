@@ -67,6 +67,11 @@ export class LogWriter {
     return this.#beganMs[0] ?? Number.POSITIVE_INFINITY;
   }
 
+  /** Whether a snapshot from the leader is being stored or installed. */
+  get isReceiving(): boolean {
+    return this.#receiving;
+  }
+
   /** Carries out one of raft's append messages. */
   write(message: Message): void {
     if (this.#receiving) this.#held.push(message);

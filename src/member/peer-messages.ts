@@ -21,6 +21,9 @@ export interface PeerMessagesParts {
   readonly world: World;
   readonly memberId: MemberId;
   readonly heartbeatMs: number;
+  readonly electionMs: number;
+  /** Whether this member has a snapshot that it has not acknowledged yet. */
+  readonly isInstalling: () => boolean;
   readonly members: MembershipStore;
   readonly snapshotSends: SnapshotSends;
   readonly log: Logger;
@@ -37,6 +40,7 @@ export class PeerMessages {
   );
   readonly #outbox = new Outbox((message) => this.#notices.add(message));
   #ended = false;
+  #respondAtMs = 0;
 
   constructor(parts: PeerMessagesParts) {
     this.#parts = parts;
@@ -91,6 +95,11 @@ export class PeerMessages {
     const { world, members, snapshotSends, counters } = this.#parts;
     if (this.#ended || members.isRemoved(message.to)) return;
     if (message.type === messageType.snap) return snapshotSends.send(message);
+    if (message.type === messageType.heartbeatResp && this.#parts.isInstalling()) {
+      // The leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
+      if (world.nowMs() < this.#respondAtMs) return;
+      this.#respondAtMs = world.nowMs() + this.#parts.electionMs / 3;
+    }
     if (message.type === messageType.heartbeat) this.#heartbeats.sent(message.to, world.nowMs());
     if (message.type === messageType.app) {
       counters.appendsSent++;

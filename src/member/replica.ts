@@ -133,7 +133,7 @@ export class Replica implements MemberApi {
     this.#leader = new KnownLeader(config.memberId);
     this.#batch = new ProposalBatch(parts.ids, config.maxRequestBytes);
     this.#confChanges = new ConfChangeProposals(parts.ids);
-    this.#peerMessages = new PeerMessages({ ...parts, memberId: config.memberId, heartbeatMs: config.heartbeatMs });
+    this.#peerMessages = new PeerMessages({ ...parts, ...config, isInstalling: () => this.#logWriter.isReceiving });
     this.#forwarding = new ProposalForwarding({
       ...parts,
       batch: this.#batch,

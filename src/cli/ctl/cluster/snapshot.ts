@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { faultText } from '../../../base/fault.js';
+import { visibleText } from '../../../base/visible-text.js';
 import { writeFailure } from '../../../disk/offline/tool-failure.js';
 import { rename, syncFile, syncFolder } from '../../../disk/platform.js';
 import { maintenanceService } from '../../../gen/api.js';
@@ -12,6 +13,7 @@ import { endpointsOf } from '../connect.js';
 import { errorText, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
+import { snapshotSource } from './snapshot-source.js';
 
 /** The database is followed by its SHA-256. Its own size is a multiple of 512 bytes. */
 const digestBytes = 32;
@@ -32,12 +34,14 @@ const saveCommand: Command = {
     const path = session.onlyArgument('snapshot save expects one argument <filename>');
     session.configure();
     const endpoints = await endpointsOf(session);
-    if (endpoints.length !== 1)
+    const endpoint = endpoints.length > 1 ? await snapshotSource(session, endpoints) : undefined;
+    if (endpoint !== undefined) session.output.err(`Saving the snapshot of ${visibleText(endpoint)}\n`);
+    else if (endpoints.length !== 1)
       throw new Failure(
         `snapshot must be requested to one selected node, not multiple [${endpoints.join(' ')}]`,
         exitCode.interrupted,
       );
-    const version = await save(session, path).catch((cause: unknown) => {
+    const version = await save(session, path, endpoint).catch((cause: unknown) => {
       throw new Failure(writeFailure(path, cause)?.message ?? errorText(cause), exitCode.interrupted);
     });
     session.print(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
@@ -48,7 +52,7 @@ const saveCommand: Command = {
  * Returns the version of the server, if it says so. Until it is complete, the snapshot has another name, so nobody takes a
  * part for the whole.
  */
-async function save(session: Session, path: string): Promise<string> {
+async function save(session: Session, path: string, endpoint: string | undefined): Promise<string> {
   if ((await stat(path).catch(() => undefined))?.isDirectory())
     throw new Error(`${path} is a directory: name a file in it`);
   const part = `${path}.part`;
@@ -56,7 +60,7 @@ async function save(session: Session, path: string): Promise<string> {
     throw new Error(`could not open ${part} (${faultText(cause)})`);
   });
   try {
-    const version = await receive(session, file);
+    const version = await receive(session, file, endpoint);
     await syncFile(file.fd);
     await file.close();
     await rename(part, path);
@@ -69,12 +73,16 @@ async function save(session: Session, path: string): Promise<string> {
   }
 }
 
-async function receive(session: Session, file: FileHandle): Promise<string> {
+async function receive(session: Session, file: FileHandle, endpoint: string | undefined): Promise<string> {
   // A large database takes longer than other commands may.
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : 0;
   const digest = createHash('sha256');
   let [bytes, version, tail] = [0, '', Buffer.alloc(0) as Buffer];
-  for await (const response of session.responses(maintenanceService.snapshot, {}, { timeoutMs })) {
+  for await (const response of session.responses(
+    maintenanceService.snapshot,
+    {},
+    { timeoutMs, ...(endpoint && { endpoint }) },
+  )) {
     const { blob } = response;
     // `write` may write only a part, for example if the disk is almost full.
     await file.writeFile(blob);

@@ -42,6 +42,11 @@ export async function writeCode(wanted, folder) {
     plugins: [programsFromBundles, nativesAtRunTime, instancesOfAnyRealm],
     logLevel: 'warning',
   });
+  for (const file of wanted.requiredByPath) {
+    const paths = { absWorkingDir: root, entryPoints: [join('dist', file)], outfile: join(folder, file) };
+    const joined = await build({ ...paths, bundle: true, metafile: true, platform: 'node', logLevel: 'warning' });
+    Object.assign(metafile.outputs, joined.metafile.outputs);
+  }
   const modules = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs));
   return [...new Set(modules.flatMap((path) => packageOf(path) ?? []))];
 }

@@ -25,14 +25,19 @@ const loadedByPath = {
   'lib/waker': 'cli/dev/waker',
 };
 
-/** The code of this one is joined with ours, because a start would have to load a hundred small modules. */
-const { '@bufbuild/protobuf': _joined, ...dependencies } = project.dependencies;
+/** The code of these is joined with ours. Otherwise a start would load a hundred small modules, and AWS's would take 16 MB. */
+const {
+  '@bufbuild/protobuf': _joined,
+  '@aws-sdk/credential-provider-node': _aws,
+  ...dependencies
+} = project.dependencies;
 
 export const quorate = {
   name: 'quorate',
   exports: Object.fromEntries(imports.map((entry) => [entry, entry])),
   dependencies,
   loadedByPath,
+  requiredByPath: ['backup/aws-credentials.cjs'],
   folders: { 'dist/bundle': 'bundle', 'dist/ui': 'ui' },
   readme: 'README.md',
   readmeEdits: [['Quorate is not on npm yet. ', '']],
@@ -45,6 +50,7 @@ export const client = {
   exports: { '.': './client', './recipes': './recipes' },
   dependencies: {},
   loadedByPath: {},
+  requiredByPath: [],
   folders: {},
   readme: 'docs/how-to/client.md',
   readmeEdits: [[/^# .*/, '# quorate-client']],

@@ -50,6 +50,11 @@ const disarming = {
   command: 'quoratectl alarm disarm',
 } as const;
 
+const freeingMemory = [
+  { text: 'Raise the memory limit of its container or service, and restart it.' },
+  { text: 'Or delete keys, and then compact up to the current revision:', command: 'quoratectl compaction REVISION' },
+] as const;
+
 const repairing = {
   title: '{name} is repairing its data.',
   steps: [
@@ -103,6 +108,26 @@ export const advice = {
       { text: 'Check the disk, because corruption tends to recur:', command: 'dmesg' },
     ],
   },
+  diskRefuses: {
+    title: 'New keys are rejected, because the disk of {name} is nearly full.',
+    text: '{freeBytes} of {diskBytes} free. Updates and deletes still work. This ends by itself when there is room.',
+    steps: freeingDisk,
+  },
+  stateHigh: {
+    title: 'The data is close to filling the memory of {name}.',
+    text: 'It needs {usedBytes} of the {limitBytes} available for it. Near that limit, the cluster rejects new keys.',
+    steps: freeingMemory,
+  },
+  stateRefuses: {
+    title: 'New keys are rejected, because {name} is low on memory.',
+    text: 'The data needs {usedBytes} of the {limitBytes} available for it. Updates and deletes still work. This ends by itself when there is room.',
+    steps: freeingMemory,
+  },
+  stateFull: {
+    title: 'The data fills the memory of {name}.',
+    text: 'It needs {usedBytes} of the {limitBytes} available for it. The cluster rejects writes.',
+    steps: [...freeingMemory, disarming],
+  },
   memoryHigh: {
     title: '{name} is nearly out of memory.',
     text: 'It is using {usedBytes} of its {limitBytes} limit. It will be killed if it reaches the limit.',
@@ -130,6 +155,16 @@ export const advice = {
     title: 'Backups are failing on {name}.',
     text: 'Changes were last saved {agoSeconds} ago.',
     steps: [{ text: 'Search the member logs for "backup failed".' }],
+  },
+  backupSettingsDiffer: {
+    title: 'Members have different backup settings.',
+    text: 'The backup may stop or change when another member takes over.',
+    steps: [{ text: 'Give all members the same --backup-* flags and the same encryption key.' }],
+  },
+  backupClockDiffers: {
+    title: 'The clock on {name} differs from the other members by more than a second.',
+    text: 'Unless most clocks agree, new writes can be restored only by revision, not by time.',
+    steps: [{ text: 'Synchronize the clocks, for example with NTP.' }],
   },
   backupLate: {
     title: 'No backup has succeeded for {agoSeconds}.',

@@ -1,5 +1,5 @@
 /** Rules about the backups of `--backup-to`. One member does the work at a time, so the newest metric of any counts. */
-import { type Finding, risky } from './finding.js';
+import { broken, type Finding, risky } from './finding.js';
 import { type ClusterState, namesOf } from './state.js';
 import { thresholds } from './thresholds.js';
 
@@ -31,11 +31,23 @@ export function backupAgesOf({ members, now }: Pick<ClusterState, 'members' | 'n
 export function backupFindings(cluster: ClusterState): Finding[] {
   const ages = backupAgesOf(cluster);
   if (ages === undefined) return [];
+  const withFlag = (name: 'backupFailing' | 'backupSettingsDiffer' | 'backupClockDiffers') =>
+    namesOf(cluster.members.filter(({ vitals }) => vitals?.[name] === 1));
+  const agoSeconds = ages.backupSeconds ?? ages.enabledSeconds;
+  const wrongClocks = withFlag('backupClockDiffers');
+  return [
+    ...progressFindings(ages, withFlag('backupFailing')),
+    ...(withFlag('backupSettingsDiffer') === '' ? [] : [broken('backupSettingsDiffer', { agoSeconds })]),
+    ...(wrongClocks === '' ? [] : [risky('backupClockDiffers', { name: wrongClocks, agoSeconds })]),
+  ];
+}
+
+function progressFindings(ages: BackupAges, failing: string): Finding[] {
   const { enabledSeconds, backupSeconds = enabledSeconds, verifiedSeconds = enabledSeconds } = ages;
-  if (backupSeconds > thresholds.backupSeconds) return [risky('backupLate', { agoSeconds: backupSeconds })];
+  const hasWorked = ages.backupSeconds !== undefined;
+  const values = { name: failing, agoSeconds: backupSeconds };
+  if (!hasWorked && failing !== '') return [broken('backupNeverWorked', values)];
+  if (backupSeconds > thresholds.backupSeconds) return [(hasWorked ? risky : broken)('backupLate', values)];
   if (verifiedSeconds > ages.verifiedSecondsMax) return [risky('backupUnverified', { agoSeconds: verifiedSeconds })];
-  const failing = cluster.members.filter(({ vitals }) => vitals?.backupFailing === 1);
-  if (failing.length === 0) return [];
-  const kind = ages.backupSeconds === undefined ? 'backupNeverWorked' : 'backupFailing';
-  return [risky(kind, { name: namesOf(failing), agoSeconds: backupSeconds })];
+  return failing === '' ? [] : [risky('backupFailing', values)];
 }

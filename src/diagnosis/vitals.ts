@@ -29,6 +29,8 @@ export const vitalMetrics = {
   damagedFiles: 'quorate_scrub_damaged_files_total',
   backupEnabled: 'quorate_backup_enabled',
   backupFailing: 'quorate_backup_failing',
+  backupSettingsDiffer: 'quorate_backup_settings_differ',
+  backupClockDiffers: 'quorate_backup_clock_differs',
   backedUpAt: 'quorate_backup_last_success_timestamp_seconds',
   verifiedAt: 'quorate_backup_last_verified_timestamp_seconds',
   verifyIntervalSeconds: 'quorate_backup_verify_interval_seconds',

@@ -600,6 +600,20 @@ export const chinese = {
   'Damaged files since startup: {n}.': '启动以来损坏的文件：{n} 个。',
   'Its log lists the files and whether they were repaired.': '其日志列出了这些文件，以及是否已修复。',
   'Check the disk, because corruption tends to recur:': '请检查磁盘，损坏过数据的磁盘往往会再次出错：',
+  'Raise the memory limit of its container or service, and restart it.': '提高其容器或服务的内存上限，然后重启。',
+  'Or delete keys, and then compact up to the current revision:': '或者删除键，然后压缩到当前修订版本：',
+  'New keys are rejected, because the disk of {name} is nearly full.': '{name} 的磁盘即将写满，新键被拒绝。',
+  '{freeBytes} of {diskBytes} free. Updates and deletes still work. This ends by itself when there is room.':
+    '可用 {freeBytes}，共 {diskBytes}。更新和删除仍可进行。空间充足后自动恢复。',
+  'The data is close to filling the memory of {name}.': '数据即将占满 {name} 的内存。',
+  'It needs {usedBytes} of the {limitBytes} available for it. Near that limit, the cluster rejects new keys.':
+    '数据需要 {usedBytes}，上限 {limitBytes}。接近上限时，集群会拒绝新键。',
+  'New keys are rejected, because {name} is low on memory.': '{name} 内存不足，新键被拒绝。',
+  'The data needs {usedBytes} of the {limitBytes} available for it. Updates and deletes still work. This ends by itself when there is room.':
+    '数据需要 {usedBytes}，上限 {limitBytes}。更新和删除仍可进行。空间充足后自动恢复。',
+  'The data fills the memory of {name}.': '数据已占满 {name} 的内存。',
+  'It needs {usedBytes} of the {limitBytes} available for it. The cluster rejects writes.':
+    '数据需要 {usedBytes}，上限 {limitBytes}。集群拒绝写入。',
   '{name} is nearly out of memory.': '{name} 的内存即将耗尽。',
   'It is using {usedBytes} of its {limitBytes} limit. It will be killed if it reaches the limit.':
     '已用 {usedBytes}，上限 {limitBytes}。达到上限时，系统会终止它。',
@@ -619,6 +633,29 @@ export const chinese = {
   'Changes were last saved {agoSeconds} ago.': '上次保存变更是在 {agoSeconds}前。',
   'Check that the --backup-to directory or bucket exists and that the members can write to it.':
     '请检查 --backup-to 的目录或存储桶是否存在，以及成员是否有写入权限。',
+  'Members have different backup settings.': '各成员的备份设置不一致。',
+  'The backup may stop or change when another member takes over.': '其他成员接管时，备份可能停止或发生变化。',
+  'Give all members the same --backup-* flags and the same encryption key.':
+    '请为所有成员设置相同的 --backup-* 参数和相同的加密密钥。',
+  'The clock on {name} differs from the other members by more than a second.': '{name} 的时钟与其他成员相差超过一秒。',
+  'Unless most clocks agree, new writes can be restored only by revision, not by time.':
+    '如果多数时钟不一致，新的写入只能按修订版本恢复，不能按时间恢复。',
+  'Synchronize the clocks, for example with NTP.': '请同步时钟，例如使用 NTP。',
+  'backup settings differ': '备份设置不一致',
+  'Give all members the same backup settings': '统一所有成员的备份设置',
+  'clocks differ': '时钟不一致',
+  'Synchronize the clocks': '同步时钟',
+  'Continuous backup': '持续备份',
+  Location: '位置',
+  'Written by': '写入成员',
+  'no member': '无',
+  'Current chain covers': '当前备份链的范围',
+  'Recent gaps in its times': '最近的时间缺口',
+  'Last full snapshot': '最近的完整快照',
+  '{time}, revision {n}': '{time}，修订版本 {n}',
+  'Failing now': '当前错误',
+  'Last error': '最近的错误',
+  'Flags that differ': '不一致的参数',
   'backup failing': '备份失败',
   'No backup has succeeded for {agoSeconds}.': '已有 {agoSeconds}没有成功的备份。',
   'If all members were lost now, every change since the last backup would be lost.':

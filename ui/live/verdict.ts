@@ -20,12 +20,14 @@ import { stateOf } from './state';
 /** All others come after these. */
 const byCost: readonly Finding['kind'][] = [
   ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'diskWasFull', 'noSpace'] as const),
+  ...(['stateFull', 'stateRefuses', 'diskRefuses'] as const),
   ...(['certificateExpired', 'repairNoSpace', 'silent', 'neverStarted'] as const),
   ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged'] as const),
   ...([
     'slowDisk',
     'lagging',
     'diskLow',
+    'stateHigh',
     'memoryHigh',
     'heapHigh',
     'descriptorsHigh',

@@ -48,6 +48,10 @@ const repair = { short: '{name}: repairing', todo: 'Wait for {name} to finish it
 const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   diskFull: { short: 'disk full', ...freeDisk },
   diskWasFull: { short: 'disk full', todo: freeDisk.todo, keyMetric: ['Database', 'dataBytes'] },
+  diskRefuses: { short: 'disk nearly full', ...freeDisk },
+  stateHigh: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },
+  stateRefuses: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },
+  stateFull: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },
   diskLow: { short: 'disk nearly full', ...freeDisk },
   certificateExpired: {
     short: 'certificate expired',
@@ -74,6 +78,16 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   },
   backupNeverWorked: { ...failingBackup, keyMetric: ['Time without a backup', 'agoSeconds'] },
   backupFailing: { ...failingBackup, keyMetric: ['Last good backup', 'agoSeconds'] },
+  backupSettingsDiffer: {
+    short: 'backup settings differ',
+    todo: 'Give all members the same backup settings',
+    keyMetric: ['Last good backup', 'agoSeconds'],
+  },
+  backupClockDiffers: {
+    short: 'clocks differ',
+    todo: 'Synchronize the clocks',
+    keyMetric: ['Last good backup', 'agoSeconds'],
+  },
   backupLate: {
     short: 'no backup',
     todo: 'Find out why backups are failing',

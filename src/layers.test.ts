@@ -37,6 +37,9 @@ const layers = [
 ];
 const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'backup', 'host', 'testing', 'cli']);
 
+/** What decides about backups follows the rules of the core. */
+const pureBackup = /^backup\/(uploader\/|coverage|member\/(timeline|peer-clocks)|restore\/cluster-choice)/;
+
 /** Patterns that the core must not contain, and the text that reports each. */
 const banned: readonly [RegExp, string][] = [
   [/from 'node:|import\('node:/, 'imports node:*'],
@@ -134,7 +137,13 @@ test('the core never waits and has no access to the outside', () => {
   const found: string[] = [];
   for (const file of files) {
     const layer = layerOf(file);
-    if (layer === 'root' || layer === 'gen' || outside.has(layer) || file.endsWith('.test.ts')) continue;
+    if (
+      layer === 'root' ||
+      layer === 'gen' ||
+      (outside.has(layer) && !pureBackup.test(file)) ||
+      file.endsWith('.test.ts')
+    )
+      continue;
     // A digest depends only on its input.
     if (file === 'base/digest.ts') continue;
     const code = readFileSync(join(source, file), 'utf8')

@@ -123,6 +123,8 @@ export const routeDemands = {
     '/quorate/size': 'user',
     '/quorate/history': 'user',
     '/quorate/locks': 'user',
+    '/quorate/backups': 'root',
+    '/quorate/backups/snapshot': 'root',
     '/quorate/slow': 'root',
     '/quorate/configuration': 'root',
     // The page itself holds no data.
@@ -163,6 +165,7 @@ export const routeDemands = {
     '/quorate/member': 'nothing',
     '/quorate/backup': 'nothing',
     // These come with the token of the user who asked the other member.
+    '/quorate/member/backups': 'root',
     '/quorate/member/slow': 'root',
     '/quorate/member/configuration': 'root',
     '/raft': 'nothing',

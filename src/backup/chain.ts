@@ -5,17 +5,23 @@
  *     snapshots    S              S              S
  *     changes    |--|--|--|--|--|--|--|--|--|--|--|--|--|
  */
+import type { Span } from './coverage.js';
+import { Damage, onlyDamage } from './errors.js';
 import type { Mark, StoredChanges, StoredFile } from './format/names.js';
-import type { ChainInfo, ForeignListener, Repository } from './repository.js';
+import type { ForeignListener, NamedChain, Repository } from './repository.js';
 
-export interface Chain {
-  readonly name: string;
-  /** Undefined if `chain.json` is missing or damaged. */
-  readonly info: ChainInfo | undefined;
+/** What the end of a chain tells. There may be a million change files before its newest snapshot, which are not listed. */
+export interface Chain extends NamedChain {
   /** Oldest first. */
   readonly snapshots: readonly StoredFile[];
-  /** In the order of their first entries. Two members may have written files that overlap. */
-  readonly changes: readonly StoredChanges[];
+  /** The change file that reaches furthest. */
+  readonly head: StoredChanges | undefined;
+  /** From the newest snapshot on. */
+  readonly tail: Run | undefined;
+  /** Undefined in format 1, which does not record it. */
+  readonly coverage: readonly Span[] | undefined;
+  /** Why the chain's folders cannot be listed, if that is so. */
+  readonly unreadable?: string;
 }
 
 /** Log entries that no file has, although later ones are there. */
@@ -27,76 +33,104 @@ export interface Gap {
 }
 
 /** A snapshot and the changes that follow it without a gap. */
-export interface Run {
-  readonly snapshot: StoredFile;
-  readonly changes: readonly StoredChanges[];
-  readonly end: Mark;
-  readonly gap: Gap | undefined;
+export class Run {
+  end: Mark;
+  gap: Gap | undefined;
+  /** Of all files that were added. */
+  files = 0;
+  sizeBytes = 0;
+
+  constructor(readonly snapshot: StoredFile) {
+    this.end = snapshot;
+  }
+
+  /**
+   * Takes files in the order of their ends, and returns whether this one has entries that the run needs. Two members may
+   * have written files that overlap, so a later file can close a gap.
+   */
+  add(file: StoredChanges): boolean {
+    const { end } = this;
+    if (file.index < end.index) return false;
+    this.files++;
+    this.sizeBytes += file.sizeBytes;
+    if (file.first > end.index + 1) {
+      if (file.first <= (this.gap?.last ?? Infinity))
+        this.gap = { first: end.index + 1, last: file.first - 1, before: file.path };
+      return false;
+    }
+    const isNeeded = file.index > end.index;
+    const timeMs = isNeeded ? file.timeMs : Math.max(end.timeMs, file.timeMs);
+    this.end = { index: file.index, revision: Math.max(end.revision, file.revision), timeMs };
+    this.gap = undefined;
+    return isNeeded;
+  }
+
+  /** Whether neither this file nor a later one can continue the run. */
+  endsBefore(file: StoredChanges): boolean {
+    return this.gap !== undefined && file.index > this.end.index + fileEntriesMax;
+  }
 }
+
+/** The size limit of a change file keeps it below this. */
+const fileEntriesMax = 50_000;
+/** If the newest file is damaged, one of those before it has nearly the same coverage. */
+const headsKept = 8;
 
 /** Reads all chains of a place, oldest first. */
 export async function readChains(repository: Repository, foreign?: ForeignListener): Promise<Chain[]> {
   const chains: Chain[] = [];
   for (const name of await repository.chainNames(foreign)) {
-    const info = await repository.info(name);
-    const snapshots = await repository.snapshots(name, foreign);
-    const changes = await inOrder(repository.changes(name, 0, foreign));
+    const chain = await readChain(repository, name, foreign);
     // Some stores keep showing a folder whose files were deleted.
-    if (info !== undefined || snapshots.length + changes.length > 0) chains.push({ name, info, snapshots, changes });
+    if (chain.info ?? chain.tail ?? chain.head ?? chain.unreadable) chains.push(chain);
   }
   return chains;
 }
 
-/** Reads a chain from its newest snapshot on. There may be a hundred thousand files before that. */
-export async function readChainEnd(repository: Repository, name: string): Promise<Chain> {
-  const info = await repository.info(name);
-  const snapshots = await repository.snapshots(name);
-  const recent = await inOrder(repository.changes(name, snapshots.at(-1)?.index));
-  // The changes may not have reached the snapshot yet.
-  const changes = recent.length > 0 ? recent : await inOrder(repository.changes(name, snapshots.at(-2)?.index));
-  return { name, info, snapshots, changes };
+export async function readChain(repository: Repository, name: string, foreign?: ForeignListener): Promise<Chain> {
+  const named = { name, info: await repository.info(name) };
+  const chain = await readEnd(repository, named, foreign).catch(onlyDamage);
+  if (!(chain instanceof Damage)) return chain;
+  return { ...named, snapshots: [], head: undefined, tail: undefined, coverage: [], unreadable: chain.message };
 }
 
-async function inOrder(files: AsyncIterable<StoredChanges>): Promise<StoredChanges[]> {
-  const all: StoredChanges[] = [];
-  for await (const file of files) all.push(file);
-  return all.sort((a, b) => a.first - b.first || b.index - a.index);
-}
-
-/** The change file that reaches furthest. */
-export function headOf({ changes }: Chain): StoredChanges | undefined {
-  return changes.reduce<StoredChanges | undefined>(
-    (head, file) => (head && head.index >= file.index ? head : file),
-    undefined,
-  );
-}
-
-export function runFrom(snapshot: StoredFile, chain: Chain): Run {
-  const changes: StoredChanges[] = [];
-  let end: Mark = snapshot;
-  for (const file of chain.changes) {
-    if (file.index <= end.index) continue;
-    if (file.first > end.index + 1)
-      return { snapshot, changes, end, gap: { first: end.index + 1, last: file.first - 1, before: file.path } };
-    changes.push(file);
-    end = { index: file.index, revision: Math.max(end.revision, file.revision), timeMs: file.timeMs };
+async function readEnd(repository: Repository, chain: NamedChain, foreign?: ForeignListener): Promise<Chain> {
+  const snapshots = await repository.snapshots(chain.name, foreign);
+  const newest = snapshots.at(-1);
+  const tail = newest && new Run(newest);
+  const heads: StoredChanges[] = [];
+  // The changes may not have reached the newest snapshots yet.
+  for (let back = 1; heads.length === 0 && back <= snapshots.length + 1; back++) {
+    for await (const file of repository.changes(chain, snapshots.at(-back)?.index)) {
+      tail?.add(file);
+      if (heads.push(file) > 100 * headsKept) heads.sort(newestFirst).splice(headsKept);
+    }
   }
-  return { snapshot, changes, end, gap: undefined };
+  heads.sort(newestFirst).splice(headsKept);
+  return { ...chain, snapshots, head: heads[0], tail, coverage: await coverageIn(repository, chain, heads) };
 }
 
-/** The parts of a chain that can be restored, oldest first. There is more than one only if files are missing. */
-export function runsOf(chain: Chain): Run[] {
-  const runs: Run[] = [];
-  for (const snapshot of chain.snapshots)
-    if (snapshot.index > (runs.at(-1)?.end.index ?? -1)) runs.push(runFrom(snapshot, chain));
-  return runs;
+const newestFirst = (a: StoredChanges, b: StoredChanges): number => b.index - a.index || b.sequence - a.sequence;
+
+async function coverageIn(repository: Repository, { info }: NamedChain, heads: readonly StoredChanges[]) {
+  if (info?.format === 1) return undefined;
+  let mayBeFormat1 = info === undefined;
+  for (const file of heads) {
+    const coverage = await repository.readCoverage(file).catch(onlyDamage);
+    if (coverage instanceof Damage) mayBeFormat1 = false;
+    else if (coverage !== undefined) return coverage;
+  }
+  return mayBeFormat1 && heads.every(({ sequence }) => sequence === 0) ? undefined : [];
 }
+
+export const newestRevisionOf = ({ snapshots, head }: Pick<Chain, 'snapshots' | 'head'>): number =>
+  Math.max(snapshots.at(-1)?.revision ?? 0, head?.revision ?? 0);
 
 export const gapText = ({ first, last, before }: Gap): string =>
   `a file is missing before ${before}: none has the log entries ${first} to ${last}`;
 
 /** Groups chains that follow each other. Each group is the history of one cluster, oldest first. */
-export function historiesOf<Linked extends Pick<Chain, 'name' | 'info'>>(chains: readonly Linked[]): Linked[][] {
+export function historiesOf<Linked extends NamedChain>(chains: readonly Linked[]): Linked[][] {
   const byName = new Map(chains.map((chain) => [chain.name, chain]));
   const ancestry = (chain: Linked): Linked[] => {
     const line = [chain];
@@ -112,7 +146,10 @@ export function historiesOf<Linked extends Pick<Chain, 'name' | 'info'>>(chains:
   // The links decide the order, because the clocks of members may differ.
   for (const line of chains.map(ancestry).sort((a, b) => a.length - b.length)) {
     const [root, chain] = [line[0], line.at(-1)];
-    if (root && chain) histories.set(root.name, [...(histories.get(root.name) ?? []), chain]);
+    if (root === undefined || chain === undefined) continue;
+    // Retention may have deleted a chain that two others follow.
+    const origin = root.info?.follows || root.name;
+    histories.set(origin, [...(histories.get(origin) ?? []), chain]);
   }
   return [...histories.values()];
 }

@@ -23,3 +23,18 @@ export class Missing extends Damage {
     super(path, 'is missing');
   }
 }
+
+/** The store works, but refuses this file: it may be archived, or belong to another user. */
+export class Unreadable extends Damage {
+  override readonly name = 'Unreadable';
+
+  constructor(path: string, why: string) {
+    super(path, `cannot be read: ${why}`);
+  }
+}
+
+/** For `catch`: returns damage, and throws anything else. */
+export function onlyDamage(cause: unknown): Damage {
+  if (cause instanceof Damage) return cause;
+  throw cause;
+}

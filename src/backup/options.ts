@@ -3,6 +3,8 @@ import { printDuration, quote } from '../base/go-text.js';
 import { endpointFault, parsePlace } from './store/place.js';
 
 export const addressingStyles = ['auto', 'path', 'virtual'] as const;
+export const sseAlgorithms = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const;
+export const defaultPartBytes = 8 << 20;
 
 /** Each setting that is missing or empty comes from AWS's variables and files. */
 export interface S3Options {
@@ -15,6 +17,12 @@ export interface S3Options {
   readonly caFile?: string | undefined;
   /** A file in the format of `~/.aws/credentials`. It is read for each request. */
   readonly credentialsFile?: string | undefined;
+  /** Server-side encryption: `AES256`, `aws:kms` or `aws:kms:dsse`. Default: the bucket's. */
+  readonly sse?: string | undefined;
+  /** The KMS key for server-side encryption. It implies `aws:kms`. */
+  readonly sseKmsKeyId?: string | undefined;
+  /** The size of the parts in which a snapshot is uploaded. One part is held in memory. Default: 8 MiB. */
+  readonly partBytes?: number | undefined;
 }
 
 export interface BackupOptions {
@@ -30,6 +38,8 @@ export interface BackupOptions {
   readonly verifyIntervalMs?: number | undefined;
   /** A file with a secret of at least 32 characters, with which the backup is encrypted. */
   readonly encryptionKeyFile?: string | undefined;
+  /** Continue without a key although the backup was encrypted. */
+  readonly allowUnencrypted?: boolean | undefined;
   readonly s3?: S3Options | undefined;
 }
 
@@ -50,7 +60,10 @@ export const scheduleOf = (options: BackupOptions): Schedule => ({
   verifyIntervalMs: options.verifyIntervalMs ?? defaultSchedule.verifyIntervalMs,
 });
 
-export type BackupOptionName = keyof Schedule | 'to' | 's3.endpoint' | 's3.addressingStyle';
+export type BackupOptionName =
+  | keyof Schedule
+  | 'to'
+  | `s3.${'endpoint' | 'addressingStyle' | 'sse' | 'sseKmsKeyId' | 'partBytes'}`;
 
 /** Yields each invalid option, and what is wrong with it. No file is read. */
 export function* backupFaults(options: BackupOptions): Generator<readonly [BackupOptionName, string]> {
@@ -63,9 +76,16 @@ export function* backupFaults(options: BackupOptions): Generator<readonly [Backu
   if (schedule.snapshotIntervalMs < 1000) yield mustBe('snapshotIntervalMs', 'at least 1s');
   for (const name of ['retentionMs', 'verifyIntervalMs'] as const)
     if (schedule[name] !== 0 && schedule[name] < 1000) yield mustBe(name, '0 or at least 1s');
-  const { endpoint, addressingStyle = 'auto' } = options.s3 ?? {};
+  const { endpoint, addressingStyle = 'auto', sse, sseKmsKeyId, partBytes = defaultPartBytes } = options.s3 ?? {};
   const fault = endpoint ? endpointFault(endpoint) : undefined;
   if (fault !== undefined) yield ['s3.endpoint', fault];
   if (!addressingStyles.includes(addressingStyle))
     yield ['s3.addressingStyle', `${quote(addressingStyle)} is none of ${addressingStyles.join(', ')}`];
+  if (sse && !sseAlgorithms.some((each) => each === sse))
+    yield ['s3.sse', `${quote(sse)} is none of ${sseAlgorithms.join(', ')}`];
+  if (sseKmsKeyId && sse === 'AES256') yield ['s3.sseKmsKeyId', 'AES256 takes no KMS key'];
+  if (sseKmsKeyId && !/^[!-~]+$/.test(sseKmsKeyId))
+    yield ['s3.sseKmsKeyId', `${quote(sseKmsKeyId)} is not the ID, alias or ARN of a key`];
+  if (!Number.isInteger(partBytes) || partBytes < 5 << 20 || partBytes > 1 << 30)
+    yield ['s3.partBytes', `it must be between ${5 << 20} (5 MiB) and ${1 << 30} (1 GiB), not ${partBytes}`];
 }

@@ -2,9 +2,8 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { readChains } from './chain.js';
 import { Damage } from './errors.js';
-import { MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
+import { chainFiles, MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
 import { EncryptionKey } from './format/encryption.js';
 import { Repository } from './repository.js';
 import { wholeOf } from './store/object-store.js';
@@ -19,11 +18,11 @@ for (const [kind, used] of [
     const store = new MemoryStore();
     const repository = new Repository(store, used);
     await putChain(repository, 'S1 2-3 4-4 S4');
-    const [chain] = await readChains(repository);
+    const [chain] = await chainFiles(repository);
     const [[snapshot, otherSnapshot] = [], [file, otherFile] = []] = [chain?.snapshots, chain?.changes];
     ok(snapshot && otherSnapshot && file && otherFile);
-    const { entries, ...rest } = await repository.readChanges(file);
-    deepEqual(rest, { settings: someSettings, marks: [{ index: 3, revision: 3, timeMs: 3000 }] });
+    const { entries, settings, marks } = await repository.readChanges(file);
+    deepEqual([settings, marks[1]], [someSettings, { index: 2, revision: 2, timeMs: 2000, untilMs: 2999 }]);
     equal(entries.length, 2);
     equal((await wholeOf(repository.readSnapshot(snapshot))).toString('latin1', 0, 2), 'S1');
     for (const [path, other, read] of [

@@ -1,8 +1,10 @@
 /** The backups in one place: reads and writes the files of chains, with or without encryption. */
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
+import type { Span } from './coverage.js';
 import { BackupError, Damage, Missing } from './errors.js';
-import { type Changes, decodeChanges, encodeChanges } from './format/change-file.js';
+import { type Changes, decodeChanges, encodeChanges, isFormat1 } from './format/change-file.js';
+import { coverageTrailer, splitTrailer } from './format/coverage-trailer.js';
 import { EncryptionKey } from './format/encryption.js';
 import {
   type ChangeSpan,
@@ -20,6 +22,7 @@ import {
   type StoredFile,
   snapshotName,
   snapshotsFolder,
+  subfolderOf,
   timeText,
   verifiedPath,
 } from './format/names.js';
@@ -38,7 +41,7 @@ export interface Access {
   readonly secret: string | undefined;
 }
 
-export const backupFormat = 1;
+export const backupFormat = 2;
 
 /** The content of `chain.json`. */
 export interface ChainInfo {
@@ -51,6 +54,12 @@ export interface ChainInfo {
   readonly reason: string;
 }
 
+export interface NamedChain {
+  readonly name: string;
+  /** Undefined if `chain.json` is missing or damaged. */
+  readonly info: ChainInfo | undefined;
+}
+
 /** Receives the path of each file that no backup has written. */
 export type ForeignListener = (path: string) => void;
 
@@ -61,7 +70,9 @@ export function openRepository({ place, s3, secret }: Access): Repository {
   if (!found.ok) throw new BackupError(`the place of the backup is invalid: ${found.why}`);
   const { value } = found;
   const store =
-    value.kind === 'folder' ? new FolderStore(resolve(value.path)) : new S3Store(new S3Client(value.bucket, s3), value);
+    value.kind === 'folder'
+      ? new FolderStore(resolve(value.path))
+      : new S3Store(new S3Client(value.bucket, s3), value, s3);
   return new Repository(store, secret === undefined ? undefined : new EncryptionKey(secret));
 }
 
@@ -85,6 +96,8 @@ export class Repository {
     await this.store.makeFolder(snapshotsFolder(chain));
     await this.store.makeFolder(changesFolder(chain));
     await this.putInfo(chain, { format: backupFormat, keyId: this.key?.id ?? '', ...origin });
+    // If nothing can be read back, each new chain would count as broken and be followed by another.
+    await wholeOf(this.store.get(infoPath(chain)));
   }
 
   putInfo(chain: string, info: ChainInfo): Promise<void> {
@@ -96,6 +109,16 @@ export class Repository {
     const { format, keyId = '', follows = '', reason = '' } = await this.#json(infoPath(chain));
     if (typeof format !== 'number' || typeof keyId !== 'string') return undefined;
     return typeof follows === 'string' && typeof reason === 'string' ? { format, keyId, follows, reason } : undefined;
+  }
+
+  /** Throws if the file is there, but this member may not read it. */
+  async hasInfo(chain: string): Promise<boolean> {
+    try {
+      return (await wholeOf(this.store.get(infoPath(chain)))).length > 0;
+    } catch (cause) {
+      if (cause instanceof Missing) return false;
+      throw cause;
+    }
   }
 
   /** When the cluster last verified a chain; 0 if it never did. */
@@ -120,25 +143,42 @@ export class Repository {
   }
 
   /** Yields the change files that end at `fromIndex` or later, in the order of their ends. */
-  async *changes(chain: string, fromIndex = 0, foreign?: ForeignListener): AsyncIterable<StoredChanges> {
-    const after = fromIndex > 0 ? padded(fromIndex) : '';
-    for await (const { name, isFolder, sizeBytes } of this.store.list(changesFolder(chain), after)) {
-      const path = changesFolder(chain) + name;
-      const span = isFolder ? undefined : parseChangesName(name);
-      if (span !== undefined) yield { ...span, path, sizeBytes };
-      else foreign?.(path);
+  async *changes(
+    { name: chain, info }: NamedChain,
+    fromIndex = 0,
+    foreign?: ForeignListener,
+  ): AsyncIterable<StoredChanges> {
+    const folder = changesFolder(chain);
+    for await (const { name, sizeBytes } of this.store.walk(folder, listingStart(info, fromIndex))) {
+      const path = folder + name;
+      const span = parseChangesName(name.replace(/^(\d{16}\/)+/, ''));
+      if (span === undefined) foreign?.(path);
+      else if (span.index >= fromIndex) yield Object.assign(span, { path, sizeBytes });
     }
   }
 
-  async putChanges(chain: string, span: ChangeSpan, changes: Changes): Promise<void> {
-    const path = changesFolder(chain) + changesName(span);
-    const file = encodeChanges(path, changes);
-    await this.#put(path, [file], file.length);
+  /** `coverage` is that of the whole chain, including this file. */
+  async putChanges(chain: string, span: ChangeSpan, changes: Changes, coverage: readonly Span[]): Promise<void> {
+    const folder = changesFolder(chain) + subfolderOf(span.index);
+    if (folder !== changesFolder(chain)) await this.store.makeFolder(folder);
+    const plainPath = folder + changesName(span);
+    const path = this.#storedPath(plainPath);
+    const plain = encodeChanges(plainPath, changes);
+    const body = this.key === undefined ? plain : await wholeOf(this.key.encrypt(path, [plain]));
+    await this.store.put(path, [body, coverageTrailer(coverage)], body.length);
+  }
+
+  /** Needs no key. Undefined for a file of format 1. */
+  async readCoverage({ path }: StoredChanges): Promise<readonly Span[] | undefined> {
+    return splitTrailer(path, await wholeOf(this.store.get(path))).coverage;
   }
 
   async readChanges({ path, first, index }: StoredChanges): Promise<Changes> {
     const plainPath = path.endsWith(encryptedSuffix) ? path.slice(0, -encryptedSuffix.length) : path;
-    const changes = decodeChanges(plainPath, await wholeOf(this.#get(path)));
+    const { body, coverage } = splitTrailer(path, await wholeOf(this.store.get(path)));
+    const plain = await wholeOf(this.#decrypted(path, [body]));
+    const changes = decodeChanges(plainPath, plain);
+    if (coverage === undefined && !isFormat1(plain)) throw new Damage(path, 'is damaged: its end is missing');
     const { entries } = changes;
     if (entries.length !== index - first + 1 || entries.some((entry, i) => entry.index !== first + i))
       throw new Damage(path, `is damaged: it does not have the entries ${first} to ${index}`);
@@ -157,7 +197,8 @@ export class Repository {
       sum.update(digest);
       yield digest;
     }
-    const path = await this.#put(snapshotsFolder(chain) + snapshotName(mark), withDigest(), sizeBytes);
+    const path = this.#storedPath(snapshotsFolder(chain) + snapshotName(mark));
+    await this.store.put(path, this.key?.encrypt(path, withDigest()) ?? withDigest(), sizeBytes);
     // The digest inside does not tell this file from another valid snapshot. Encryption does.
     if (this.key === undefined) await this.#putText(checksumPath(path), `${sum.digest('hex')}  ${basename(path)}\n`);
     return path;
@@ -168,7 +209,7 @@ export class Repository {
     const digestBytes = 32;
     const sum = createHash('sha256');
     let tail = Buffer.alloc(0);
-    for await (const piece of this.#get(path)) {
+    for await (const piece of this.#decrypted(path, this.store.get(path))) {
       const joined = Buffer.concat([tail, piece]);
       sum.update(joined.subarray(0, -digestBytes));
       tail = joined.subarray(-digestBytes);
@@ -184,25 +225,23 @@ export class Repository {
     this.store.close();
   }
 
-  async #put(plainPath: string, pieces: Pieces, sizeBytes: number): Promise<string> {
-    const path = this.key === undefined ? plainPath : plainPath + encryptedSuffix;
-    await this.store.put(path, this.key?.encrypt(path, pieces) ?? pieces, sizeBytes);
-    return path;
+  #storedPath(plainPath: string): string {
+    return this.key === undefined ? plainPath : plainPath + encryptedSuffix;
   }
 
-  #get(path: string): AsyncIterable<Uint8Array> {
+  #decrypted(path: string, stored: Pieces): Pieces {
     const isEncrypted = path.endsWith(encryptedSuffix);
     if (isEncrypted && this.key === undefined)
       throw new Damage(path, 'is encrypted: name its key with --encryption-key-file');
     if (!isEncrypted && this.key !== undefined) throw new Damage(path, 'does not belong here: it is not encrypted');
-    return this.key?.decrypt(path, this.store.get(path)) ?? this.store.get(path);
+    return this.key?.decrypt(path, stored) ?? stored;
   }
 
   #putText(path: string, text: string): Promise<void> {
     return this.store.put(path, [Buffer.from(text)], text.length);
   }
 
-  /** Undefined if the file is missing. Only the beginning of a large file is read. */
+  /** Undefined if the file is missing or unreadable. Only the beginning of a large file is read. */
   async #text(path: string): Promise<string | undefined> {
     let text = '';
     try {
@@ -212,7 +251,7 @@ export class Repository {
       }
       return text;
     } catch (cause) {
-      if (cause instanceof Missing) return undefined;
+      if (cause instanceof Damage) return undefined;
       throw cause;
     }
   }
@@ -226,4 +265,13 @@ export class Repository {
       return {};
     }
   }
+}
+
+/** A path that sorts before all change files that end at `index` or later. */
+function listingStart(info: ChainInfo | undefined, index: number): string {
+  if (index === 0) return '';
+  if (info?.format === 1) return padded(index);
+  const path = subfolderOf(index) + padded(index);
+  // The first part alone is early enough for both formats.
+  return info === undefined ? path.replace(/\/.*/, '') : path;
 }

@@ -1,71 +1,49 @@
 /**
  * The process that restores a backup to verify it. It gets one request from the member, answers, and ends.
  *
- * It gives up before it takes the disk space or the memory that the member needs.
+ * It must give up before memory runs out, because Kubernetes and systemd then end the member together with it. So the restore
+ * runs in a thread, and the main thread only watches the memory, even while the restore is busy loading an index.
  */
-import { statfsSync, writeFileSync } from 'node:fs';
 import { constants, setPriority } from 'node:os';
-import { dirname } from 'node:path';
+import { setFlagsFromString } from 'node:v8';
+import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { faultText } from '../base/fault.js';
-import { printBytes } from '../base/go-text.js';
-import { readChainEnd } from './chain.js';
-import { BackupError, Damage } from './errors.js';
-import { fingerprintOf } from './fingerprint.js';
-import { openRepository } from './repository.js';
-import { withRestored } from './restore/replay.js';
-import { choosePoint } from './restore/restore-point.js';
-import type { VerifyRequest, VerifyResult } from './upload/verification.js';
+import { verifierUrl } from './entry-points.js';
+import { lackOfMemory, type ToVerifier, type VerifyRequest, type VerifyResult } from './upload/verification.js';
 
-const checkEveryMs = 50;
+const checkEveryMs = 10;
+let memoryBytesMax = 0;
 
-// Without a listener, Node answers this signal by opening its debugger.
-process.on('SIGUSR1', () => {});
-process.on('disconnect', () => process.exit(1));
-process.once('message', async (request: VerifyRequest) => {
-  yieldToMember();
-  const result = await verify(request).catch(
-    (cause: unknown): VerifyResult => ({ kind: cause instanceof Damage ? 'damaged' : 'failed', why: faultText(cause) }),
+if (isMainThread) {
+  // Without a listener, Node answers this signal by opening its debugger.
+  process.on('SIGUSR1', () => {});
+  process.on('disconnect', end);
+  process.on('message', (message: ToVerifier) => {
+    ({ memoryBytesMax } = message);
+    if (message.request !== undefined) begin(message.request);
+  });
+} else
+  void import('./restore/test-restore.js').then(async ({ testRestore }) =>
+    parentPort?.postMessage(await testRestore(workerData)),
   );
-  process.send?.(result, () => process.exit(0));
-});
 
-async function verify(request: VerifyRequest): Promise<VerifyResult> {
-  const { access, chain, index, scratch } = request;
-  const repository = openRepository(access);
-  const point = choosePoint([await readChainEnd(repository, chain)], { target: { kind: 'index', index } });
-  // The snapshot is on disk twice for a moment: as a file, and as values.
-  requireRoom(request, 2 * (point.runs[0]?.snapshot.sizeBytes ?? 0));
-  let checkedMs = 0;
-  const progress = () => {
-    if (performance.now() - checkedMs < checkEveryMs) return;
-    checkedMs = performance.now();
-    requireRoom(request, 0);
-  };
-  const fingerprint = await withRestored(repository, point, { scratch, progress }, ({ parts }) =>
-    fingerprintOf(parts, progress),
-  );
-  return { kind: 'restored', fingerprint, peakBytes: process.resourceUsage().maxRSS * 1024 };
-}
-
-function requireRoom({ scratch, memoryBytesMax }: VerifyRequest, neededBytes: number): void {
-  const { bavail, blocks, bsize } = statfsSync(dirname(scratch));
-  const reserve = Math.max(384 << 20, Math.min(2 * 1024 ** 3, (blocks * bsize) / 10));
-  if (bavail * bsize < neededBytes + reserve)
-    throw new BackupError(
-      `not enough disk space to verify: ${printBytes(bavail * bsize)} are free in the data directory, and ${printBytes(neededBytes + reserve)} must be`,
-    );
-  if (process.memoryUsage.rss() > memoryBytesMax)
-    throw new BackupError(
-      `not enough memory to verify: the limit leaves ${printBytes(Math.max(0, memoryBytesMax))} beside the member`,
-    );
-}
-
-function yieldToMember(): void {
+function begin(request: VerifyRequest): void {
   try {
     setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
-    // If memory runs out all the same, Linux ends this process first.
-    if (process.platform === 'linux') writeFileSync('/proc/self/oom_score_adj', '1000');
   } catch {
-    // A sandbox may forbid both.
+    // A sandbox may forbid it.
   }
+  // A release ignores NODE_OPTIONS, and its own flags would override `resourceLimits`. These apply to the new thread.
+  setFlagsFromString(`--max-old-space-size=${Math.min(1024, Math.ceil(memoryBytesMax / 2 ** 21))}`);
+  setFlagsFromString('--max-semi-space-size=8');
+  const answer = (result: VerifyResult) => process.send?.(result, end);
+  new Worker(verifierUrl(), { workerData: request, execArgv: [] })
+    .on('message', answer)
+    .on('error', (cause) => answer({ kind: 'failed', why: faultText(cause) }));
+  setInterval(() => process.memoryUsage.rss() > memoryBytesMax && answer(lackOfMemory(memoryBytesMax)), checkEveryMs);
+}
+
+/** `process.exit` would wait for the thread. */
+function end(): void {
+  process.kill(process.pid, 'SIGKILL');
 }

@@ -1,11 +1,16 @@
 /** The thread that makes a member's backups. `workerData` has its settings. */
+import { randomBytes } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { BackupError } from './errors.js';
-import type { FromWorker, MemberSource, Reporter, SourceMethod, ToWorker, WorkerSettings } from './member/source.js';
+import { readClocks } from './member/clocks.js';
+import type { FromWorker, MemberSource, SourceMethod, ToWorker, WorkerSettings } from './member/source.js';
 import { openRepository } from './repository.js';
-import { Coordinator } from './upload/coordinator.js';
+import { LogReader } from './upload/log-reader.js';
+import { Operations } from './upload/operations.js';
 import { verifyInChild } from './upload/verification.js';
+import type { UploaderEvent } from './uploader/protocol.js';
+import { Uploader } from './uploader/uploader.js';
 
 const settings: WorkerSettings = workerData;
 const send = (message: FromWorker) => parentPort?.postMessage(message);
@@ -23,35 +28,50 @@ function remote(method: SourceMethod) {
 
 const member: MemberSource = {
   position: remote('position'),
-  peers: remote('peers'),
+  survey: remote('survey'),
   openSnapshot: remote('openSnapshot'),
   readSnapshot: remote('readSnapshot'),
   closeSnapshot: remote('closeSnapshot'),
   fingerprint: remote('fingerprint'),
-  suspectIndex: remote('suspectIndex'),
-};
-
-const reporter: Reporter = {
-  report: (report) => send({ kind: 'report', report }),
-  log: (level, message, fields) => send({ kind: 'log', level, message, fields }),
-  countFailure: () => send({ kind: 'failure' }),
+  demands: remote('demands'),
 };
 
 // A member that was killed during a verification has left this behind.
 rmSync(settings.scratch, { recursive: true, force: true });
 const repository = openRepository(settings.access);
-const coordinator = new Coordinator({ settings, member, repository, reporter, verify: verifyInChild });
+const stopping = new AbortController();
+const uploader = new Uploader(settings);
+const operations = new Operations({
+  settings,
+  member,
+  repository,
+  readLog: (afterIndex) => new LogReader(settings.logFolder, afterIndex),
+  chainSuffix: () => randomBytes(2).toString('hex'),
+  verify(chain, index) {
+    const { access, scratch, memoryLimitBytes } = settings;
+    return verifyInChild({ access, scratch, chain, index }, memoryLimitBytes, stopping.signal);
+  },
+});
+let timer: NodeJS.Timeout | undefined;
+
+function step(event: UploaderEvent): void {
+  for (const action of uploader.step(event, readClocks())) {
+    if (action.kind === 'upload' || action.kind === 'maintain') void operations.run(action).then(step);
+    else if (action.kind === 'setTimer') {
+      clearTimeout(timer);
+      timer = setTimeout(step, action.afterMs, { kind: 'wake' });
+    } else send(action);
+    if (action.kind === 'finished') repository.close();
+  }
+}
 
 parentPort?.on('message', (message: ToWorker) => {
-  if (message.kind === 'finish') return coordinator.finish();
-  if (message.kind === 'hurry') return coordinator.hurry();
+  if (message.kind === 'finish') stopping.abort();
+  if (!('id' in message)) return step(message);
   const call = calls.get(message.id);
   calls.delete(message.id);
   if (message.kind === 'result') call?.resolve(message.value as never);
   else call?.reject(new BackupError(message.message));
 });
 
-void coordinator.run().then(() => {
-  repository.close();
-  send({ kind: 'finished' });
-});
+step({ kind: 'wake' });

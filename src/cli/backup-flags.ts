@@ -2,6 +2,7 @@
 import { addressingStyles, type S3Options } from '../backup/options.js';
 import type { Choice, Target } from '../backup/restore/restore-point.js';
 import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import { parseTimeMs } from './backup-time.js';
 import type { CommandFlag, FlagValues } from './command-tree.js';
 import { text } from './flags.js';
 
@@ -30,7 +31,10 @@ export const sourceFlags: readonly CommandFlag[] = [
 
 export const pointFlags: readonly CommandFlag[] = [
   text('revision', 'The state right after the write that created this revision (default: the newest state)'),
-  text('time', 'The state at this time, such as 2026-03-01T14:30:00Z; without a zone, it is local time'),
+  text(
+    'time',
+    'The state at this time, such as 2026-03-01T14:30:00Z, "10m ago" or Unix seconds; without a zone, it is local time',
+  ),
 ];
 
 export function sourceOf(place: string, flags: FlagValues): Parsed<BackupSource> {
@@ -69,17 +73,7 @@ function parseRevision(value: string): Parsed<Target> {
   return refused(`${quote(value)} is not a revision`);
 }
 
-const timePattern = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i;
-/** The clocks of two machines may differ by this much. */
-const skewMs = 60_000;
-
 export function parseTime(value: string, nowMs: number): Parsed<Target> {
-  const [, day = '', minute, seconds = '', zone = ''] = timePattern.exec(value) ?? [];
-  const offset = /^[+-]/.test(zone) ? `${zone.slice(0, 3)}:${zone.slice(3).replace(':', '') || '00'}` : zone && 'Z';
-  const timeMs = Date.parse(`${day}T${minute}${seconds.replace(',', '.')}${offset}`);
-  // JavaScript takes the 30th of February for a day in March.
-  if (day === '' || Number.isNaN(timeMs) || !new Date(`${day}T00:00Z`).toISOString().startsWith(day))
-    return refused(`${quote(value)} is not a time such as 2026-03-01T14:30:00Z`);
-  if (timeMs > nowMs + skewMs) return refused(`${new Date(timeMs).toISOString()} is in the future`);
-  return parsed({ kind: 'time', timeMs });
+  const time = parseTimeMs(value, nowMs);
+  return time.ok ? parsed({ kind: 'time', timeMs: time.value }) : time;
 }

@@ -2,13 +2,15 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Chain } from '../backup/chain.js';
 import { BackupError } from '../backup/errors.js';
 import { readKeyFile } from '../backup/format/key-file.js';
-import { timeText } from '../backup/format/names.js';
+import { clusterOf, type Mark, markText } from '../backup/format/names.js';
 import { requireChains } from '../backup/nearby-places.js';
 import { openRepository, type Repository } from '../backup/repository.js';
 import { withRestored } from '../backup/restore/replay.js';
-import { type Choice, choosePoint, type RestorePoint } from '../backup/restore/restore-point.js';
+import { type Choice, choosePoint, NotSavedYet, type RestorePoint } from '../backup/restore/restore-point.js';
 import type { RestoredState } from '../backup/restore/restored-state.js';
 import { faultText } from '../base/fault.js';
 import { writeFailure } from '../disk/offline/tool-failure.js';
@@ -57,6 +59,38 @@ function makeScratch(parent: string): string {
   }
 }
 
+/** A running cluster saves the last few seconds within this time. */
+const savingMs = 6000;
+
+/** Also returns all chains of the place. */
+export async function findPoint(
+  repository: Repository,
+  choice: Choice,
+): Promise<{ point: RestorePoint; chains: Chain[] }> {
+  const { target } = choice;
+  const untilMs = target.kind === 'time' ? Math.min(target.timeMs, Date.now()) + savingMs : 0;
+  for (; ; await sleep(500)) {
+    const chains = await requireChains(repository);
+    try {
+      return { chains, point: await choosePoint(repository, chains, choice) };
+    } catch (cause) {
+      if (!(cause instanceof NotSavedYet) || Date.now() >= untilMs) throw cause;
+    }
+  }
+}
+
+/** The revision of a restored state, and a time at which the cluster had it. */
+export function stateText({ chain: { coverage, snapshots }, timeMs }: RestorePoint, state: Mark): string {
+  const { index, revision } = state;
+  const isDated = coverage?.some(({ from, to }) => from.index <= index && index <= to.index) ?? true;
+  if (timeMs === undefined && !isDated && snapshots.every((each) => each.index !== index))
+    return `revision ${revision} (time unknown)`;
+  return markText({ index, revision, timeMs: timeMs ?? state.timeMs });
+}
+
+export const pointText = (point: RestorePoint, state: Mark): string =>
+  `${stateText(point, state)} of cluster ${clusterOf(point.chain.name)}, chain ${point.chain.name}`;
+
 export interface Reading {
   readonly output: Output;
   /** Where the temporary folder is made. Default: the system's. */
@@ -70,10 +104,9 @@ export function withPoint<T>(
   use: (state: RestoredState) => Promise<T>,
 ): Promise<T> {
   const warn = (text: string) => output.err(`Warning: ${text}\n`);
-  const { chain, target, unusable } = point;
+  const { chain, warning } = point;
   if (chain.info === undefined) warn(`${chain.name}/chain.json is missing or damaged`);
-  if (target.kind !== 'revision')
-    for (const name of unusable) warn(`the newer chain ${name} cannot be used, because it has no snapshot`);
+  if (warning !== undefined) warn(warning);
   const line = new ProgressLine('reading the backup');
   const avoided = ({ message }: Error) => {
     line.end();
@@ -82,11 +115,6 @@ export function withPoint<T>(
   return withScratch(scratchIn, (folder) =>
     withRestored(repository, point, { scratch: join(folder, 'state'), progress: line.report, avoided }, (state) => {
       line.end();
-      const end = point.runs[0]?.end.timeMs ?? 0;
-      if (target.kind === 'time' && target.timeMs > end)
-        warn(
-          `the backup has no change after ${timeText(end)}: the cluster was idle then, or later writes were not saved`,
-        );
       return use(state);
     }),
   ).finally(() => line.end());
@@ -97,9 +125,10 @@ export function withBackup<T>(
   source: BackupSource,
   choice: Choice,
   output: Output,
-  use: (state: RestoredState) => Promise<T>,
+  use: (state: RestoredState, description: string) => Promise<T>,
 ): Promise<T> {
-  return withRepository(source, async (repository) =>
-    withPoint(repository, choosePoint(await requireChains(repository), choice), { output }, use),
-  );
+  return withRepository(source, async (repository) => {
+    const { point } = await findPoint(repository, choice);
+    return withPoint(repository, point, { output }, (state) => use(state, pointText(point, state)));
+  });
 }

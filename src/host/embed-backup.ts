@@ -5,25 +5,30 @@ type Check = (value: unknown) => string | undefined;
 
 interface Checks {
   readonly text: Check;
-  readonly milliseconds: Check;
+  readonly flag: Check;
+  readonly number: Check;
   readonly settings: (value: unknown, checks: Readonly<Record<string, Check>>) => string | undefined;
 }
 
-export function backupFault(value: unknown, { text, milliseconds, settings }: Checks): string | undefined {
+export function backupFault(value: unknown, { text, flag, number, settings }: Checks): string | undefined {
   const s3: Readonly<Record<keyof S3Options, Check>> = {
     endpoint: text,
     region: text,
     addressingStyle: text,
     caFile: text,
     credentialsFile: text,
+    sse: text,
+    sseKmsKeyId: text,
+    partBytes: number,
   };
   const all: Readonly<Record<keyof BackupOptions, Check>> = {
     to: text,
-    intervalMs: milliseconds,
-    snapshotIntervalMs: milliseconds,
-    retentionMs: milliseconds,
-    verifyIntervalMs: milliseconds,
+    intervalMs: number,
+    snapshotIntervalMs: number,
+    retentionMs: number,
+    verifyIntervalMs: number,
     encryptionKeyFile: text,
+    allowUnencrypted: flag,
     s3: (given) => settings(given, s3),
   };
   const fault = settings(value, all);

@@ -84,7 +84,7 @@ const faults: Readonly<Record<keyof EmbedOptions, (value: unknown) => Fault>> = 
   initialClusterToken: (value) => (typeof value === 'number' ? undefined : textFault(value)),
   authToken: textFault,
   isBackground: flag,
-  backup: (value) => backupFault(value, { text: textFault, milliseconds: numberFault, settings: settingsFault }),
+  backup: (value) => backupFault(value, { text: textFault, flag, number: numberFault, settings: settingsFault }),
   tls: tlsFault,
   peerTls: tlsFault,
   log: (value) => (typeof value === 'function' ? undefined : objectFault(value)),

@@ -7,15 +7,14 @@ import { onlyGet } from './router.js';
 export const backupStatusPath = '/quorate/backup';
 
 export function backupStatusRoute(backup: BackupCounters, wallMs: () => number): readonly [string, Handler] {
-  const status = () => ({
-    isWorking: wallMs() < backup.workingUntilMs,
-    chain: backup.chain,
-    savedIndex: backup.savedIndex,
-    suspectIndex: backup.suspectIndex,
-    savedMs: Math.round(backup.lastSuccessSeconds * 1000),
-    verifiedMs: Math.round(backup.lastVerifiedSeconds * 1000),
-  });
-  const handler: Handler = (_, respond) => respond(jsonResponse(JSON.stringify(backup.enabled === 1 ? status() : {})));
+  const handler: Handler = (_, respond) => {
+    const { wantedIndex, snapshotRequests } = backup;
+    respond(
+      jsonResponse(
+        JSON.stringify({ nowMs: Math.round(wallMs()), wantedIndex, snapshotRequests, ...backup.peerStatus() }),
+      ),
+    );
+  };
   return [backupStatusPath, onlyGet(handler)];
 }
 
@@ -45,6 +44,18 @@ export const backupRows: Rows<BackupCounters> = [
     'gauge',
     'failing',
     '1 from a failure of this member until that work succeeds, otherwise 0.',
+  ],
+  [
+    'quorate_backup_settings_differ',
+    'gauge',
+    'settingsDiffer',
+    '1 while another member has different --backup-* flags, otherwise 0.',
+  ],
+  [
+    'quorate_backup_clock_differs',
+    'gauge',
+    'clockDiffers',
+    '1 while this member records no times because its clock differs from the others, otherwise 0.',
   ],
   ['quorate_backup_failures_total', 'counter', 'failures', 'Failed attempts of this member at any work on the backup.'],
 ];

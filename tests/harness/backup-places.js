@@ -17,6 +17,7 @@ import { waitFor } from './wait.js';
 // No test may reach a store that the person who runs it has configured.
 for (const name of Object.keys(process.env)) if (name.startsWith('AWS_')) delete process.env[name];
 process.env.AWS_CONFIG_FILE = join(import.meta.dirname, 'none');
+process.env.AWS_EC2_METADATA_DISABLED = 'true';
 
 export class Place {
   /**

@@ -1,7 +1,7 @@
 /**
  * A change file: committed log entries, and when they were applied.
  *
- *     "quorate-changes 1\n" | brotli( header in JSON | "\n" | entries ) | SHA-256 of all that
+ *     "quorate-changes 2\n" | brotli( header in JSON | "\n" | entries ) | SHA-256 of all that
  *
  * Each entry is a `raftpb.Entry` as field 1 of a protobuf message.
  */
@@ -13,6 +13,7 @@ import { Reader } from '../../wire/proto/reader.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { decodeEntry, entrySize, writeEntry } from '../../wire/raftpb/codec.js';
 import type { Entry } from '../../wire/raftpb/types.js';
+import type { TimedMark } from '../coverage.js';
 import { BackupError, Damage } from '../errors.js';
 import type { Mark } from './names.js';
 
@@ -27,8 +28,8 @@ export interface ApplySettings {
 export interface Changes {
   readonly settings: ApplySettings;
   readonly entries: readonly Entry[];
-  /** In order. An entry was applied at the time of the first mark that is not before it. */
-  readonly marks: readonly Mark[];
+  /** In order. An entry was applied by the time of the first mark that is not before it. Marks may precede the entries. */
+  readonly marks: readonly TimedMark[];
 }
 
 interface Header {
@@ -37,9 +38,11 @@ interface Header {
   readonly settings: ApplySettings;
   /** Index, revision and time of each mark, as differences from the mark before it. */
   readonly marks: readonly number[];
+  /** How many milliseconds each mark stands for. Format 1 lacks this. */
+  readonly durations?: readonly number[];
 }
 
-const version = 1;
+const version = 2;
 const magic = Buffer.from(`quorate-changes ${version}\n`);
 const digestBytes = 32;
 const entryTag = 0x0a;
@@ -49,7 +52,8 @@ const bodyBytesMax = 1 << 30;
 const quality = 1;
 
 export function encodeChanges(path: string, { settings, entries, marks }: Changes): Buffer {
-  const header: Header = { path, settings, marks: differencesOf(marks) };
+  const durations = marks.map(({ timeMs, untilMs }) => Math.max(0, untilMs - timeMs + 1));
+  const header: Header = { path, settings, marks: differencesOf(marks), durations };
   const head = utf8(`${JSON.stringify(header)}\n`);
   const body = new Writer(entries.reduce((bytes, { data }) => bytes + data.length + 32, head.length));
   body.raw(head, 0, head.length);
@@ -59,7 +63,10 @@ export function encodeChanges(path: string, { settings, entries, marks }: Change
     writeEntry(body, entry);
   }
   const params = { [constants.BROTLI_PARAM_QUALITY]: quality };
-  const packed = brotliCompressSync(body.bytes.subarray(0, body.at), { params, chunkSize: 256 << 10 });
+  const packed = brotliCompressSync(body.bytes.subarray(0, body.at), {
+    params,
+    chunkSize: Math.min(body.at + 64, 256 << 10),
+  });
   return Buffer.concat([magic, packed, createHash('sha256').update(magic).update(packed).digest()]);
 }
 
@@ -69,14 +76,16 @@ export function decodeChanges(path: string, file: Buffer): Changes {
   const summed = file.subarray(0, -digestBytes);
   if (!createHash('sha256').update(summed).digest().equals(file.subarray(-digestBytes)))
     throw new Damage(path, 'is damaged: its checksum is wrong');
-  if (Number(found[1]) !== version) throw newerFormat(path, Number(found[1]));
+  if (Number(found[1]) > version) throw newerFormat(path, Number(found[1]));
   const body = unpacked(path, summed.subarray(magic.length));
   const headEnd = body.indexOf('\n');
   const header = parseJson(body.toString('utf8', 0, Math.max(headEnd, 0)));
   if (!isHeader(header)) throw new Damage(path, 'is damaged: its header cannot be read');
   if (header.path !== path) throw new Damage(path, `does not belong here: it was written as ${header.path}`);
-  return { settings: header.settings, marks: marksOf(header.marks), entries: entriesIn(path, body, headEnd + 1) };
+  return { settings: header.settings, marks: marksOf(header), entries: entriesIn(path, body, headEnd + 1) };
 }
+
+export const isFormat1 = (file: Buffer): boolean => file.toString('latin1', 0, magic.length) === 'quorate-changes 1\n';
 
 function unpacked(path: string, packed: Buffer): Buffer {
   try {
@@ -87,9 +96,12 @@ function unpacked(path: string, packed: Buffer): Buffer {
 }
 
 function isHeader(value: unknown): value is Header {
-  const { path, settings, marks }: Partial<Header> = Object(value);
+  const { path, settings, marks, durations = [] }: Partial<Header> = Object(value);
   const numbers = [settings?.heartbeatMs, settings?.electionMs, settings?.learnersMax];
-  return typeof path === 'string' && Array.isArray(marks) && [...numbers, ...marks].every(Number.isFinite);
+  return (
+    typeof path === 'string' &&
+    [numbers, marks, durations].every((list) => Array.isArray(list) && list.every(Number.isFinite))
+  );
 }
 
 export const newerFormat = (path: string, format: number): BackupError =>
@@ -119,12 +131,14 @@ function differencesOf(marks: readonly Mark[]): number[] {
   });
 }
 
-function marksOf(differences: readonly number[]): Mark[] {
-  const marks: Mark[] = [];
+function marksOf({ marks: differences, durations = [] }: Header): TimedMark[] {
+  const marks: TimedMark[] = [];
   for (let at = 0; at < differences.length; at += 3) {
-    const [index = 0, revision = 0, timeMs = 0] = differences.slice(at, at + 3);
+    const [index = 0, revision = 0, laterMs = 0] = differences.slice(at, at + 3);
     const before = marks.at(-1) ?? origin;
-    marks.push({ index: before.index + index, revision: before.revision + revision, timeMs: before.timeMs + timeMs });
+    const timeMs = before.timeMs + laterMs;
+    const untilMs = timeMs + (durations[marks.length] ?? 0) - 1;
+    marks.push({ index: before.index + index, revision: before.revision + revision, timeMs, untilMs });
   }
   return marks;
 }

@@ -6,8 +6,8 @@
  *       chain.json
  *       verified.json
  *       snapshots/0000000000001200-r560-20261226T130012.400Z.db               index, revision, time
- *       changes/0000000000001234-1201-r594-20261226T130014.345Z-1234.694d9b5a3c01e207.changes
- *               last index, first index, revision, time, anchor
+ *       changes/0000000000001234-1201-r594-20261226T130014.345Z-1234.694d9b5a3c01e207-t7.changes
+ *               last index, first index, revision, time, anchor, sequence
  *
  * The name of an encrypted file ends with `.enc`.
  */
@@ -38,12 +38,14 @@ export interface StoredFile extends Mark {
 }
 
 /**
- * The entries from `first` to `index`. There are none in the first file of a chain. In a file that ends within a
- * backlog, `revision` may be too low and `timeMs` too late.
+ * The entries from `first` to `index`. There are none in the first file of a chain, or in one that records idle time. In a
+ * file that ends within a backlog, `revision` may be too low and `timeMs` too late.
  */
 export interface ChangeSpan extends Mark {
   readonly first: number;
   readonly anchor: Anchor;
+  /** Orders the files that end at the same entry. 0 if the file has no timed mark; otherwise none ends after `timeMs`. */
+  readonly sequence: number;
 }
 
 export type StoredChanges = StoredFile & ChangeSpan;
@@ -59,7 +61,7 @@ const time = String.raw`(\d{8}T\d{6}\.\d{3}Z)`;
 const chainPattern = new RegExp(`^${time}-([0-9a-f]{1,16})-[0-9a-f]{4}$`);
 const snapshotPattern = new RegExp(String.raw`^([0-8]\d{15})-r(\d{1,16})-${time}\.db(?:\.enc)?$`);
 const changesPattern = new RegExp(
-  String.raw`^([0-8]\d{15})-(\d{1,16})-r(\d{1,16})-${time}-(\d{1,16})\.([0-9a-f]+)\.changes(?:\.enc)?$`,
+  String.raw`^([0-8]\d{15})-(\d{1,16})-r(\d{1,16})-${time}-(\d{1,16})\.([0-9a-f]+)(?:-t(\d{1,15}))?\.changes(?:\.enc)?$`,
 );
 
 export const chainName = (timeMs: number, clusterId: string, random: string): string =>
@@ -67,6 +69,8 @@ export const chainName = (timeMs: number, clusterId: string, random: string): st
 
 /** The cluster id in hex, or undefined if this is not the name of a chain. */
 export const clusterOf = (chain: string): string | undefined => chainPattern.exec(chain)?.[2];
+
+export const beganMsOf = (chain: string): number => timeOf(chainPattern.exec(chain)?.[1] ?? '');
 
 export const snapshotName = ({ index, revision, timeMs }: Mark): string =>
   `${padded(index)}-r${revision}-${stamp(timeMs)}.db`;
@@ -77,21 +81,42 @@ export function parseSnapshotName(name: string): Mark | undefined {
   return Number.isNaN(timeMs) ? undefined : { index: Number(index), revision: Number(revision), timeMs };
 }
 
-export const changesName = ({ index, first, revision, timeMs, anchor }: ChangeSpan): string =>
-  `${padded(index)}-${first}-r${revision}-${stamp(timeMs)}-${anchor.index}.${anchor.id}.changes`;
+export const changesName = ({ index, first, revision, timeMs, anchor, sequence }: ChangeSpan): string =>
+  `${padded(index)}-${first}-r${revision}-${stamp(timeMs)}-${anchor.index}.${anchor.id}${sequence > 0 ? `-t${sequence}` : ''}.changes`;
+
+/**
+ * The subfolder of `changes/` for files that end at `index`, so that no folder grows with the retention. Each level is
+ * named after its lowest index, so paths sort like indexes. Format 1 has no subfolders.
+ */
+export function subfolderOf(index: number): string {
+  const starts = new Set([1e8, 1e5].map((entries) => index - (index % entries)));
+  return [...starts].map((start) => (start === 0 ? '' : `${padded(start)}/`)).join('');
+}
 
 export function parseChangesName(name: string): ChangeSpan | undefined {
-  const [, index, first, revision, at = '', anchorIndex, id = ''] = changesPattern.exec(name) ?? [];
+  const [, index, first, revision, at = '', anchorIndex, id = '', sequence = 0] = changesPattern.exec(name) ?? [];
   const timeMs = timeOf(at);
   if (Number.isNaN(timeMs)) return undefined;
   const anchor = { index: Number(anchorIndex), id };
-  return { index: Number(index), first: Number(first), revision: Number(revision), timeMs, anchor };
+  return {
+    index: Number(index),
+    first: Number(first),
+    revision: Number(revision),
+    timeMs,
+    anchor,
+    sequence: Number(sequence),
+  };
 }
 
 /** Files that end at this index or later have names that sort after the result. */
 export const padded = (index: number): string => String(index).padStart(16, '0');
 
 export const timeText = (timeMs: number): string => new Date(timeMs).toISOString();
+
+/** Larger numbers cannot be printed as a time. */
+export const isTime = (timeMs: number): boolean => Math.abs(timeMs) <= 8e15;
+
+export const markText = ({ revision, timeMs }: Mark): string => `revision ${revision} (${timeText(timeMs)})`;
 
 /** Windows allows no colon in a name. */
 const stamp = (timeMs: number): string => timeText(timeMs).replace(/[-:]/g, '');

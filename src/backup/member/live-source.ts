@@ -1,28 +1,37 @@
 /** Answers the worker from the running member. This is all that backups do on the thread that serves clients. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backupStatusPath } from '../../http/backup-status.js';
 import type { Assembled } from '../../member/assembly.js';
-import { getRequest, type PeerAnswer } from '../../member/peers.js';
+import { getRequest } from '../../member/peers.js';
 import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
 import { BackupError } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
-import { clusterOf } from '../format/names.js';
-import type { MemberSource, PeerStatus, Position } from './source.js';
+import { readClocks } from './clocks.js';
+import { type ClockVerdict, PeerClocks } from './peer-clocks.js';
+import { basicsIn, statusIn } from './peer-status.js';
+import type { Demands, MemberSource, PeerStatus, Position, Survey } from './source.js';
 import { Timeline } from './timeline.js';
 
 const peerTimeoutMs = 1000;
+/** The worker asks more often, unless it waits for the store or has a long interval. */
+const surveyEveryMs = 2500;
 /** Each is less than a millisecond of work. */
 const planBytes = 1 << 20;
 const pieceBytes = 256 << 10;
 
 export class LiveSource implements MemberSource {
   readonly timeline = new Timeline();
+  /** As of the last survey. */
+  peers: readonly PeerStatus[] = [];
+  readonly #clocks = new PeerClocks();
   readonly #assembled: Assembled;
   readonly #beginTurn: () => void;
   #marked = -1;
+  #markedRevision = 0;
+  #surveyedMs = 0;
+  #isReading = false;
   #dump: DatabaseDump | undefined;
   #isStopping = false;
 
@@ -36,43 +45,83 @@ export class LiveSource implements MemberSource {
     const { member, restoring } = this.#assembled;
     if (member.applied === this.#marked || restoring.active) return;
     this.#marked = member.applied;
-    this.timeline.add(member.applied, member.revision, Date.now());
+    this.#markedRevision = member.revision;
+    this.timeline.applied(member.applied, member.revision, readClocks());
   };
 
-  async position(afterIndex: number, waitMs: number): Promise<Position> {
+  /** Keeps the timeline confirmed. The worker cannot do that, because it may hang with the store. */
+  tick(): void {
+    if (this.#unsound !== undefined) return;
+    if (performance.now() - this.#surveyedMs >= surveyEveryMs) void this.survey();
+    if (this.#isReading) return;
+    this.#isReading = true;
+    this.#read(() => {
+      this.#isReading = false;
+    });
+  }
+
+  get clock(): ClockVerdict {
+    const { member, members } = this.#assembled;
+    const isOnlyVoter = members.list().every(({ id, isLearner }) => isLearner || id === member.memberId);
+    return this.#clocks.verdict(readClocks(), isOnlyVoter);
+  }
+
+  /** The newest entry for which any member was asked for a snapshot, once this member has applied it. */
+  get wantedIndex(): number {
+    const index = this.#assembled.counters.backup.wantedIndex;
+    return index <= this.#marked ? index : 0;
+  }
+
+  async position(waitMs: number): Promise<Position> {
     const askedMs = Date.now();
     this.#requireSound();
     const isConfirmed = await this.#confirm(waitMs);
     this.#requireSound();
     this.mark();
-    const { newest } = this.timeline;
     const term = this.#assembled.storage.term(this.#marked);
-    if (newest === undefined || typeof term !== 'number') throw new BackupError(receiving);
-    return { ...newest, term, marks: this.timeline.after(afterIndex), confirmedMs: isConfirmed ? askedMs : 0 };
+    if (typeof term !== 'number') throw new BackupError(receiving);
+    const mark = { index: this.#marked, revision: this.#markedRevision, timeMs: this.clock.latestMs };
+    return { ...mark, term, marks: this.timeline.copy(readClocks()), confirmedMs: isConfirmed ? askedMs : 0 };
   }
 
-  async peers(): Promise<readonly PeerStatus[]> {
-    const { members, peers } = this.#assembled;
-    const ask = (id: MemberId) =>
-      new Promise<PeerStatus | undefined>((resolve) =>
-        peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => resolve(statusIn(id, answer))),
-      );
+  async survey(): Promise<Survey> {
+    const { members, peers, counters } = this.#assembled;
+    this.#surveyedMs = performance.now();
     const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-    const statuses = (await Promise.all(connected.map(({ id }) => ask(id)))).filter((status) => status !== undefined);
-    const { backup } = this.#assembled.counters;
-    backup.suspectIndex = Math.max(backup.suspectIndex, ...statuses.map(({ suspectIndex }) => suspectIndex));
-    return statuses;
+    this.peers = (await Promise.all(connected.map(({ id }) => this.#ask(id)))).filter((status) => status !== undefined);
+    const { backup } = counters;
+    backup.suspectIndex = Math.max(backup.suspectIndex, ...this.peers.map(({ suspectIndex }) => suspectIndex));
+    return { peers: this.peers, recordsTimes: this.timeline.isRecording(readClocks()) };
   }
 
-  async suspectIndex(): Promise<number> {
-    return this.#assembled.counters.backup.suspectIndex;
+  #ask(id: MemberId): Promise<PeerStatus | undefined> {
+    const askedMs = performance.now();
+    return new Promise((resolve) =>
+      this.#assembled.peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => {
+        const { nowMs, wantedIndex, snapshotRequests } = basicsIn(answer);
+        if (answer !== undefined && answer.status < 500)
+          this.#clocks.heard(idToHex(id), askedMs, performance.now(), nowMs);
+        const { backup } = this.#assembled.counters;
+        backup.wantedIndex = Math.max(backup.wantedIndex, wantedIndex);
+        backup.snapshotRequests = Math.max(backup.snapshotRequests, snapshotRequests);
+        resolve(statusIn(id, answer));
+      }),
+    );
+  }
+
+  async demands(): Promise<Demands> {
+    return {
+      suspectIndex: this.#assembled.counters.backup.suspectIndex,
+      wantedIndex: this.wantedIndex,
+      clock: this.clock,
+    };
   }
 
   async openSnapshot() {
     this.#closeDump();
     const { dump, timeMs } = await this.#betweenEntries(() => {
       this.#dump = this.#assembled.beginDump();
-      return { dump: this.#openDump(), timeMs: Date.now() };
+      return { dump: this.#openDump(), timeMs: this.clock.latestMs };
     });
     dump.whenLost(() => this.#closeDump());
     while (!this.#openDump().plan(planBytes)) await nextTurn();
@@ -91,7 +140,7 @@ export class LiveSource implements MemberSource {
   fingerprint() {
     const { member, repair, store } = this.#assembled;
     return this.#betweenEntries(async () => {
-      const mark = { index: member.applied, revision: member.revision, timeMs: Date.now() };
+      const mark = { index: member.applied, revision: member.revision, timeMs: this.clock.latestMs };
       const { resets } = store;
       const fingerprint = await fingerprintOf(this.#assembled, () => {
         this.#requireRunning();
@@ -111,18 +160,28 @@ export class LiveSource implements MemberSource {
     this.#closeDump();
   }
 
-  #confirm(waitMs: number): Promise<boolean> | boolean {
-    const { member } = this.#assembled;
-    if (member.leader === noMember) return false;
+  #confirm(waitMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const late = setTimeout(resolve, waitMs, false).unref();
-      const settle = (isConfirmed: boolean) => {
+      this.#read((isConfirmed) => {
         clearTimeout(late);
         resolve(isConfirmed);
-      };
-      member.readIndex({ confirmed: () => settle(true), failed: () => settle(false) });
-      this.#beginTurn();
+      });
     });
+  }
+
+  /** A linearizable read. */
+  #read(done: (isConfirmed: boolean) => void): void {
+    const { member } = this.#assembled;
+    if (member.leader === noMember) return done(false);
+    const askedMs = performance.now();
+    const confirmed = () => {
+      this.mark();
+      if (this.#marked === member.applied) this.timeline.confirmed(askedMs, readClocks(), this.clock.isTrusted);
+      done(true);
+    };
+    member.readIndex({ confirmed, failed: () => done(false) });
+    this.#beginTurn();
   }
 
   /** Calls `act` when no entry is partly applied. */
@@ -140,11 +199,17 @@ export class LiveSource implements MemberSource {
   }
 
   #requireSound(): void {
+    const why = this.#unsound;
+    if (why !== undefined) throw new BackupError(why);
+  }
+
+  /** Why the member's data must not be backed up now. */
+  get #unsound(): string | undefined {
     const { alarms, member, repair, restoring } = this.#assembled;
-    if (repair.hasHalted) throw new BackupError(beingRepaired);
-    if (restoring.active) throw new BackupError(receiving);
-    if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId))
-      throw new BackupError('this member has the alarm CORRUPT, so its data is not backed up');
+    if (repair.hasHalted) return beingRepaired;
+    if (restoring.active) return receiving;
+    const isCorrupt = alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId);
+    return isCorrupt ? 'this member has the alarm CORRUPT, so its data is not backed up' : undefined;
   }
 
   #openDump(): DatabaseDump {
@@ -161,16 +226,3 @@ export class LiveSource implements MemberSource {
 
 const receiving = 'this member is receiving a snapshot from the leader';
 const beingRepaired = 'this member is being repaired';
-
-/** Members without backups answer with an empty object, and those of etcd with 404. */
-export function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStatus | undefined {
-  if (answer?.status !== 200) return undefined;
-  try {
-    const { isWorking, chain, savedIndex, savedMs, verifiedMs, suspectIndex } = JSON.parse(text(answer.body));
-    if (![savedIndex, savedMs, verifiedMs, suspectIndex].every(Number.isSafeInteger)) return undefined;
-    if (typeof chain !== 'string' || (chain !== '' && clusterOf(chain) === undefined)) return undefined;
-    return { id: idToHex(id), isWorking: isWorking === true, chain, savedIndex, savedMs, verifiedMs, suspectIndex };
-  } catch {
-    return undefined;
-  }
-}

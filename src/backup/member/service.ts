@@ -2,6 +2,7 @@
  * Backups in a member: runs the worker thread, answers its calls, and shows its state in the metrics and to other
  * members. Nothing here waits for the store, so a slow store delays no request.
  */
+import { createHash } from 'node:crypto';
 import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { text } from '../../base/bytes.js';
@@ -13,11 +14,22 @@ import type { Assembled } from '../../member/assembly.js';
 import { buckets, skippedEntriesKey } from '../../mvcc/buckets.js';
 import type { Turn } from '../../net/turn.js';
 import { workerUrl } from '../entry-points.js';
+import { EncryptionKey } from '../format/encryption.js';
 import { readKeyFile } from '../format/key-file.js';
 import { type BackupOptions, scheduleOf } from '../options.js';
 import type { Access } from '../repository.js';
+import { readClocks } from './clocks.js';
 import { LiveSource } from './live-source.js';
-import type { FromWorker, Report, ToWorker, WorkerSettings } from './source.js';
+import { differingFlags } from './peer-status.js';
+import {
+  type FromWorker,
+  idleReport,
+  type Report,
+  type SharedSettings,
+  type ToWorker,
+  type WorkerSettings,
+} from './source.js';
+import { confirmEveryMs } from './timeline.js';
 
 export interface MemberBackup extends BackupOptions {
   readonly dataDir: string;
@@ -30,8 +42,6 @@ export interface MemberBackup extends BackupOptions {
 /** How long a member that stops waits for its last changes to be saved. */
 const finishMs = 3000;
 const restartMs = 10_000;
-
-const idle: Report = { chain: '', savedIndex: 0, savedMs: 0, verifiedMs: 0, isActive: false, workedMs: 0, error: '' };
 
 export type CreateBackups = (assembled: Assembled, turn: Turn) => BackupService;
 
@@ -49,6 +59,9 @@ function settingsOf(backup: MemberBackup, access: Access, { options, store }: As
   const recorded = store.values.getRecord(buckets.local, skippedEntriesKey);
   return {
     access,
+    place: backup.to,
+    keyId: access.secret === undefined ? '' : new EncryptionKey(access.secret).id,
+    allowUnencrypted: backup.allowUnencrypted === true,
     schedule: scheduleOf(backup),
     clusterId: idToHex(options.clusterId),
     memberId: idToHex(options.memberId),
@@ -60,7 +73,19 @@ function settingsOf(backup: MemberBackup, access: Access, { options, store }: As
   };
 }
 
+function sharedOf({ schedule, keyId, access: { place, s3 } }: Settings): SharedSettings {
+  const digest = (...texts: (string | undefined)[]) =>
+    createHash('sha256').update(texts.join('\n')).digest('hex').slice(0, 16);
+  return {
+    ...schedule,
+    keyId,
+    place: digest(place, s3.endpoint),
+    serverSideEncryption: digest(s3.sse, s3.sseKmsKeyId),
+  };
+}
+
 export class BackupService {
+  readonly #shared: SharedSettings;
   readonly #settings: Settings;
   readonly #assembled: Assembled;
   readonly #source: LiveSource;
@@ -68,7 +93,11 @@ export class BackupService {
   readonly #log: Logger;
   readonly #turn: Turn;
   #report: Report;
+  /** Monotonic. */
+  #claimedUntilMs = 0;
   #hurriedFor = 0;
+  #snapshotRequest = '';
+  #ticks: NodeJS.Timeout | undefined;
   #worker: Worker | undefined;
   #restart: NodeJS.Timeout | undefined;
   #isStopping = false;
@@ -80,10 +109,13 @@ export class BackupService {
     this.#source = new LiveSource(assembled, () => turn.begin());
     this.#log = assembled.log.named('backup');
     this.#counters = assembled.counters.backup;
+    this.#shared = sharedOf(settings);
     this.#counters.enabled = 1;
+    this.#counters.place = settings.place;
+    this.#counters.peerStatus = () => this.#peerStatus();
     this.#counters.verifyIntervalSeconds = settings.schedule.verifyIntervalMs / 1000;
     // The counters outlive a repair. The new log may lack the entry that proves whose the chain is.
-    this.#report = { ...idle, chain: this.#counters.chain };
+    this.#report = { ...idleReport, chain: this.#counters.chain };
     this.#turn = turn;
     turn.onEnd(this.#source.mark);
   }
@@ -92,14 +124,51 @@ export class BackupService {
   start(): void {
     const { member, repair } = this.#assembled;
     if (repair.status?.cause === 'hash') this.#counters.suspectIndex = member.applied;
+    if (this.#isStopping) return;
+    this.#ticks = setInterval(() => this.#tick(), confirmEveryMs).unref();
     this.#startWorker();
+  }
+
+  #tick(): void {
+    const [source, counters] = [this.#source, this.#counters];
+    source.tick();
+    const { wantedIndex, clock } = source;
+    const request = `${wantedIndex} ${counters.snapshotRequests}`;
+    if (wantedIndex > 0 && request !== this.#snapshotRequest)
+      this.#worker?.postMessage({ kind: 'snapshotWanted' } satisfies ToWorker);
+    this.#snapshotRequest = request;
+    const flags = differingFlags(this.#shared, counters.chain, source.peers);
+    if (flags.some((flag) => !counters.differingFlags.includes(flag)))
+      this.#log.warn('backup settings differ between members', { flags: flags.join(', ') });
+    counters.differingFlags = flags;
+    const clockDiffers = Number(!clock.isTrusted && clock.earliestMs > 0);
+    if (clockDiffers > counters.clockDiffers)
+      this.#log.warn("this member's clock differs from the others, so it records no times for the backup");
+    counters.clockDiffers = clockDiffers;
+  }
+
+  get #isWorking(): boolean {
+    return !this.#isStopping && performance.now() < this.#claimedUntilMs;
+  }
+
+  #peerStatus() {
+    const { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive } = this.#report;
+    const progress = { chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive };
+    const recordsTimes = this.#source.timeline.isRecording(readClocks());
+    return {
+      ...progress,
+      isWorking: this.#isWorking,
+      recordsTimes,
+      suspectIndex: this.#counters.suspectIndex,
+      settings: this.#shared,
+    };
   }
 
   /** Whether the worker is about to read the log up to `index`. If so, it is told to do that at once. */
   readonly holdsLog = (index: number): boolean => {
     const { isActive, savedIndex } = this.#report;
-    if (!isActive || savedIndex >= index || Date.now() >= this.#counters.workingUntilMs) return false;
-    if (index > this.#hurriedFor) this.#worker?.postMessage({ kind: 'hurry' } satisfies ToWorker);
+    if (!isActive || savedIndex >= index || !this.#isWorking) return false;
+    if (index > this.#hurriedFor) this.#worker?.postMessage({ kind: 'wake' } satisfies ToWorker);
     this.#hurriedFor = index;
     return true;
   };
@@ -120,7 +189,7 @@ export class BackupService {
   /** Call this when the member applies no more entries, while it can still reach the others. Before a repair, nothing more is saved. */
   async stop(): Promise<void> {
     this.#isStopping = true;
-    this.#reported(this.#report);
+    clearInterval(this.#ticks);
     clearTimeout(this.#restart);
     this.#source.stop();
     this.#turn.offEnd(this.#source.mark);
@@ -151,7 +220,9 @@ export class BackupService {
       case 'log':
         return this.#log[message.level](message.message, message.fields);
       case 'failure':
-        this.#counters.failures++;
+        return this.#countFailure(message.error);
+      case 'claim':
+        this.#claimedUntilMs = performance.now() + message.forMs;
         return;
       case 'finished':
         return this.#finished();
@@ -171,23 +242,28 @@ export class BackupService {
   #reported(report: Report): void {
     const counters = this.#counters;
     this.#report = report;
-    this.#source.timeline.forget(report.savedIndex);
+    this.#source.timeline.forget(report);
     counters.active = report.isActive ? 1 : 0;
-    counters.lastSuccessSeconds = Math.max(counters.lastSuccessSeconds, report.savedMs / 1000);
-    counters.lastVerifiedSeconds = Math.max(counters.lastVerifiedSeconds, report.verifiedMs / 1000);
+    if (report.savedMs > 0) counters.lastSuccessSeconds = report.savedMs / 1000;
+    if (report.verifiedMs > 0) counters.lastVerifiedSeconds = report.verifiedMs / 1000;
     counters.error = report.error;
     counters.chain = report.chain;
-    counters.savedIndex = report.savedIndex;
-    // A worker that hangs cannot give up its claim, so the claim expires.
-    counters.workingUntilMs = this.#isStopping ? 0 : report.workedMs + 2 * this.#settings.schedule.intervalMs + 3000;
+    counters.contents = report.contents;
+    counters.uploadFailures = report.uploadFailures;
+  }
+
+  #countFailure(error: string): void {
+    this.#counters.failures++;
+    this.#counters.lastFailure = { error, timeMs: Date.now() };
   }
 
   #crashed(cause: unknown): void {
     const error = faultText(cause);
     this.#worker = undefined;
     this.#finished();
-    this.#counters.failures++;
-    this.#reported({ ...this.#report, isActive: false, workedMs: 0, error });
+    this.#countFailure(error);
+    this.#claimedUntilMs = 0;
+    this.#reported({ ...this.#report, isActive: false, error, uploadFailures: this.#report.uploadFailures + 1 });
     this.#log.warn('backup failed', { task: 'worker', error });
     void this.#source.closeSnapshot();
     this.#restart = setTimeout(() => this.#startWorker(), restartMs).unref();

@@ -1,31 +1,55 @@
 /** The interface between the member's thread and the worker thread that makes its backups. */
-import type { Fields } from '../../base/logger.js';
+import type { BackupContents } from '../../base/backup-counters.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { ApplySettings } from '../format/change-file.js';
 import type { Mark } from '../format/names.js';
 import type { Schedule } from '../options.js';
 import type { Access } from '../repository.js';
+import type { Notice } from '../uploader/protocol.js';
+import type { ClockVerdict } from './peer-clocks.js';
 
-/** What the worker gets at its start. Ids are in hex. */
-export interface WorkerSettings {
-  readonly access: Access;
-  readonly schedule: Schedule;
-  readonly clusterId: string;
+/** Both clocks, read together. Only the wall clock can jump. */
+export interface Now {
+  readonly wallMs: number;
+  readonly monotonicMs: number;
+}
+
+/** IDs are in hex. */
+export interface UploaderSettings {
   readonly memberId: string;
+  /** For messages. */
+  readonly place: string;
+  readonly schedule: Schedule;
+  /** Empty without encryption. */
+  readonly keyId: string;
+  readonly allowUnencrypted: boolean;
+  /** The cluster's chain, if the process knows it from before a repair or a crash of the worker. Otherwise empty. */
+  readonly chain: string;
+}
+
+/** What the worker gets at its start. */
+export interface WorkerSettings extends UploaderSettings {
+  readonly access: Access;
+  readonly clusterId: string;
   readonly logFolder: string;
   readonly scratch: string;
   readonly memoryLimitBytes: number;
   readonly apply: ApplySettings;
   /** Entries that the member has left out, as `--skip-entries` names them. */
   readonly skipped: readonly string[];
-  /** The cluster's chain, if the process knows it from before a repair or a crash of the worker. Otherwise empty. */
-  readonly chain: string;
 }
+
+/** The settings that all members should have in common. The texts are digests. */
+export type SharedSettings = Schedule & {
+  readonly keyId: string;
+  readonly place: string;
+  readonly serverSideEncryption: string;
+};
 
 /** How far the member has applied its log. */
 export interface Position extends Mark {
   readonly term: number;
-  /** Index, revision and time of each mark that was asked for. The last one is this position. */
+  /** The member's timeline. The last one is this position. */
   readonly marks: Float64Array;
   /** All writes that any member acknowledged before this time are applied. 0 if no leader has just confirmed that. */
   readonly confirmedMs: number;
@@ -38,57 +62,78 @@ export interface Progress {
   readonly savedIndex: number;
   readonly savedMs: number;
   readonly verifiedMs: number;
+  /** Where the stored coverage ends. */
+  readonly timedIndex: number;
+  readonly timedMs: number;
+  readonly isActive: boolean;
 }
 
 export interface PeerStatus extends Progress {
   readonly id: string;
   /** The member does the work, or is about to, and has made progress lately. */
   readonly isWorking: boolean;
+  readonly recordsTimes: boolean;
   readonly suspectIndex: number;
+  /** Undefined for release 0.2.0. */
+  readonly settings: SharedSettings | undefined;
 }
 
 export interface Report extends Progress {
-  readonly isActive: boolean;
-  /** When this member last claimed the work or made progress with it. 0 if it has no claim. */
-  readonly workedMs: number;
   /** What fails now; empty if nothing does. */
   readonly error: string;
+  readonly uploadFailures: number;
+  readonly contents: BackupContents | undefined;
+}
+
+export const idleReport: Report = {
+  chain: '',
+  savedIndex: 0,
+  savedMs: 0,
+  verifiedMs: 0,
+  timedIndex: 0,
+  timedMs: 0,
+  isActive: false,
+  error: '',
+  uploadFailures: 0,
+  contents: undefined,
+};
+
+export interface Survey {
+  /** Without the members that do not answer or make no backups. */
+  readonly peers: readonly PeerStatus[];
+  /** Whether this member does. */
+  readonly recordsTimes: boolean;
+}
+
+/** What decides on snapshots and retention, apart from the files. */
+export interface Demands {
+  /** Snapshots before this index may be those of a member whose data was wrong. */
+  readonly suspectIndex: number;
+  /** An operator waits for a snapshot that includes this entry, which this member has applied. */
+  readonly wantedIndex: number;
+  readonly clock: ClockVerdict;
 }
 
 export interface MemberSource {
-  /** Waits up to `waitMs` for the leader's confirmation. Returns the marks after `afterIndex`. */
-  position(afterIndex: number, waitMs: number): Promise<Position>;
-  /** Asks the other members. Leaves out those that do not answer or make no backups. */
-  peers(): Promise<readonly PeerStatus[]>;
+  /** Waits up to `waitMs` for the leader's confirmation. */
+  position(waitMs: number): Promise<Position>;
+  survey(): Promise<Survey>;
   /** One snapshot is open at a time. */
   openSnapshot(): Promise<Mark & { readonly sizeBytes: number }>;
   /** Undefined at the end. */
   readSnapshot(): Promise<Uint8Array | undefined>;
   closeSnapshot(): Promise<void>;
   fingerprint(): Promise<Mark & { readonly fingerprint: Fingerprint }>;
-  /** Snapshots before this index may be those of a member whose data was wrong. */
-  suspectIndex(): Promise<number>;
+  demands(): Promise<Demands>;
 }
 
 export type SourceMethod = keyof MemberSource;
 
-/** What the worker tells without waiting for an answer. */
-export interface Reporter {
-  report(report: Report): void;
-  log(level: 'info' | 'warn', message: string, fields: Fields): void;
-  countFailure(): void;
-}
-
 export type FromWorker =
   | { readonly kind: 'call'; readonly id: number; readonly method: SourceMethod; readonly args: readonly unknown[] }
-  | { readonly kind: 'report'; readonly report: Report }
-  | { readonly kind: 'log'; readonly level: 'info' | 'warn'; readonly message: string; readonly fields: Fields }
-  | { readonly kind: 'failure' }
-  | { readonly kind: 'finished' };
+  | Notice;
 
 export type ToWorker =
   | { readonly kind: 'result'; readonly id: number; readonly value: unknown }
   | { readonly kind: 'error'; readonly id: number; readonly message: string }
-  /** The log is about to be shortened. */
-  | { readonly kind: 'hurry' }
-  | { readonly kind: 'finish' };
+  | { readonly kind: 'wake' | 'snapshotWanted' | 'finish' };

@@ -1,16 +1,92 @@
-// Proves: the timeline stays bounded, and never dates an entry earlier than it was applied.
-import { deepEqual, ok } from 'node:assert/strict';
+// Proves: only confirmed times are covered, jumps of the clock are gaps, and a full timeline gets coarser but stays right.
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { extendCoverage, lagMsMax, repeatedTimes, type Span, skewMs } from '../coverage.js';
+import { PeerClocks } from './peer-clocks.js';
 import { marksIn, Timeline } from './timeline.js';
 
-test('a full timeline gets coarser, and keeps its newest mark', () => {
-  const timeline = new Timeline(8);
-  for (let index = 1; index <= 100; index++) timeline.add(index, index + 1, index * 10);
-  const marks = marksIn(timeline.after(0));
-  ok(
-    marks.length <= 8 && marks.every(({ index, revision, timeMs }) => revision === index + 1 && timeMs === index * 10),
-  );
-  timeline.add(101, 102, 1000);
-  timeline.forget(500);
-  deepEqual(marksIn(timeline.after(0)), [{ index: 101, revision: 102, timeMs: 1000 }]);
+function member(marksMax?: number) {
+  const timeline = new Timeline(marksMax);
+  const clock = { wallMs: 100_000, monotonicMs: 0 };
+  let index = 0;
+  let stored: readonly Span[] = [];
+  const marks = () => marksIn(timeline.copy({ ...clock }));
+  return {
+    clock,
+    marks,
+    pass(ms: number, { writes = true, confirms = true } = {}) {
+      for (let passed = 0; passed < ms; passed += 100) {
+        clock.wallMs += 100;
+        clock.monotonicMs += 100;
+        if (writes) timeline.applied(++index, index, { ...clock });
+        if (confirms) timeline.confirmed(clock.monotonicMs, { ...clock }, true);
+      }
+    },
+    save() {
+      stored = extendCoverage(stored, marks()).spans;
+      return stored.map(({ from, to }) => `${from.timeMs}-${to.timeMs}`).join(' ');
+    },
+    repeated: () => repeatedTimes([stored]),
+  };
+}
+
+test('writes without a confirmation are a gap, but idle time is confirmed afterwards', () => {
+  const { pass, save } = member();
+  pass(1000);
+  pass(9000, { writes: false, confirms: false });
+  pass(1000, { writes: false });
+  equal(save(), '100100-111000');
+  pass(5000, { confirms: false });
+  pass(1000);
+  equal(save(), '100100-112000 116100-117000');
+});
+
+for (const writes of [true, false]) {
+  test(`skipped and repeated times are gaps, ${writes ? 'under writes' : 'while idle'}`, () => {
+    const { pass, save, clock, repeated } = member();
+    pass(1000);
+    clock.wallMs += 60_000;
+    pass(10_000, { writes });
+    equal(save(), '100100-101000 161100-171000');
+    deepEqual(repeated(), []);
+    clock.wallMs -= 2000;
+    pass(1000, { writes });
+    save();
+    pass(9000, { writes });
+    equal(save(), '100100-101000 161100-171000 169100-179000');
+    deepEqual(repeated(), [{ fromMs: 169_100 - skewMs, toMs: 171_000 + skewMs }]);
+  });
+}
+
+test('a full timeline gets coarser, and then loses its oldest times', () => {
+  const { pass, save, marks } = member(32);
+  pass(10_000);
+  equal(save(), '100100-110000');
+  pass(100_000);
+  ok(marks().length <= 32);
+  ok(marks().every(({ index, timeMs, untilMs }) => timeMs === 100_000 + 100 * index && untilMs <= timeMs + lagMsMax));
+  equal(marks().at(-1)?.index, 1100);
+});
+
+test('the summary stays short, and counts the gaps that it hides', () => {
+  const marks = Array.from({ length: 500 }, (_, index) => ({
+    index,
+    revision: index,
+    timeMs: 10 * index,
+    untilMs: 10 * index,
+  }));
+  const { spans } = extendCoverage([], marks);
+  deepEqual([spans.length, spans.reduce((sum, { shortGaps }) => sum + shortGaps + 1, 0)], [64, 500]);
+});
+
+test('a clock is trusted while most clocks agree with it', () => {
+  const clocks = new PeerClocks();
+  const trusts = (wallMs: number) => clocks.verdict({ wallMs, monotonicMs: 0 }, false).isTrusted;
+  equal(trusts(5000), false);
+  clocks.heard('etcd', 0, 0, undefined);
+  equal(trusts(5000), true);
+  clocks.heard('a', 0, 0, 9000);
+  equal(trusts(5000), false);
+  clocks.heard('b', 0, 0, 5900);
+  deepEqual([trusts(5000), trusts(4000)], [true, false]);
 });

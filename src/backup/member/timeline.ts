@@ -1,65 +1,150 @@
 /**
- * When this member applied the entries that are not in the backup yet. Log entries carry no time.
+ * What this member knows about the times of the entries that are not in the backup yet. Log entries carry no time.
  *
- * An entry counts as applied at the first mark that is not before it. When the timeline is full, every second mark is
- * dropped. Times then become later but never earlier, so a restore to a time never includes a later write.
+ * A state that the member had at some time contains no later write. That it lacks no earlier one takes a linearizable
+ * read: once a read that began at time A is confirmed, this state and later ones stand for times up to A + `lagMsMax`. A
+ * member that has just started, lags or is cut off gets no confirmation, so its marks stand for no time.
+ *
+ * Each mark is true by itself. Dropping one may cause a gap, but never a wrong answer.
  */
-import type { Mark } from '../format/names.js';
+import { clockStepMsMax, lagMsMax, skewMs, type TimedMark } from '../coverage.js';
+import type { Now, Progress } from './source.js';
 
-const width = 3;
+/** How often a member reads, so that one slow read leaves no gap. */
+export const confirmEveryMs = lagMsMax / 4;
+
+const [indexAt, revisionAt, timeAt, untilAt, width] = [0, 1, 2, 3, 4];
+const never = -Infinity;
 
 export class Timeline {
-  /** Index, revision and time of each mark. */
   readonly #numbers: Float64Array;
   #end = 0;
+  #validUntilMs = never;
+  #now: Now | undefined;
+  /** Monotonic. Reads that began before the last jump of the clock confirm nothing. */
+  #steadySinceMs = never;
+  #wasTrusted = false;
 
   constructor(marksMax = 65_536) {
     this.#numbers = new Float64Array(marksMax * width);
   }
 
-  get newest(): Mark | undefined {
-    const [index, revision = 0, timeMs = 0] = this.#numbers.subarray(Math.max(0, this.#end - width), this.#end);
-    return index === undefined ? undefined : { index, revision, timeMs };
+  applied(index: number, revision: number, now: Now): void {
+    this.#observe(now);
+    // Times stay in order across a small step back.
+    const newestMs = this.#end === 0 ? never : this.#newest(timeAt);
+    if (now.wallMs <= newestMs) this.#end -= width;
+    this.#push(index, revision, Math.max(now.wallMs, newestMs));
   }
 
-  add(index: number, revision: number, timeMs: number): void {
-    const numbers = this.#numbers;
-    if (this.#end > 0 && numbers[this.#end - 1] === timeMs) this.#end -= width;
-    else if (this.#end === numbers.length) this.#thin();
-    numbers[this.#end++] = index;
-    numbers[this.#end++] = revision;
-    numbers[this.#end++] = timeMs;
+  /** A read that began at the monotonic time `askedMs` is confirmed, and `applied` was called for all it has waited for. */
+  confirmed(askedMs: number, now: Now, isClockTrusted: boolean): void {
+    this.#observe(now);
+    if (askedMs < this.#steadySinceMs || this.#end === 0) return;
+    if (isClockTrusted !== this.#wasTrusted) this.#interrupt(now.wallMs - 1, now.wallMs);
+    this.#wasTrusted = isClockTrusted;
+    if (!isClockTrusted) return;
+    this.#validUntilMs = Math.max(this.#validUntilMs, Math.floor(now.wallMs - (now.monotonicMs - askedMs)) + lagMsMax);
+    this.#numbers[this.#end - width + untilAt] = this.#validUntilMs;
   }
 
-  /** Copies the marks after `index`, and at least the newest. */
-  after(index: number): Float64Array {
-    return this.#numbers.slice(this.#startAfter(index), this.#end);
+  /** Whether the present time is being recorded. */
+  isRecording(now: Now): boolean {
+    this.#observe(now);
+    return now.wallMs <= this.#validUntilMs;
   }
 
-  /** Drops the marks up to `index`, except the newest. */
-  forget(index: number): void {
-    const start = this.#startAfter(index);
+  /** Copies the marks for `marksIn`. None stands for a time after `now`. */
+  copy(now: Now): Float64Array {
+    this.#observe(now);
+    const numbers = this.#numbers.slice(0, this.#end);
+    numbers[this.#end - width + untilAt] = Math.min(this.#newest(untilAt), now.wallMs);
+    return numbers;
+  }
+
+  /** Drops the marks that can add nothing to the backup. The newest stays. */
+  forget({ savedIndex, timedIndex, timedMs }: Pick<Progress, 'savedIndex' | 'timedIndex' | 'timedMs'>): void {
+    const isSpent = (at: number) => {
+      const [index, timeMs] = [this.#at(at + indexAt), this.#at(at + timeAt)];
+      const untilMs = Math.min(this.#at(at + untilAt), this.#at(at + width + timeAt) - 1);
+      if (untilMs < timeMs) return index < savedIndex;
+      return index < timedIndex && (untilMs <= timedMs || timeMs > timedMs + 2 * skewMs);
+    };
+    let start = 0;
+    while (start < this.#end - width && isSpent(start)) start += width;
     this.#numbers.copyWithin(0, start, this.#end);
     this.#end -= start;
   }
 
-  #startAfter(index: number): number {
-    let at = 0;
-    while (at < this.#end - width && (this.#numbers[at] ?? 0) <= index) at += width;
-    return at;
+  #observe(now: Now): void {
+    const before = this.#now ?? now;
+    this.#now = now;
+    if (Math.abs(clockStepMs(before, now)) <= clockStepMsMax) return;
+    this.#steadySinceMs = now.monotonicMs;
+    if (this.#end > 0) this.#interrupt(before.wallMs, now.wallMs);
   }
 
+  /** Ends the newest mark at `lastMs`, and begins an unconfirmed one for the same state. */
+  #interrupt(lastMs: number, nextMs: number): void {
+    const [index, revision] = [this.#newest(indexAt), this.#newest(revisionAt)];
+    this.#numbers[this.#end - width + untilAt] = Math.min(this.#newest(untilAt), lastMs);
+    this.#validUntilMs = never;
+    // A mark ends where the next begins, and `nextMs` may be earlier.
+    this.#push(index, revision, lastMs + 1);
+    this.#push(index, revision, nextMs);
+  }
+
+  #push(index: number, revision: number, timeMs: number): void {
+    const numbers = this.#numbers;
+    if (this.#end === numbers.length) this.#thin();
+    numbers[this.#end++] = index;
+    numbers[this.#end++] = revision;
+    numbers[this.#end++] = timeMs;
+    numbers[this.#end++] = this.#validUntilMs;
+  }
+
+  /** Drops every second mark where the one before it can stand in. If that frees too little, the oldest go. */
   #thin(): void {
+    const numbers = this.#numbers;
     let kept = 0;
-    for (let at = width; at < this.#end; at += 2 * width, kept += width) this.#numbers.copyWithin(kept, at, at + width);
-    this.#end = kept;
+    for (let at = 0, mayDrop = false; at < this.#end; at += width) {
+      const untilMs = this.#at(at + untilAt);
+      const isSpare =
+        untilMs < this.#at(at + timeAt)
+          ? untilMs === this.#at(kept - width + untilAt)
+          : this.#at(at + width + timeAt) <= this.#at(kept - width + untilAt);
+      mayDrop = !(mayDrop && isSpare && at < this.#end - width);
+      if (!mayDrop) continue;
+      numbers.copyWithin(kept, at, at + width);
+      kept += width;
+    }
+    const excess = Math.max(0, kept - width * Math.floor((0.875 * numbers.length) / width));
+    numbers.copyWithin(0, excess, kept);
+    this.#end = kept - excess;
+  }
+
+  #newest(field: number): number {
+    return this.#at(this.#end - width + field);
+  }
+
+  #at(at: number): number {
+    return this.#numbers[at] ?? 0;
   }
 }
 
-export function marksIn(numbers: Float64Array): Mark[] {
-  return Array.from({ length: numbers.length / width }, (_, i) => ({
-    index: numbers[i * width] ?? 0,
-    revision: numbers[i * width + 1] ?? 0,
-    timeMs: numbers[i * width + 2] ?? 0,
-  }));
+/** How far the wall clock was set between two readings. */
+export const clockStepMs = (before: Now, now: Now): number =>
+  now.wallMs - before.wallMs - (now.monotonicMs - before.monotonicMs);
+
+export function marksIn(numbers: Float64Array): TimedMark[] {
+  const marks: TimedMark[] = [];
+  for (let at = 0; at < numbers.length; at += width) {
+    marks.push({
+      index: numbers[at + indexAt] ?? 0,
+      revision: numbers[at + revisionAt] ?? 0,
+      timeMs: numbers[at + timeAt] ?? 0,
+      untilMs: Math.min(numbers[at + untilAt] ?? 0, (numbers[at + width + timeAt] ?? Infinity) - 1),
+    });
+  }
+  return marks;
 }

@@ -12,13 +12,12 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { onFatal, untilFailure } from '../../disk/offline/tool-failure.js';
 import { importDatabase } from '../../disk/restore-values.js';
 import { committed, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
-import type { Run } from '../chain.js';
-import { Damage } from '../errors.js';
-import { type Changes, newerFormat } from '../format/change-file.js';
-import { requireKey } from '../format/encryption.js';
-import { infoPath, type StoredChanges, type StoredFile } from '../format/names.js';
-import { backupFormat, type Repository } from '../repository.js';
-import type { RestorePoint, Target } from './restore-point.js';
+import { Damage, onlyDamage } from '../errors.js';
+import type { Changes } from '../format/change-file.js';
+import type { StoredChanges, StoredFile } from '../format/names.js';
+import type { Repository } from '../repository.js';
+import { applyChanges, distanceTo, type FileSet, type LogTarget, withFileSets } from './file-set.js';
+import { type RestorePoint, requireReadable } from './restore-point.js';
 import { RestoredState } from './restored-state.js';
 
 export interface ReplayOptions {
@@ -43,40 +42,12 @@ export async function withRestored<T>(
   use: (state: RestoredState) => Promise<T>,
 ): Promise<T> {
   requireReadable(repository, point);
-  let damage: Damage | undefined;
-  for (const run of point.runs) {
-    const files = filesTo(run, point.target);
-    if (files.some(({ path }) => path === damage?.path)) continue;
-    if (damage !== undefined) options.avoided?.(damage);
-    const outcome = await inScratch(options.scratch, async (values) => {
-      const replay = new Replay(repository, values, point.target, options);
-      const state = await replay.run(run.snapshot, files).catch((cause: unknown) => {
-        if (cause instanceof Damage && options.avoided !== undefined) return cause;
-        throw cause;
-      });
+  return withFileSets(repository, point, options.avoided, (files) =>
+    inScratch(options.scratch, async (values) => {
+      const state = await new Replay(repository, values, point.target, options).run(files).catch(onlyDamage);
       return state instanceof Damage ? state : { result: await use(state) };
-    });
-    if (!(outcome instanceof Damage)) return outcome.result;
-    damage = outcome;
-  }
-  throw damage;
-}
-
-export function requireReadable(repository: Repository, { chain }: Pick<RestorePoint, 'chain'>): void {
-  if (chain.info === undefined) return;
-  if (chain.info.format > backupFormat) throw newerFormat(infoPath(chain.name), chain.info.format);
-  requireKey(chain.name, chain.info.keyId, repository.key);
-}
-
-/** Leaves out the files that come after the target. Damage in those must not matter. */
-function filesTo({ snapshot, changes }: Run, target: Target): readonly StoredChanges[] {
-  const reaches = ({ index, revision, timeMs }: StoredFile) =>
-    (target.kind === 'revision' && revision >= target.revision) ||
-    (target.kind === 'index' && index >= target.index) ||
-    (target.kind === 'time' && timeMs > target.timeMs);
-  if (reaches(snapshot)) return [];
-  const last = changes.findIndex(reaches);
-  return last < 0 ? changes : changes.slice(0, last + 1);
+    }),
+  );
 }
 
 async function inScratch<T>(scratch: string, use: (values: StoredValues) => Promise<T>): Promise<T> {
@@ -96,34 +67,40 @@ async function inScratch<T>(scratch: string, use: (values: StoredValues) => Prom
 class Replay {
   readonly #repository: Repository;
   readonly #values: StoredValues;
-  readonly #target: Target;
+  readonly #target: LogTarget;
   readonly #options: ReplayOptions;
   #doneBytes = 0;
   #totalBytes = 0;
   #uncommittedBytes = 0;
   #committing: Promise<void> = Promise.resolve();
 
-  constructor(repository: Repository, values: StoredValues, target: Target, options: ReplayOptions) {
+  constructor(repository: Repository, values: StoredValues, target: LogTarget, options: ReplayOptions) {
     this.#repository = repository;
     this.#values = values;
     this.#target = target;
     this.#options = options;
   }
 
-  async run(snapshot: StoredFile, files: readonly StoredChanges[]): Promise<RestoredState> {
+  async run({ snapshot, changes: files }: FileSet): Promise<RestoredState> {
     // The snapshot is handled twice.
     this.#totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 2 * snapshot.sizeBytes);
     await this.#import(snapshot);
     let state: RestoredState | undefined;
     for await (const [file, changes] of readAhead(this.#repository, files)) {
       state ??= this.#load(snapshot, changes);
-      const isReached = this.#apply(state, file, changes);
+      const isReached = applyChanges(state, file, changes, this.#target);
+      for (const { data } of changes.entries) this.#uncommittedBytes += data.length + 100;
       this.#advance(file.sizeBytes);
       if (isReached) break;
       await this.#commitIfDue(state);
     }
     await this.#committing;
-    return state ?? this.#load(snapshot, undefined);
+    state ??= this.#load(snapshot, undefined);
+    if (distanceTo(this.#target, state) === 0) return state;
+    throw new Damage(
+      (files.at(-1) ?? snapshot).path,
+      `does not lead to the restore point, but to revision ${state.revision}`,
+    );
   }
 
   async #import(snapshot: StoredFile): Promise<void> {
@@ -146,30 +123,6 @@ class Replay {
     const state = new RestoredState(this.#values, first?.settings, snapshot.timeMs);
     if (state.index === snapshot.index && state.revision === snapshot.revision) return state;
     throw new Damage(snapshot.path, `does not belong here: it has revision ${state.revision} at entry ${state.index}`);
-  }
-
-  /** Returns true when the target is reached. */
-  #apply(state: RestoredState, file: StoredChanges, { entries, marks }: Changes): boolean {
-    const target = this.#target;
-    let next = 0;
-    for (const entry of entries) {
-      if (entry.index <= state.index) continue;
-      while ((marks[next]?.index ?? entry.index) < entry.index) next++;
-      const mark = marks[next];
-      const { timeMs } = mark ?? file;
-      if (target.kind === 'time' && timeMs > target.timeMs) return true;
-      state.apply(entry);
-      state.timeMs = timeMs;
-      this.#uncommittedBytes += entry.data.length + 100;
-      if (mark?.index === entry.index && mark.revision !== state.revision)
-        throw new Damage(
-          file.path,
-          `does not replay as it was applied: entry ${entry.index} gives revision ${state.revision}, not ${mark.revision}`,
-        );
-      if (target.kind === 'revision' && state.revision >= target.revision) return true;
-      if (target.kind === 'index' && state.index >= target.index) return true;
-    }
-    return false;
   }
 
   /** The next entries are applied while these are written. */

@@ -1,9 +1,12 @@
 // Proves: a restore uses the files that lead to its target, and refuses a target that is missing or ambiguous.
-import { deepEqual, rejects } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { readChains } from '../chain.js';
+import { Damage } from '../errors.js';
 import { MemoryStore, putChain } from '../fixtures/memory-store.js';
+import { inventoryOf } from '../inventory.js';
 import { Repository } from '../repository.js';
+import { withFileSets } from './file-set.js';
 import { type Choice, choosePoint, type Target } from './restore-point.js';
 
 const revision = (at: number): Target => ({ kind: 'revision', revision: at });
@@ -12,8 +15,22 @@ const latest: Target = { kind: 'latest' };
 
 function place() {
   const repository = new Repository(new MemoryStore(), undefined);
-  const bases = async (target: Target, more: Partial<Choice> = {}) =>
-    choosePoint(await readChains(repository), { target, ...more }).runs.map(({ snapshot }) => snapshot.index);
+  /** The snapshots that a restore tries if each turns out to be damaged. */
+  const bases = async (target: Target, more: Partial<Choice> = {}) => {
+    const point = await choosePoint(repository, await readChains(repository), { target, ...more });
+    const tried: number[] = [];
+    const attempts = withFileSets(
+      repository,
+      point,
+      () => {},
+      async ({ snapshot }) => {
+        tried.push(snapshot.index);
+        return new Damage(snapshot.path, 'is damaged');
+      },
+    );
+    await rejects(attempts, Damage);
+    return tried;
+  };
   return { repository, bases };
 }
 
@@ -24,8 +41,9 @@ test('the newest snapshot before the target comes first, and overlapping files a
   deepEqual(await bases(revision(20)), [10, 20]);
   deepEqual(await bases(revision(10)), [10]);
   deepEqual(await bases(time(19)), [10]);
-  deepEqual(await bases(time(999)), [20, 10]);
-  for (const target of [revision(9), revision(31), time(9)]) await rejects(bases(target), /is not in the backup/);
+  deepEqual(await bases(time(30)), [20, 10]);
+  for (const target of [revision(9), revision(31), time(9), time(30.001)])
+    await rejects(bases(target), /is not in the backup/);
 });
 
 test('nothing is restored across a gap, or between two chains', async () => {
@@ -40,12 +58,62 @@ test('nothing is restored across a gap, or between two chains', async () => {
   }
 });
 
-test('several clusters in one place need a choice, unless only one has the target', async () => {
+test('several clusters in one place need a choice, even if only one has the target', async () => {
   const { repository, bases } = place();
   await putChain(repository, 'S10 11-20');
   await putChain(repository, 'S15 16-30', { cluster: 'c2' });
-  for (const target of [latest, revision(18), time(25)]) await rejects(bases(target), /several clusters/);
-  deepEqual(await bases(revision(25)), [15]);
+  for (const target of [latest, revision(18), revision(25), time(25)]) await rejects(bases(target), /several clusters/);
   deepEqual(await bases(latest, { chain: '-c1-' }), [10]);
-  deepEqual(await bases(latest, { preferredCluster: 'c2' }), [15]);
+  const connected = (id: string) => ({ cluster: { id, chains: [] } });
+  deepEqual(await bases(latest, connected('c2')), [15]);
+  for (const target of [revision(25), time(25)])
+    await rejects(bases(target, connected('c1')), /is not in the backup of this cluster/);
+  await rejects(bases(latest, connected('c3')), /no backup of the connected cluster c3/);
+  deepEqual(await bases(time(25), { ...connected('c1'), chain: 'c2' }), [15]);
+});
+
+test('a cluster that names its chain gets nothing of another with the same ID', async () => {
+  const { repository, bases } = place();
+  await putChain(repository, 'S10 11-20');
+  const cluster = { id: 'c1', chains: [await putChain(repository, 'S15 16-30')] };
+  deepEqual(await bases(revision(18), { cluster }), [15]);
+  await rejects(bases(revision(12), { cluster }), /is not in the backup of this cluster/);
+});
+
+test('the newest state is refused if a newer chain cannot be restored', async () => {
+  const { repository, bases } = place();
+  const follows = await putChain(repository, 'S10 11-20');
+  await putChain(repository, '31-40', { follows });
+  await rejects(bases(latest), /has no snapshot. For the state before that, use --chain/);
+  deepEqual(await bases(latest, { chain: follows }), [10]);
+});
+
+test('the number of listed files does not grow with the retention', async (t) => {
+  const costOf = async (snapshots: number) => {
+    const { repository } = place();
+    const files = Array.from(
+      { length: 10 * snapshots },
+      (_, i) => `${i % 10 === 0 ? `S${i + 1} ` : ''}${i + 2}-${i + 2}`,
+    );
+    await putChain(repository, files.join(' '));
+    const walk = repository.store.walk.bind(repository.store);
+    let listed = 0;
+    t.mock.method(repository.store, 'walk', async function* (folder: string, after: string) {
+      for await (const file of walk(folder, after)) {
+        listed++;
+        yield file;
+      }
+    });
+    const [chain] = await readChains(repository);
+    ok(chain);
+    for (const target of [latest, revision(5), time(5 * snapshots + 7)])
+      await choosePoint(repository, [chain], { target });
+    const { ranges } = await inventoryOf(repository, chain, { filesMax: 15 });
+    deepEqual(
+      ranges.map(({ snapshot, end }) => [snapshot.index, end.index]),
+      [[1, 10 * snapshots + 1]],
+    );
+    return listed;
+  };
+  equal(await costOf(40), await costOf(4));
 });

@@ -1,130 +1,147 @@
-/** Chooses the files from which a revision or a time is restored. Only their names are needed for that. */
-import { quote } from '../../base/go-text.js';
-import { type Chain, gapText, historiesOf, type Run, runFrom, runsOf } from '../chain.js';
+/** Turns what a user asks for into one state of one cluster, or refuses. */
+import { type Chain, gapText } from '../chain.js';
+import { covers, repeatedTimes } from '../coverage.js';
 import { BackupError } from '../errors.js';
-import { clusterOf, type Mark, timeText } from '../format/names.js';
+import { newerFormat } from '../format/change-file.js';
+import { requireKey } from '../format/encryption.js';
+import { clusterOf, infoPath, timeText } from '../format/names.js';
+import { format1Warning, overviewOf } from '../inventory.js';
+import { backupFormat, type Repository } from '../repository.js';
+import { type ClusterChoice, eligibleHistories, type History, severalClusters } from './cluster-choice.js';
+import { bestFileSet, type FileSet, type LogTarget } from './file-set.js';
+import { format1IndexAt, indexAt } from './time-lookup.js';
 
 export type Target =
   | { readonly kind: 'latest' }
-  /** The moment right after the write that created this revision. */
   | { readonly kind: 'revision'; readonly revision: number }
-  | { readonly kind: 'time'; readonly timeMs: number }
-  | { readonly kind: 'index'; readonly index: number };
+  | { readonly kind: 'time'; readonly timeMs: number };
+
+export interface Choice extends ClusterChoice {
+  readonly target: Target;
+}
 
 export interface RestorePoint {
   readonly chain: Chain;
-  readonly target: Target;
-  /** Each of them leads to the target. The first is the quickest, and the others help if it is damaged. */
-  readonly runs: readonly Run[];
-  /** Chains that follow this one, but cannot be restored because they have no snapshot. */
-  readonly unusable: readonly string[];
+  readonly target: LogTarget;
+  readonly files: FileSet;
+  /** The time that was asked for, if any. */
+  readonly timeMs?: number;
+  readonly warning?: string;
 }
 
-export interface Choice {
-  readonly target: Target;
-  /** Only chains whose name contains this. */
-  readonly chain?: string | undefined;
-  /** Decides if the place has the backups of several clusters. */
-  readonly preferredCluster?: string | undefined;
-}
+/** The time is after the end of the backup. A running cluster may be about to save it. */
+export class NotSavedYet extends BackupError {}
 
-/** Throws rather than guesses, if the target is not in the backup or could be of several clusters. */
-export function choosePoint(
+/** `all` has the chains of the place. The error of a refusal lists what they can restore. */
+export async function choosePoint(
+  repository: Repository,
   all: readonly Chain[],
-  { target, chain: part = '', preferredCluster }: Choice,
-): RestorePoint {
-  if (all.length === 0) throw new BackupError('there is no backup in this place');
-  const isWanted = ({ name }: Chain) => name.includes(part);
-  if (!all.some(isWanted)) throw new BackupError(`no chain has ${quote(part)} in its name. ${overview(all)}`);
-  const histories = historiesOf(all)
-    .map((history) => history.filter((chain) => isWanted(chain) && chain.snapshots.length > 0))
-    .filter((history) => history.length > 0);
-  if (histories.length === 0)
-    throw new BackupError('the backup has no snapshot: the first one is not complete yet, or it is missing');
-  const fitting = histories.filter((history) => mayContain(history, target));
-  const preferred = fitting.filter(([first]) => clusterOf(first?.name ?? '') === preferredCluster);
-  const [history, ...others] = preferred.length > 0 ? preferred : fitting;
-  if (history === undefined) throw notContained(histories.flat(), target);
-  if (others.length > 0)
-    throw new BackupError(
-      `this place has the backups of several clusters: choose one with --chain. ${overview([history, ...others].flat())}`,
+  choice: Choice,
+): Promise<RestorePoint> {
+  const { target } = choice;
+  const refusal = async (why: string, Kind = BackupError) => new Kind(`${why}. ${await overviewOf(repository, all)}`);
+  const histories = eligibleHistories(all, choice);
+  if (typeof histories === 'string') throw await refusal(histories);
+  const chains = histories.flat();
+  if (target.kind === 'latest') {
+    const rivals = choice.chain ? chains : all;
+    const latest = histories.length > 1 ? severalClusters : await latestPoint(repository, chains, rivals);
+    if (typeof latest === 'string') throw await refusal(latest);
+    return latest;
+  }
+  if (target.kind === 'time' && isRepeated(chains, target.timeMs))
+    throw await refusal(
+      `the time ${timeText(target.timeMs)} is ambiguous, because a clock was set back: use --revision`,
     );
-  const point = pointIn(history, target);
-  const followers = all.filter(({ info, snapshots }) => info?.follows === point.chain.name && snapshots.length === 0);
-  return { ...point, unusable: followers.map(({ name }) => name) };
-}
-
-function mayContain(history: readonly Chain[], target: Target): boolean {
-  if (target.kind === 'time')
-    return history.some(({ snapshots }) => snapshots.some((at) => at.timeMs <= target.timeMs));
-  if (target.kind !== 'revision') return true;
-  const contains = ({ snapshot, end }: Run) => snapshot.revision <= target.revision && target.revision <= end.revision;
-  return history.some((chain) => runsOf(chain).some(contains));
-}
-
-function pointIn(history: readonly Chain[], target: Target): Omit<RestorePoint, 'unusable'> {
-  for (const chain of history.toReversed()) {
-    const runs = runsTo(chain, target, chain === history.at(-1));
-    if (runs.length > 0) return { chain, target, runs };
-  }
-  throw notContained(history, target);
-}
-
-export const newestRevisionOf = ({ snapshots, changes }: Chain): number =>
-  [...snapshots, ...changes].reduce((newest, { revision }) => Math.max(newest, revision), 0);
-
-function runsTo(chain: Chain, target: Target, isNewest: boolean): readonly Run[] {
-  const runs = chain.snapshots.toReversed().map((snapshot) => runFrom(snapshot, chain));
-  const [newest] = runs;
-  if (newest === undefined) return [];
-  switch (target.kind) {
-    case 'latest':
-      if (newest.gap === undefined) return runs.filter(({ end }) => end.index === newest.end.index);
-      throw new BackupError(
-        `${gapText(newest.gap)}. The newest point before that is --revision ${newest.end.revision}`,
-      );
-    case 'revision': {
-      const { revision } = target;
-      // A snapshot of this very revision may have later changes of users, leases and v2 keys.
-      const exact = runs.filter(({ snapshot, end }) => snapshot.revision < revision && revision <= end.revision);
-      return [...exact, ...runs.filter(({ snapshot }) => snapshot.revision === revision).reverse()];
+  const points: RestorePoint[] = [];
+  for (const history of histories) {
+    for (const chain of history.toReversed()) {
+      const point = await (target.kind === 'time'
+        ? pointAtTime(repository, chain, target.timeMs, all)
+        : pointAt(repository, chain, target));
+      if (point === undefined) continue;
+      points.push(point);
+      break;
     }
-    case 'time': {
-      // An idle cluster writes no files, so the end of its backup stands for all later times.
-      const isOpen = ({ end, gap }: Run) => isNewest && gap === undefined && end.index === newest.end.index;
-      const { timeMs } = target;
-      return runs.filter((run) => run.snapshot.timeMs <= timeMs && (timeMs <= run.end.timeMs || isOpen(run)));
-    }
-    case 'index':
-      return runs.filter(({ snapshot, end }) => snapshot.index <= target.index && target.index <= end.index);
   }
+  const [point, ...others] = points;
+  if (others.length > 0) throw await refusal(severalClusters);
+  if (point !== undefined) return point;
+  const where =
+    chains.length === all.length
+      ? 'the backup'
+      : `the backup of ${choice.chain ? 'that chain' : 'this cluster, and others are used only with --chain'}`;
+  if (target.kind === 'revision') throw await refusal(`revision ${target.revision} is not in ${where}`);
+  const missing = `the time ${timeText(target.timeMs)} is not in ${where}`;
+  if (chains.some(({ tail }) => tail !== undefined && target.timeMs <= tail.end.timeMs))
+    throw await refusal(`${missing}: choose another time, or use --revision`);
+  throw await refusal(`${missing}: it ends before that. For its newest state, leave out --time`, NotSavedYet);
 }
 
-function notContained(chains: readonly Chain[], target: Target): BackupError {
-  return new BackupError(`${targetText(target)} is not in the backup. ${overview(chains)}`);
-}
-
-function targetText(target: Target): string {
-  switch (target.kind) {
-    case 'latest':
-      return 'the newest state';
-    case 'revision':
-      return `revision ${target.revision}`;
-    case 'time':
-      return `the time ${timeText(target.timeMs)}`;
-    case 'index':
-      return `log entry ${target.index}`;
-  }
-}
-
-export const markText = ({ revision, timeMs }: Mark): string => `revision ${revision} (${timeText(timeMs)})`;
-
-function overview(chains: readonly Chain[]): string {
-  const lines = chains.flatMap((chain) =>
-    runsOf(chain).flatMap(({ snapshot, end, gap }) => [
-      `  ${chain.name}: ${markText(snapshot)} to ${markText(end)}`,
-      ...(gap === undefined ? [] : [`  ${gapText(gap)}`]),
-    ]),
+const isRepeated = (chains: History, timeMs: number): boolean =>
+  repeatedTimes(chains.map(({ coverage = [] }) => coverage)).some(
+    ({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs,
   );
-  return `It has:\n${lines.join('\n') || '  no snapshot'}`;
+
+export async function pointAt(
+  repository: Repository,
+  chain: Chain,
+  target: LogTarget,
+): Promise<RestorePoint | undefined> {
+  const files = await bestFileSet(repository, chain, target);
+  return files && { chain, target, files };
+}
+
+/** Refuses if one of `rivals` shows that the cluster has gone further than can be restored. */
+async function latestPoint(
+  repository: Repository,
+  history: History,
+  rivals: readonly Chain[],
+): Promise<RestorePoint | string> {
+  const endOf = ({ tail }: Chain) => tail?.end.index ?? -1;
+  const chain = history.reduce((best, each) => (endOf(each) >= endOf(best) ? each : best));
+  const { end, gap } = chain.tail ?? {};
+  const advice = `The newest point before that is --revision ${end?.revision}`;
+  if (gap !== undefined) return `${gapText(gap)}. ${advice}`;
+  for (const other of rivals.filter(({ name }) => clusterOf(name) === clusterOf(chain.name))) {
+    const { name, head, tail, info, unreadable } = other;
+    if (tail !== undefined && !history.includes(other)) continue;
+    const isOpaque = unreadable !== undefined || (info?.format ?? 0) > backupFormat;
+    if (isOpaque ? name <= chain.name : (head?.index ?? 0) <= endOf(chain)) continue;
+    const why = isOpaque
+      ? (unreadable ?? 'it needs a newer version of Quorate')
+      : tail?.gap
+        ? gapText(tail.gap)
+        : 'it has no snapshot';
+    return `the newest state is in chain ${name}, but ${why}. For the state before that, use --chain ${chain.name}`;
+  }
+  return (
+    (await pointAt(repository, chain, { kind: 'index', index: endOf(chain) })) ??
+    'files were deleted just now: try again'
+  );
+}
+
+async function pointAtTime(repository: Repository, chain: Chain, timeMs: number, all: readonly Chain[]) {
+  const { name, coverage, snapshots, tail } = chain;
+  const span = coverage?.find((each) => covers(each, timeMs));
+  if (tail === undefined) return undefined;
+  const isOpen = chain === all.at(-1);
+  const isBeyond = timeMs > tail.end.timeMs;
+  if (coverage ? !span : snapshots.every((each) => each.timeMs > timeMs) || (isBeyond && !isOpen)) return undefined;
+  requireReadable(repository, { chain });
+  const index = await (span
+    ? indexAt(repository, chain, span, timeMs)
+    : format1IndexAt(repository, chain, timeMs, isOpen));
+  const point = index === undefined ? undefined : await pointAt(repository, chain, { kind: 'index', index });
+  if (point === undefined || span !== undefined) return point && { ...point, timeMs };
+  const warning = isBeyond
+    ? `the backup has no change after ${timeText(tail.end.timeMs)}: the cluster was idle then, or later writes were not saved`
+    : `chain ${name} ${format1Warning}. This state may lack such writes; --revision is exact`;
+  return { ...point, warning };
+}
+
+export function requireReadable(repository: Repository, { chain }: Pick<RestorePoint, 'chain'>): void {
+  if (chain.info === undefined) return;
+  if (chain.info.format > backupFormat) throw newerFormat(infoPath(chain.name), chain.info.format);
+  requireKey(chain.name, chain.info.keyId, repository.key);
 }

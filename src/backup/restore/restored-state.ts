@@ -9,6 +9,7 @@ import { Counters } from '../../base/counters.js';
 import { type ClusterId, type LeaseId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { endOfPrefix } from '../../base/range-ends.js';
+import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { decodeConfState } from '../../member/conf-state-record.js';
 import { memberDefaults } from '../../member/options.js';
 import { ReplicatedState } from '../../member/replicated-state.js';
@@ -93,7 +94,10 @@ export class RestoredState {
     if (members.refusal(change) === undefined) recordMembership(this.#values, members.apply(change));
   }
 
+  /** Alarms are left out. They describe the disks of the old members, and would keep the new cluster from writing. */
   dump(): DatabaseDump {
+    const { alarms } = this.parts;
+    for (const { memberId, alarm } of alarms.list(AlarmType.NONE)) alarms.deactivate(memberId, alarm);
     this.parts.machine.record();
     const recorded = this.#values.getRecord(buckets.meta, confStateKey);
     const confState = recorded === undefined ? emptyConfState : decodeConfState(recorded);

@@ -1,18 +1,17 @@
 // Proves: a restore gets beyond every chain in the place, and members that restore at different moments never differ.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Chain } from '../chain.js';
 import { chainName } from '../format/names.js';
 import { defaultBump } from './revision-bump.js';
 
 const billion = 1e9;
 const three = { members: 3, idWith: (bump: number) => `b${bump / billion}` };
 
-function chain(first: number, newest: number, cluster = 'c1'): Chain {
+function chain(first: number, newest: number, cluster = 'c1') {
   const snapshots = [first, newest].map((revision) => {
     return { revision, index: revision, timeMs: 0, path: '', sizeBytes: 0 };
   });
-  return { name: chainName(first, cluster, '0000'), info: undefined, snapshots, changes: [] };
+  return { name: chainName(first, cluster, '0000'), snapshots, head: undefined };
 }
 const original = chain(1, 900);
 

@@ -4,10 +4,11 @@
  * Each member restores by itself, and all must get the same amount. So it is a whole number of billions, and changes only
  * halfway between two: the chains may grow while the members restore, and those of earlier restores are near a whole one.
  */
-import type { Chain } from '../chain.js';
+import { newestRevisionOf, type Chain as WholeChain } from '../chain.js';
 import { BackupError } from '../errors.js';
 import { clusterOf } from '../format/names.js';
-import { newestRevisionOf } from './restore-point.js';
+
+type Chain = Pick<WholeChain, 'name' | 'snapshots' | 'head'>;
 
 /** What Kubernetes recommends. */
 export const bumpStep = 1_000_000_000;

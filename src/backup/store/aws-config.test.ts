@@ -15,14 +15,14 @@ const profile = (name: string, id: string) =>
   `[${name}]\r\naws_access_key_id = ${id}\r\naws_secret_access_key=a=b # x\r\n`;
 
 test('a named file comes before variables, and those before the shared file', () => {
-  throws(() => awsCredentials({}, { HOME }), /no credentials for S3/);
+  equal(awsCredentials({}, { HOME }), undefined);
   writeFileSync(credentialsFile, `\ufeff${profile('default', 'A')}${profile('other', 'B')}aws_session_token = T\r\n`);
   const variables = { HOME, AWS_ACCESS_KEY_ID: 'V\n', AWS_SECRET_ACCESS_KEY: 'S' };
   deepEqual(awsCredentials({}, { HOME }), { accessKeyId: 'A', secretAccessKey: 'a=b' });
-  equal(awsCredentials({}, { HOME, AWS_PROFILE: 'other' }).sessionToken, 'T');
-  equal(awsCredentials({}, variables).accessKeyId, 'V');
+  equal(awsCredentials({}, { HOME, AWS_PROFILE: 'other' })?.sessionToken, 'T');
+  equal(awsCredentials({}, variables)?.accessKeyId, 'V');
   writeFileSync(credentialsFile, profile('default', 'rotated'));
-  equal(awsCredentials({ credentialsFile }, variables).accessKeyId, 'rotated');
+  equal(awsCredentials({ credentialsFile }, variables)?.accessKeyId, 'rotated');
   throws(() => awsCredentials({}, { HOME, AWS_ACCESS_KEY_ID: 'V' }), /must both be set/);
 });
 

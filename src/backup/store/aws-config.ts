@@ -1,6 +1,6 @@
 /**
  * Finds the endpoint, the region and the credentials where AWS's tools do: in options, then in variables, then in the
- * shared files. No service is asked, so there are no roles of instances or pods.
+ * shared files. No service is asked: `role-credentials.ts` does that.
  */
 import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -59,8 +59,8 @@ export function bucketUrl(bucket: string, { endpoint, addressingStyle }: AwsConf
   return url;
 }
 
-/** Reads the files at each call, because credentials expire and are replaced. */
-export function awsCredentials({ credentialsFile }: S3Options, env: Environment): Credentials {
+/** Reads the files at each call, because credentials expire and are replaced. Undefined if there are no static ones. */
+export function awsCredentials({ credentialsFile }: S3Options, env: Environment): Credentials | undefined {
   const name = profileName(env);
   if (credentialsFile) {
     const found = credentialsIn(readProfile(credentialsFile, [name], true));
@@ -72,12 +72,9 @@ export function awsCredentials({ credentialsFile }: S3Options, env: Environment)
   if (env.AWS_ACCESS_KEY_ID || env.AWS_SECRET_ACCESS_KEY)
     throw new BackupError('AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must both be set');
   const shared = env.AWS_SHARED_CREDENTIALS_FILE || inHome(env, 'credentials');
-  const found =
+  return (
     credentialsIn(readProfile(shared, [name], Boolean(env.AWS_SHARED_CREDENTIALS_FILE))) ??
-    credentialsIn(configProfile(env));
-  if (found !== undefined) return found;
-  throw new BackupError(
-    `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or put them under [${name}] in ${shared}; roles of instances and pods are not supported`,
+    credentialsIn(configProfile(env))
   );
 }
 

@@ -5,12 +5,26 @@
  * Node's thread pool, where a network mount that hangs would block the writes to the member's log.
  */
 import { randomBytes } from 'node:crypto';
-import { closeSync, openSync, readdirSync, readSync, rmdirSync, rmSync, statSync, writeSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  closeSync,
+  existsSync,
+  opendirSync,
+  openSync,
+  readSync,
+  rmdirSync,
+  rmSync,
+  type Stats,
+  statSync,
+  writeSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { faultText } from '../../base/fault.js';
 import { makeDurableFolders } from '../../disk/make-folders.js';
 import { codeOf, renameNow, syncFileNow, syncFolderNow } from '../../disk/platform.js';
-import { BackupError, Missing } from '../errors.js';
+import { BackupError, Missing, Unreadable } from '../errors.js';
 import type { Listed, ObjectStore, Pieces } from './object-store.js';
 
 const readBytes = 256 << 10;
@@ -18,6 +32,8 @@ const readBytes = 256 << 10;
 const syncBytes = 8 << 20;
 /** A folder that has vanished is probably a mount that will return. A new one in its place would begin a new chain. */
 const recreateAfterMs = 120_000;
+/** A folder of format 1 may have millions of names. It is read once for each batch. */
+const batchNames = 100_000;
 const unfinished = /^\.quorate-[0-9a-f]{16}\.part$/;
 
 export class FolderStore implements ObjectStore {
@@ -35,21 +51,38 @@ export class FolderStore implements ObjectStore {
     this.#requireRoot();
   }
 
-  async *list(folder: string, after = ''): AsyncIterable<Listed> {
-    for (const name of this.#namesIn(folder)) {
-      if (name <= after || unfinished.test(name)) continue;
-      const found = statSync(join(this.name, folder, name), { throwIfNoEntry: false });
+  async *list(folder: string): AsyncIterable<Listed> {
+    yield* this.#entriesIn(folder, '');
+  }
+
+  async *walk(folder: string, after: string): AsyncIterable<Listed> {
+    yield* this.#filesBelow(folder, after);
+  }
+
+  *#filesBelow(folder: string, after: string): Iterable<Listed> {
+    const [first = '', ...rest] = after.split('/');
+    for (const entry of this.#entriesIn(folder, first)) {
+      if (entry.isFolder)
+        for (const file of this.#filesBelow(`${folder}${entry.name}/`, entry.name === first ? rest.join('/') : ''))
+          yield { ...file, name: `${entry.name}/${file.name}` };
+      else if (entry.name > after) yield entry;
+    }
+  }
+
+  *#entriesIn(folder: string, from: string): Iterable<Listed> {
+    for (const name of this.#namesIn(folder, from)) {
+      const found = unfinished.test(name) ? undefined : this.#read(folder + name, (path) => statSync(path));
       if (found !== undefined) yield { name, isFolder: found.isDirectory(), sizeBytes: found.size };
     }
   }
 
   async *get(path: string): AsyncIterable<Uint8Array> {
-    const file = this.#ifPresent(() => openSync(join(this.name, path), 'r'));
+    const file = this.#read(path, (full) => openSync(full, 'r'));
     if (file === undefined) throw new Missing(path);
     try {
       for (;;) {
         const piece = Buffer.allocUnsafe(readBytes);
-        const length = readSync(file, piece);
+        const length = this.#read(path, () => readSync(file, piece)) ?? 0;
         if (length === 0) return;
         yield piece.subarray(0, length);
         if (length === readBytes) await nextTurn();
@@ -60,12 +93,13 @@ export class FolderStore implements ObjectStore {
   }
 
   async put(path: string, pieces: Pieces): Promise<void> {
-    this.#requireRoot();
+    const root = this.#requireRoot();
     const target = join(this.name, path);
     // Two members may write the same file at once.
     const temporary = join(dirname(target), `.quorate-${randomBytes(8).toString('hex')}.part`);
     try {
       await writeDurably(temporary, pieces);
+      shareLike(root, temporary, 0o660);
       renameNow(temporary, target);
     } catch (cause) {
       this.#ifPresent(() => rmSync(temporary));
@@ -81,15 +115,17 @@ export class FolderStore implements ObjectStore {
 
   async makeFolder(folder: string): Promise<void> {
     this.#requireRoot();
-    makeDurableFolders(join(this.name, folder));
+    makeSharedFolders(join(this.name, folder, '.'), this.name);
   }
 
   async removeFolder(folder: string): Promise<void> {
-    if (this.#namesIn(folder).length === 0) this.#ifPresent(() => rmdirSync(join(this.name, folder)));
+    const [first] = this.#namesIn(folder);
+    if (first === undefined) this.#ifPresent(() => rmdirSync(join(this.name, folder)));
   }
 
   async removeUnfinished(folder: string, beforeMs: number): Promise<void> {
-    for (const name of this.#namesIn(folder).filter((each) => unfinished.test(each))) {
+    for (const name of this.#namesIn(folder)) {
+      if (!unfinished.test(name)) continue;
       const path = join(this.name, folder, name);
       this.#ifPresent(() => statSync(path).mtimeMs < beforeMs && rmSync(path));
     }
@@ -97,9 +133,25 @@ export class FolderStore implements ObjectStore {
 
   close(): void {}
 
-  #namesIn(folder: string): string[] {
+  *#namesIn(folder: string, from = ''): Iterable<string> {
     this.#requireRoot();
-    return this.#ifPresent(() => readdirSync(join(this.name, folder)))?.sort() ?? [];
+    for (let next: string | undefined = from; next !== undefined; ) {
+      const lowest: string = next;
+      const names = this.#read(folder, (path) => firstNames(path, lowest)) ?? [];
+      next = names.length === batchNames ? names.pop() : undefined;
+      yield* names;
+    }
+  }
+
+  #read<T>(path: string, act: (fullPath: string) => T): T | undefined {
+    try {
+      return this.#ifPresent(() => act(join(this.name, path)));
+    } catch (cause) {
+      if (path === '' || !['EACCES', 'EPERM', 'EIO', 'EISDIR', 'ELOOP'].includes(codeOf(cause))) throw cause;
+      // If the whole place fails, this file is not to blame.
+      opendirSync(this.name).closeSync();
+      throw new Unreadable(path, faultText(cause));
+    }
   }
 
   /** Undefined if a file is missing although the place is there. */
@@ -113,15 +165,54 @@ export class FolderStore implements ObjectStore {
     }
   }
 
-  #requireRoot(): void {
+  #requireRoot(): Stats {
     const found = statSync(this.name, { throwIfNoEntry: false });
     if (found?.isDirectory() === false) throw new BackupError(`${this.name} is not a folder`);
     if (found === undefined) {
       if (!this.#creates || performance.now() - this.#seenMs < recreateAfterMs)
         throw new BackupError(`the folder ${this.name} does not exist`);
-      makeDurableFolders(this.name);
+      makeSharedFolders(this.name);
     }
     this.#seenMs = performance.now();
+    return found ?? statSync(this.name);
+  }
+}
+
+/** The first batch of names from `lowest` on, in order. */
+function firstNames(path: string, lowest: string): string[] {
+  const folder = opendirSync(path, { bufferSize: 1024 });
+  try {
+    const names: string[] = [];
+    let beyond: string | undefined;
+    for (let entry = folder.readSync(); entry !== null; entry = folder.readSync()) {
+      if (entry.name < lowest || (beyond !== undefined && entry.name >= beyond)) continue;
+      if (names.push(entry.name) === 1.5 * batchNames) [beyond] = names.sort().splice(batchNames);
+    }
+    return names.sort().slice(0, batchNames);
+  } finally {
+    folder.closeSync();
+  }
+}
+
+/** Without `place`, each new folder is shared like its parent. */
+function makeSharedFolders(path: string, place?: string): void {
+  if (existsSync(path) || path === dirname(path)) return;
+  makeSharedFolders(dirname(path), place);
+  makeDurableFolders(path);
+  shareLike(statSync(place ?? dirname(path)), path, 0o2770);
+}
+
+/**
+ * Gives the group of `folder` access to a new file, if that group may write to the folder. Members with different user IDs
+ * can then continue each other's chain. A folder that is open to everybody, such as /tmp, counts only if it is setgid.
+ */
+function shareLike(folder: Stats, path: string, mode: number): void {
+  if ((folder.mode & 0o020) === 0 || (folder.mode & 0o2002) === 0o002) return;
+  try {
+    if (statSync(path).gid !== folder.gid) chownSync(path, -1, folder.gid);
+    chmodSync(path, mode);
+  } catch {
+    // This user is not in the group, or the file system has no modes. The file stays private.
   }
 }
 

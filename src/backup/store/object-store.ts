@@ -21,8 +21,10 @@ export interface ObjectStore {
    * Lists what is directly in a folder, with the files in the order of their names. `folder` is empty or ends with a
    * slash. A folder that does not exist is empty, but a place that does not exist is an error.
    */
-  list(folder: string, after?: string): AsyncIterable<Listed>;
-  /** Throws `Missing` if there is no such file. */
+  list(folder: string): AsyncIterable<Listed>;
+  /** Lists the files in a folder and in its subfolders whose paths from there sort after `after`, in that order. */
+  walk(folder: string, after: string): AsyncIterable<Listed>;
+  /** Throws `Missing` if there is no such file, and `Unreadable` if the store refuses only this one. */
   get(path: string): AsyncIterable<Uint8Array>;
   /** The file appears completely and durably, or not at all. `sizeBytes` may be a little off. */
   put(path: string, pieces: Pieces, sizeBytes: number): Promise<void>;

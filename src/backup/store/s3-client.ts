@@ -12,6 +12,7 @@ import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { BackupError } from '../errors.js';
 import type { S3Options } from '../options.js';
 import { type AwsConfig, awsConfig, awsCredentials, bucketUrl, type Environment, isRegion } from './aws-config.js';
+import { RoleCredentials } from './role-credentials.js';
 import { textOf } from './xml.js';
 
 export interface S3Request {
@@ -53,8 +54,12 @@ export interface S3Limits {
 
 export const s3Limits: S3Limits = { attempts: 4, backoffMs: 200, idleMs: 15_000 };
 
+/** S3 accepts 15 minutes, and some other stores 5. */
+const clockSkewMsMax = 240_000;
 const transientStatuses = [408, 429, 500, 502, 503, 504];
 const transientCodes = ['InternalError', 'RequestTimeout', 'SlowDown', 'ServiceUnavailable', 'OperationAborted'];
+/** Credentials can end before their time, or before our clock says so. */
+const expiredCodes = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'InvalidAccessKeyId'];
 /** A page of a listing has 1,000 keys of at most 1 KiB. */
 const answerBytesMax = 8 << 20;
 
@@ -65,8 +70,11 @@ export class S3Client {
   readonly #limits: S3Limits;
   readonly #config: AwsConfig;
   readonly #dialing: SecureDialing;
+  readonly #roles: RoleCredentials;
   readonly #agent = new RouteAgent({ keepAlive: true });
   #region: string;
+  /** How far the store's clock is ahead of ours. */
+  #clockOffsetMs = 0;
   #isClosed = false;
 
   constructor(bucket: string, options: S3Options, env: Environment = process.env, limits = s3Limits) {
@@ -77,6 +85,11 @@ export class S3Client {
     this.#config = awsConfig(options, env);
     this.#region = this.#config.region ?? 'us-east-1';
     this.#dialing = new SecureDialing({ ca: this.#config.caFile }, silentLogger);
+    // A CA that was given for the store alone would not know STS.
+    this.#roles = new RoleCredentials(
+      this.#region,
+      new SecureDialing({ ca: awsConfig({ ...options, caFile: '' }, env).caFile }, silentLogger),
+    );
   }
 
   /** Sends a request whose response is XML or empty. */
@@ -150,7 +163,8 @@ export class S3Client {
     throw this.#refusal(request, response, await bodyOf(response));
   }
 
-  #send({ method, key, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
+  async #send({ method, key, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
+    const credentials = awsCredentials(this.#options, this.#env) ?? (await this.#roles.get());
     const url = bucketUrl(this.#bucket, this.#config, this.#region);
     const route = new HttpRoute(peerAddress(url.origin), { dialing: this.#dialing });
     const search = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
@@ -161,10 +175,15 @@ export class S3Client {
         region: this.#region,
         method,
         path: search.length === 0 ? object : `${object}?${search.join('&')}`,
-        headers: { Host: route.server.authority, ...headers, ...(body && bodyHeaders(body)) },
+        headers: {
+          Host: route.server.authority,
+          'X-Amz-Date': amzDate(Date.now() + this.#clockOffsetMs),
+          ...headers,
+          ...(body && bodyHeaders(body)),
+        },
         ...(body && { body }),
       },
-      awsCredentials(this.#options, this.#env),
+      credentials,
     );
     return new Promise((resolve, reject) => {
       let response: IncomingMessage | undefined;
@@ -192,6 +211,14 @@ export class S3Client {
     const code = textOf(xml, 'Code');
     const why = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${textOf(xml, 'Message')}`;
     const text = `${this.#describe(request)}: ${visibleText(why.slice(0, 300))}`;
+    const offsetMs = Date.parse(textOf(xml, 'ServerTime') || (headers.date ?? '')) - Date.now();
+    // Stores differ in the code with which they refuse a wrong time.
+    const isSkewed = [400, 401, 403].includes(statusCode) && Math.abs(offsetMs - this.#clockOffsetMs) > clockSkewMsMax;
+    if (isSkewed || code === 'RequestTimeTooSkewed') {
+      this.#clockOffsetMs = offsetMs || 0;
+      return new S3Error(text, code, true);
+    }
+    if (expiredCodes.includes(code) && this.#roles.forget()) return new S3Error(text, code, true);
     const region = String(headers['x-amz-bucket-region'] ?? textOf(xml, 'Region'));
     if (!isRegion(region) || region === this.#region)
       return new S3Error(text, code, transientStatuses.includes(statusCode) || transientCodes.includes(code));
@@ -205,6 +232,8 @@ export class S3Client {
     return `${method} ${bucketUrl(this.#bucket, this.#config, this.#region).href}${key}`;
   }
 }
+
+const amzDate = (timeMs: number): string => new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
 
 const encodeKey = (key: string): string =>
   key.replace(/[^\w.~/-]+/g, (text) =>

@@ -17,7 +17,7 @@ const xml =
 const error = (code: string) => `<?xml version="1.0"?>\n <Error><Code>${code}</Code><Message>why</Message></Error>`;
 
 /** A store that gives these answers, one for each request. */
-async function scripted(t: TestContext, answers: Answer[], idleMs = 60_000) {
+async function scripted(t: TestContext, answers: Answer[], idleMs = 60_000, options = {}) {
   const requests: IncomingMessage[] = [];
   const server = createServer((request, response) => {
     requests.push(request);
@@ -36,7 +36,7 @@ async function scripted(t: TestContext, answers: Answer[], idleMs = 60_000) {
     client.close();
     server.close().closeAllConnections();
   });
-  return { store: new S3Store(client, { bucket: 'bucket', prefix: 'p/' }), requests };
+  return { store: new S3Store(client, { bucket: 'bucket', prefix: 'p/' }, options), requests };
 }
 
 test('passing failures are retried, and refusals are not', async (t) => {
@@ -99,4 +99,17 @@ test('an error in a response with status 200 fails an upload, which is then abor
   );
   equal(`${requests[4]?.method} ${requests[4]?.url}`, 'DELETE /bucket/p/a?uploadId=u');
   ok(1e12 / partBytesFor(1e12) < 10_000);
+});
+
+test('parts have the given size, and only the start of an upload asks for encryption', async (t) => {
+  const done = xml(200, '<CompleteMultipartUploadResult></CompleteMultipartUploadResult>');
+  const answers = [xml(200, '<R><UploadId>u</UploadId></R>'), xml(200), xml(200), done];
+  const { store, requests } = await scripted(t, answers, 60_000, { sse: 'AES256', partBytes: 5 << 20 });
+  await store.put('a', [Buffer.alloc(7 << 20)], 7 << 20);
+  deepEqual(
+    requests.map(
+      ({ headers }) => `${Number(headers['content-length']) >> 20}${headers['x-amz-server-side-encryption'] ?? ''}`,
+    ),
+    ['0AES256', '5', '2', '0'],
+  );
 });

@@ -1,38 +1,60 @@
 /** Backups in a bucket of S3, or of a store with the same API. */
-import { BackupError, Missing } from '../errors.js';
+import { BackupError, Missing, Unreadable } from '../errors.js';
+import { defaultPartBytes, type S3Options } from '../options.js';
 import { type Listed, type ObjectStore, type Pieces, wholeOf } from './object-store.js';
 import { type S3Client, S3Error } from './s3-client.js';
 import { elementsOf, escapeXml, textOf } from './xml.js';
 
 /** S3 takes up to 10,000 parts. All but the last must have at least 5 MiB, and some stores want them equal. */
 const partsMax = 9000;
-const partBytesMin = 8 << 20;
 
-export const partBytesFor = (sizeBytes: number): number => Math.max(partBytesMin, Math.ceil(sizeBytes / partsMax));
+export const partBytesFor = (sizeBytes: number, partBytesMin = defaultPartBytes): number =>
+  Math.max(partBytesMin, Math.ceil(sizeBytes / partsMax));
 
 export class S3Store implements ObjectStore {
   readonly name: string;
   readonly #client: S3Client;
   readonly #prefix: string;
+  readonly #partBytes: number;
+  /** For the requests that create an object. S3 refuses them on parts and on reads. */
+  readonly #encryptionHeaders: Readonly<Record<string, string>>;
 
-  constructor(client: S3Client, { bucket, prefix }: { readonly bucket: string; readonly prefix: string }) {
+  constructor(
+    client: S3Client,
+    { bucket, prefix }: { readonly bucket: string; readonly prefix: string },
+    { sse, sseKmsKeyId, partBytes }: S3Options = {},
+  ) {
     this.name = `s3://${bucket}/${prefix}`.replace(/\/$/, '');
     this.#client = client;
     this.#prefix = prefix;
+    this.#partBytes = partBytes ?? defaultPartBytes;
+    this.#encryptionHeaders = {
+      ...((sse || sseKmsKeyId) && { 'x-amz-server-side-encryption': sse || 'aws:kms' }),
+      ...(sseKmsKeyId && { 'x-amz-server-side-encryption-aws-kms-key-id': sseKmsKeyId }),
+    };
   }
 
   prepare(): void {}
 
-  async *list(folder: string, after = ''): AsyncIterable<Listed> {
+  list(folder: string): AsyncIterable<Listed> {
+    return this.#list(folder, '', { delimiter: '/' });
+  }
+
+  walk(folder: string, after: string): AsyncIterable<Listed> {
+    return this.#list(folder, after, {});
+  }
+
+  async *#list(folder: string, after: string, grouping: { readonly delimiter?: string }): AsyncIterable<Listed> {
     const prefix = this.#prefix + folder;
     let from: Readonly<Record<string, string>> = after === '' ? {} : { 'start-after': prefix + after };
     for (;;) {
-      const query = { 'list-type': '2', prefix, delimiter: '/', ...from };
+      const query = { 'list-type': '2', prefix, ...grouping, ...from };
       const { xml } = await this.#client.call({ method: 'GET', key: '', query, expects: 'ListBucketResult' });
       for (const object of elementsOf(xml, 'Contents')) {
         const name = textOf(object, 'Key').slice(prefix.length);
         // Some tools create an empty object for each folder.
-        if (name > after) yield { name, isFolder: false, sizeBytes: Number(textOf(object, 'Size')) };
+        if (name > after && !name.endsWith('/'))
+          yield { name, isFolder: false, sizeBytes: Number(textOf(object, 'Size')) };
       }
       for (const common of elementsOf(xml, 'CommonPrefixes'))
         yield { name: textOf(common, 'Prefix').slice(prefix.length, -1), isFolder: true, sizeBytes: 0 };
@@ -49,14 +71,25 @@ export class S3Store implements ObjectStore {
     try {
       yield* this.#client.download(this.#prefix + path);
     } catch (cause) {
-      throw isNoSuchKey(cause) ? new Missing(path) : cause;
+      if (isNoSuchKey(cause)) throw new Missing(path);
+      if (!(cause instanceof S3Error && !cause.isTransient && objectRefusal.test(cause.s3Code))) throw cause;
+      // Under a policy that limits listings to a prefix, a missing key is also denied.
+      throw (await this.#exists(path)) ? new Unreadable(path, cause.message) : new Missing(path);
     }
+  }
+
+  async #exists(path: string): Promise<boolean> {
+    const prefix = this.#prefix + path;
+    const query = { 'list-type': '2', prefix, delimiter: '/' };
+    const { xml } = await this.#client.call({ method: 'GET', key: '', query, expects: 'ListBucketResult' });
+    return elementsOf(xml, 'Contents').some((object) => textOf(object, 'Key') === prefix);
   }
 
   async put(path: string, pieces: Pieces, sizeBytes: number): Promise<void> {
     const key = this.#prefix + path;
-    if (sizeBytes > partBytesMin) return this.#putInParts(key, partsOf(pieces, partBytesFor(sizeBytes)));
-    await this.#client.call({ method: 'PUT', key, body: await wholeOf(pieces) });
+    if (sizeBytes > this.#partBytes)
+      return this.#putInParts(key, partsOf(pieces, partBytesFor(sizeBytes, this.#partBytes)));
+    await this.#client.call({ method: 'PUT', key, headers: this.#encryptionHeaders, body: await wholeOf(pieces) });
   }
 
   async remove(path: string): Promise<void> {
@@ -91,7 +124,13 @@ export class S3Store implements ObjectStore {
 
   async #putInParts(key: string, parts: AsyncIterable<Buffer>): Promise<void> {
     const client = this.#client;
-    const begun = await client.call({ method: 'POST', key, query: { uploads: '' }, expects: 'UploadId' });
+    const begun = await client.call({
+      method: 'POST',
+      key,
+      query: { uploads: '' },
+      headers: this.#encryptionHeaders,
+      expects: 'UploadId',
+    });
     const uploadId = textOf(begun.xml, 'UploadId');
     try {
       const listed: string[] = [];
@@ -113,6 +152,9 @@ export class S3Store implements ObjectStore {
     await this.#client.call({ method: 'DELETE', key, query: { uploadId } });
   }
 }
+
+/** The object is denied, archived, or encrypted with a KMS key that is out of use. */
+const objectRefusal = /^(AccessDenied$|InvalidObjectState$|KMS\.)/;
 
 const isNoSuchKey = (cause: unknown): boolean => cause instanceof S3Error && cause.s3Code === 'NoSuchKey';
 

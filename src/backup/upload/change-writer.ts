@@ -4,10 +4,13 @@ import { noBytes } from '../../base/bytes.js';
 import { entryMark } from '../../member/entry-mark.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
+import { extendCoverage, isTimed, type Span, type TimedMark, untimed } from '../coverage.js';
 import type { ChangeSpan } from '../format/names.js';
+import type { Position } from '../member/source.js';
 import { marksIn } from '../member/timeline.js';
-import { anchorAfter, type LogReader } from './log-reader.js';
-import type { UploadParts } from './parts.js';
+import type { UploadResult } from '../uploader/protocol.js';
+import { anchorAfter } from './log-reader.js';
+import type { EntryReader, UploadParts } from './parts.js';
 
 const fileBytes = 4 << 20;
 /** Without a quorum, what the member has applied is saved all the same. */
@@ -17,45 +20,73 @@ export class ChangeWriter {
   readonly chain: string;
   /** The newest file. */
   head: ChangeSpan;
+  /** The chain restores nothing before this entry, so older coverage is dropped. */
+  oldestIndex = 0;
+  #coverage: readonly Span[];
+  /** The position that is being saved, while that takes several files. */
+  #backlog: { readonly position: Position; readonly marks: readonly TimedMark[] } | undefined;
   readonly #parts: UploadParts;
-  readonly #reader: LogReader;
+  readonly #reader: EntryReader;
   readonly #request = new InternalRaftRequest();
   readonly #skipped: ReadonlyMap<number, string>;
 
-  /** `reader` is at the end of `head`. */
-  constructor(parts: UploadParts, chain: string, head: ChangeSpan, reader: LogReader) {
+  constructor(parts: UploadParts, chain: string, head: ChangeSpan, coverage: readonly Span[]) {
     this.#parts = parts;
     this.chain = chain;
     this.head = head;
-    this.#reader = reader;
+    this.#coverage = coverage;
+    this.#reader = parts.readLog(head.index);
     this.#skipped = new Map(parts.settings.skipped.map((mark) => [Number.parseInt(mark, 10), mark]));
   }
 
-  /**
-   * Saves all that is applied, and calls `saved` after each file. Returns the time up to which the chain now has all of
-   * the cluster's writes, or 0 if that is not known. After a failure, the writer must not be used again.
-   */
-  async save(saved: () => void): Promise<number> {
-    const { member, repository, settings } = this.#parts;
-    const position = await member.position(this.head.index, confirmMs);
-    const marks = marksIn(position.marks);
-    while (this.head.index < position.index) {
-      const entries = this.#reader.read(position, position.index, fileBytes);
-      const [first, index] = [this.head.index + 1, this.#reader.index];
-      const inside = marks.filter((mark) => first <= mark.index && mark.index <= index);
-      const span = {
-        first,
-        index,
-        revision: (inside.at(-1) ?? this.head).revision,
-        timeMs: (marks.find((mark) => mark.index >= index) ?? position).timeMs,
-        anchor: anchorAfter(this.head.anchor, entries),
-      };
-      const stored = entries.map((entry) => (this.#isLeftOut(entry) ? { ...entry, data: noBytes } : entry));
-      await repository.putChanges(this.chain, span, { settings: settings.apply, entries: stored, marks: inside });
-      this.head = span;
-      saved();
-    }
-    return position.confirmedMs;
+  /** Saves the next file. After a failure, the writer must not be used again. */
+  async save(evenIfIdle: boolean): Promise<UploadResult> {
+    const position = this.#backlog?.position ?? (await this.#parts.member.position(confirmMs));
+    const marks = this.#backlog?.marks ?? marksIn(position.marks);
+    const entries = this.head.index < position.index ? this.#reader.read(position, position.index, fileBytes) : [];
+    const hasWritten = (entries.length > 0 || evenIfIdle) && (await this.#write(entries, marks));
+    const savedIndex = this.head.index;
+    const hasMore = savedIndex < position.index;
+    this.#backlog = hasMore ? { position, marks } : undefined;
+    const { index: timedIndex = 0, timeMs: timedMs = 0 } = this.#coverage.at(-1)?.to ?? {};
+    return {
+      kind: 'saved',
+      hasMore,
+      hasWritten,
+      savedIndex,
+      timedIndex,
+      timedMs,
+      completeMs: hasMore ? 0 : position.confirmedMs,
+    };
+  }
+
+  /** Returns false if the file would say nothing new. */
+  async #write(entries: readonly Entry[], timeline: readonly TimedMark[]): Promise<boolean> {
+    const { repository, settings } = this.#parts;
+    const { head } = this;
+    const [first, index] = [head.index + 1, head.index + entries.length];
+    const offered = timeline.filter((mark) => mark.index <= index);
+    const kept = this.#coverage.filter(({ to }, at, all) => to.index >= this.oldestIndex || at === all.length - 1);
+    const { spans, added } = extendCoverage(kept, offered);
+    if (entries.length === 0 && added.size === 0) return false;
+    const marks = offered
+      .filter((mark) => added.has(mark) || mark.index >= first)
+      .map((mark) => (added.has(mark) ? mark : untimed(mark)));
+    const appliedMs = (timeline.find((mark) => mark.index >= index) ?? head).timeMs;
+    const span = {
+      first,
+      index,
+      revision: Math.max(head.revision, marks.at(-1)?.revision ?? 0),
+      timeMs:
+        added.size === 0 ? appliedMs : marks.filter(isTimed).reduce((ms, { untilMs }) => Math.max(ms, untilMs), 0),
+      anchor: anchorAfter(head.anchor, entries),
+      sequence: added.size === 0 ? 0 : head.sequence + 1,
+    };
+    const stored = entries.map((entry) => (this.#isLeftOut(entry) ? { ...entry, data: noBytes } : entry));
+    await repository.putChanges(this.chain, span, { settings: settings.apply, entries: stored, marks }, spans);
+    this.head = span;
+    this.#coverage = spans;
+    return true;
   }
 
   /** A login changes nothing that is stored, and its entry contains a token that is valid in the running cluster. */

@@ -1,12 +1,18 @@
-import type { MemberSource, Reporter, WorkerSettings } from '../member/source.js';
+import type { MemberSource, WorkerSettings } from '../member/source.js';
 import type { Repository } from '../repository.js';
-import type { Verify } from './verification.js';
+import type { LogReader } from './log-reader.js';
+import type { VerifyResult } from './verification.js';
 
-/** The environment of the code that makes backups. */
+export type EntryReader = Pick<LogReader, 'index' | 'read'>;
+
+/** All that the operations of the uploader may use. The worker thread provides the real ones, and the simulation its own. */
 export interface UploadParts {
-  readonly settings: WorkerSettings;
+  readonly settings: Pick<WorkerSettings, 'clusterId' | 'apply' | 'skipped'>;
   readonly member: MemberSource;
   readonly repository: Repository;
-  readonly reporter: Reporter;
-  readonly verify: Verify;
+  readLog(afterIndex: number): EntryReader;
+  /** Restores a chain up to an entry. */
+  verify(chain: string, index: number): Promise<VerifyResult>;
+  /** Four random hex digits. */
+  chainSuffix(): string;
 }

@@ -1,13 +1,16 @@
 // Proves: retention deletes exactly what no restore within its period needs, and nothing of other clusters.
-import { deepEqual, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { readChains } from '../chain.js';
-import { MemoryStore, putChain } from '../fixtures/memory-store.js';
+import { chainFiles, MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { Repository } from '../repository.js';
-import { prune } from './retention.js';
+import { retentionBase } from '../uploader/retention-plan.js';
+import { Retention } from './retention.js';
+
+const prune = (repository: Repository, chain: string, keepFromMs: number) =>
+  new Retention(repository).prune(chain, { keepFromMs, nowMs: Infinity });
 
 const contentOf = async (repository: Repository) =>
-  (await readChains(repository)).map(({ snapshots, changes }) =>
+  (await chainFiles(repository)).map(({ snapshots, changes }) =>
     [...snapshots.map(({ index }) => `S${index}`), ...changes.map(({ first, index }) => `${first}-${index}`)].join(' '),
   );
 
@@ -33,4 +36,30 @@ test('an old chain stays until the one that follows it has a snapshot', async ()
   const follows = await putChain(repository, 'S10 11-20');
   await prune(repository, await putChain(repository, '31-40', { follows }), Number.POSITIVE_INFINITY);
   deepEqual(await contentOf(repository), ['S10 11-20', '31-40']);
+});
+
+test('a file that cannot be deleted keeps no other, and goes once it can', async (t) => {
+  const store = new MemoryStore();
+  const repository = new Repository(store, undefined);
+  const follows = await putChain(repository, 'S1 2-3 4-5');
+  const chain = await putChain(repository, 'S10 11-20 21-25 S28 26-30', { follows });
+  const locked = t.mock.method(store, 'remove', async (path: string) => {
+    if (/-(2|11)-r/.test(path)) throw new Error('locked');
+    store.files.delete(path);
+  });
+  await rejects(prune(repository, chain, 99_000), /locked/);
+  deepEqual(await contentOf(repository), ['2-3', 'S28 11-20 26-30']);
+  locked.mock.restore();
+  await prune(repository, chain, 99_000);
+  deepEqual(await contentOf(repository), ['S28 26-30']);
+});
+
+test('a snapshot that a wrong clock has dated neither hastens nor stops retention', () => {
+  const baseOf = (...times: number[]) =>
+    retentionBase(
+      times.map((timeMs, index) => ({ index, revision: index, timeMs, path: '', sizeBytes: 0 })),
+      { keepFromMs: 50, nowMs: 100 },
+    )?.index;
+  equal(baseOf(10, 60, 1, 70), 0);
+  equal(baseOf(10, 1e9, 20, 70), 2);
 });

@@ -1,98 +1,169 @@
-/**
- * Deletes what no restore within the retention needs. That is everything before the newest snapshot that is older than
- * the retention.
- *
- *     S-------S-------S-------S-------S--->
- *     deleted | kept    ^ now - retention
- *
- * Only files with our names are deleted, and only in the cluster's own chain and those that it follows.
- */
+/** Deletes old files. Only files with our names are deleted, and only in the cluster's own chain and those that it follows. */
+import { Damage, onlyDamage } from '../errors.js';
 import {
   changesFolder,
   checksumPath,
   clusterOf,
   encryptedSuffix,
   infoPath,
+  type StoredChanges,
   type StoredFile,
   snapshotsFolder,
+  subfolderOf,
   verifiedPath,
 } from '../format/names.js';
-import { backupFormat, type Repository } from '../repository.js';
+import { backupFormat, type NamedChain, type Repository } from '../repository.js';
+import { type RetentionPeriod, retentionBase } from '../uploader/retention-plan.js';
 
 const removalsAtOnce = 8;
+/** After this many failures in a row, the store probably refuses all deletions. */
+const failuresMax = 32;
 /** No upload that is still running has begun this long ago. */
-const unfinishedMs = 24 * 3_600_000;
+const dayMs = 24 * 3_600_000;
 
-/** Returns the number of snapshots and change files that it has deleted. */
-export async function prune(repository: Repository, chain: string, keepFromMs: number): Promise<number> {
-  const lineage = await lineageOf(repository, chain);
-  for (const [at, name] of lineage.entries()) {
-    const snapshots = await repository.snapshots(name);
-    const base = snapshots.findLast(({ timeMs }) => timeMs <= keepFromMs);
-    if (base === undefined) continue;
-    let removed = 0;
-    // The oldest goes first, so that an interruption leaves the links intact.
-    for (const older of lineage.slice(at + 1).reverse()) removed += await removeChain(repository, older);
-    removed += await removeSnapshots(repository, snapshots.slice(0, snapshots.indexOf(base)));
-    return removed + (await removeAll(repository, changesBefore(repository, name, base.index)));
+export class Retention {
+  readonly #repository: Repository;
+  /** Nothing is left before this entry. A versioned bucket is slow to list where files were deleted. */
+  #swept = { chain: '', index: 0 };
+
+  constructor(repository: Repository) {
+    this.#repository = repository;
   }
-  return 0;
+
+  /** Returns the number of deleted snapshots and change files. If one cannot be deleted, it throws after trying the others. */
+  async prune(current: string, period: RetentionPeriod): Promise<number> {
+    const repository = this.#repository;
+    const lineage: (NamedChain & { readonly snapshots: readonly StoredFile[] })[] = [];
+    for (const chain of await lineageOf(repository, current)) {
+      const snapshots = await repository.snapshots(chain.name).catch(onlyDamage);
+      if (!(snapshots instanceof Damage)) lineage.unshift({ ...chain, snapshots });
+    }
+    const base = retentionBase(
+      lineage.flatMap(({ snapshots }) => snapshots),
+      period,
+    );
+    const chain = base && lineage.find(({ snapshots }) => snapshots.includes(base));
+    if (base === undefined || chain === undefined) return 0;
+    const removal = new Removal(repository);
+    // The oldest goes first, so that an interruption leaves the links intact.
+    for (const older of lineage.slice(0, lineage.indexOf(chain))) await removal.chain(older);
+    await removal.snapshots(chain.snapshots.slice(0, chain.snapshots.indexOf(base)));
+    // An idle cluster takes no snapshots, and each of its files repeats what the one before it has recorded.
+    const isOld = ({ index, timeMs }: StoredChanges) =>
+      index < base.index || (index === base.index && timeMs < period.keepFromMs - dayMs);
+    const oldestIndex = chain.snapshots[0]?.index ?? 0;
+    await removal.changes(allButLast(repository.changes(chain, oldestIndex), isOld));
+    const sweptIndex = this.#swept.chain === chain.name ? this.#swept.index : 0;
+    // These are left over from an interruption, so a listing that times out can wait for the next start.
+    if (sweptIndex < oldestIndex)
+      await removal.changes(allButLast(repository.changes(chain, sweptIndex), isOld)).catch(() => {});
+    removal.throwFailure();
+    this.#swept = { chain: chain.name, index: base.index };
+    return removal.files;
+  }
 }
 
-export async function removeUnfinished({ store }: Repository, chain: string, nowMs: number): Promise<void> {
-  for (const folder of [snapshotsFolder(chain), changesFolder(chain)])
-    await store.removeUnfinished(folder, nowMs - unfinishedMs);
+/** The files at the start that are old. The newest file of a chain stays, because it has the anchor and the coverage. */
+async function* allButLast(files: AsyncIterable<StoredChanges>, isOld: (file: StoredChanges) => boolean) {
+  let previous: StoredChanges | undefined;
+  for await (const file of files) {
+    if (previous !== undefined) yield previous;
+    if (!isOld(file)) return;
+    previous = file;
+  }
+}
+
+export async function removeUnfinished(
+  { store }: Repository,
+  chain: string,
+  index: number,
+  nowMs: number,
+): Promise<void> {
+  for (const folder of [snapshotsFolder(chain), changesFolder(chain) + subfolderOf(index)])
+    await store.removeUnfinished(folder, nowMs - dayMs);
 }
 
 /** A chain and those before it, newest first. It ends before a chain that this version may not understand. */
-export async function lineageOf(repository: Repository, chain: string): Promise<string[]> {
-  const lineage: string[] = [];
-  for (let name = chain; clusterOf(name) === clusterOf(chain) && !lineage.includes(name); ) {
+export async function lineageOf(repository: Repository, chain: string): Promise<NamedChain[]> {
+  const lineage: NamedChain[] = [];
+  for (let name = chain; clusterOf(name) === clusterOf(chain) && lineage.every((each) => each.name !== name); ) {
     const info = await repository.info(name);
-    if (info !== undefined && info.format !== backupFormat) break;
-    lineage.push(name);
+    if (info !== undefined && info.format > backupFormat) break;
+    lineage.push({ name, info });
     name = info?.follows ?? '';
   }
   return lineage;
 }
 
-export async function removeChain(repository: Repository, chain: string): Promise<number> {
-  const { store } = repository;
-  const snapshots = await removeSnapshots(repository, await repository.snapshots(chain));
-  const removed = snapshots + (await removeAll(repository, repository.changes(chain)));
-  await removeUnfinished(repository, chain, Number.POSITIVE_INFINITY);
-  for await (const { name } of store.list(`${chain}/`))
-    if ([verifiedPath(chain), infoPath(chain)].includes(`${chain}/${name}`)) await store.remove(`${chain}/${name}`);
-  for (const folder of [snapshotsFolder(chain), changesFolder(chain), `${chain}/`]) await store.removeFolder(folder);
-  return removed;
-}
+/** Deletes files, and goes on past those that the store keeps. */
+export class Removal {
+  files = 0;
+  readonly #repository: Repository;
+  #failure: unknown;
+  #failuresInRow = 0;
 
-async function removeSnapshots({ store }: Repository, snapshots: readonly StoredFile[]): Promise<number> {
-  for (const { path } of snapshots) {
-    if (!path.endsWith(encryptedSuffix)) await store.remove(checksumPath(path));
-    await store.remove(path);
+  constructor(repository: Repository) {
+    this.#repository = repository;
   }
-  return snapshots.length;
-}
 
-/** The change files that end at `index` or before. The newest file of a chain stays, because it has the anchor. */
-async function* changesBefore(repository: Repository, chain: string, index: number): AsyncIterable<StoredFile> {
-  let previous: StoredFile | undefined;
-  for await (const file of repository.changes(chain)) {
-    if (previous !== undefined) yield previous;
-    if (file.index > index) return;
-    previous = file;
+  async chain(chain: NamedChain): Promise<void> {
+    const repository = this.#repository;
+    const { store } = repository;
+    const { name } = chain;
+    const records: string[] = [];
+    for await (const entry of store.list(`${name}/`)) records.push(`${name}/${entry.name}`);
+    // The oldest chain keeps naming one that is gone.
+    if (records.length === 0) return store.removeFolder(`${name}/`);
+    const snapshots = await repository.snapshots(name);
+    await this.snapshots(snapshots);
+    for (const index of new Set([snapshots[0]?.index ?? 0, 0]))
+      await this.changes(repository.changes(chain, index)).catch((cause: unknown) => this.#failed(cause));
+    // The links stay, so that the next attempt finds what is left.
+    if (this.#failure !== undefined) return;
+    await removeUnfinished(repository, name, 0, Infinity);
+    for (const path of [verifiedPath(name), infoPath(name)]) if (records.includes(path)) await this.#remove(path);
+    for (const folder of [snapshotsFolder(name), changesFolder(name), `${name}/`]) await store.removeFolder(folder);
   }
-}
 
-async function removeAll({ store }: Repository, files: AsyncIterable<StoredFile>): Promise<number> {
-  let count = 0;
-  const batch: string[] = [];
-  const flush = () => Promise.all(batch.splice(0).map((path) => store.remove(path)));
-  for await (const { path } of files) {
-    count++;
-    if (batch.push(path) === removalsAtOnce) await flush();
+  async snapshots(snapshots: readonly StoredFile[]): Promise<void> {
+    for (const { path } of snapshots) {
+      if (!path.endsWith(encryptedSuffix)) await this.#remove(checksumPath(path));
+      if (await this.#remove(path)) this.files++;
+    }
   }
-  await flush();
-  return count;
+
+  async changes(files: AsyncIterable<StoredFile>): Promise<void> {
+    const batch: string[] = [];
+    const subfolders = new Set<string>();
+    const flush = async () => {
+      const removed = await Promise.all(batch.splice(0).map((path) => this.#remove(path)));
+      this.files += removed.filter(Boolean).length;
+    };
+    for await (const { path } of files) {
+      for (const { index } of path.matchAll(/(?<=\/\d{16})\//g)) subfolders.add(path.slice(0, index + 1));
+      if (batch.push(path) === removalsAtOnce) await flush();
+    }
+    await flush();
+    for (const folder of [...subfolders].reverse()) await this.#repository.store.removeFolder(folder);
+  }
+
+  throwFailure(): void {
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #remove(path: string): Promise<boolean> {
+    try {
+      await this.#repository.store.remove(path);
+      this.#failuresInRow = 0;
+      return true;
+    } catch (cause) {
+      this.#failed(cause);
+      return false;
+    }
+  }
+
+  #failed(cause: unknown): void {
+    this.#failure ??= cause;
+    if (++this.#failuresInRow >= failuresMax) this.throwFailure();
+  }
 }

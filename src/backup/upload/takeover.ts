@@ -5,36 +5,21 @@
  * the same one, and so has the survivor of `--force-new-cluster`. A chain is ours if a running member has written it, or
  * if its anchor is in our log. Only then is it continued, or named as the predecessor that retention may delete.
  */
-import { randomBytes } from 'node:crypto';
-import { type Chain, headOf, historiesOf, readChainEnd } from '../chain.js';
+import { type Chain, historiesOf, readChain } from '../chain.js';
 import { BackupError } from '../errors.js';
-import { type Anchor, type ChangeSpan, chainName, clusterOf, noAnchor } from '../format/names.js';
+import { type Anchor, type ChangeSpan, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { backupFormat, type Repository } from '../repository.js';
+import type { Broken, NoChain } from '../uploader/protocol.js';
 import { ChangeWriter } from './change-writer.js';
-import { anchorAfter, LogReader } from './log-reader.js';
-import type { UploadParts } from './parts.js';
-import { lineageOf, removeChain } from './retention.js';
+import { anchorAfter } from './log-reader.js';
+import type { EntryReader, UploadParts } from './parts.js';
+import { lineageOf, Removal } from './retention.js';
 import { LogGap } from './segment-records.js';
-
-export interface Broken {
-  readonly chain: string;
-  readonly reason: string;
-}
 
 export interface Continuation {
   readonly writer: ChangeWriter;
-  readonly chain: Chain;
-}
-
-/** Why a new chain is needed. */
-export interface NoChain {
-  /** The chain that cannot be continued; empty if there is none. */
-  readonly previous: string;
-  readonly isOurs: boolean;
-  readonly reason: string;
-  /** Another member may still have the entries that this one lacks. */
-  readonly lacksLog: boolean;
+  readonly hasSnapshot: boolean;
 }
 
 const confirmMs = 5000;
@@ -52,7 +37,7 @@ export async function findChain(
     const found =
       name === broken?.chain
         ? { previous: name, isOurs: true, reason: broken.reason, lacksLog: false }
-        : await tryToContinue(parts, await readChainEnd(parts.repository, name), name === ours);
+        : await tryToContinue(parts, await readChain(parts.repository, name), name === ours);
     if ('writer' in found || found.isOurs) return found;
     first ??= found;
   }
@@ -79,30 +64,32 @@ async function tryToContinue(parts: UploadParts, chain: Chain, isKnown: boolean)
     reason,
     lacksLog,
   });
-  const head = headOf(chain);
-  if (head === undefined) return refusal('it has no change files');
+  const { head } = chain;
+  if (head === undefined) return refusal(chain.unreadable ?? 'it has no change files');
   // The files were listed before this. So a confirmed position is not behind them, if they are ours.
-  const position = await parts.member.position(Number.POSITIVE_INFINITY, confirmMs);
+  const position = await parts.member.position(confirmMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
   if (position.index < head.index) return refusal(otherHistory, false);
-  const { logFolder } = parts.settings;
   let isOurs = isKnown;
   try {
     if (!isKnown && head.anchor.index === 0)
       return refusal('it cannot be recognized as that of this cluster', false, true);
-    if (!isKnown && !hasAnchor(logFolder, position, head)) return refusal(otherHistory, false);
+    if (!isKnown && !hasAnchor(parts, position, head)) return refusal(otherHistory, false);
     isOurs = true;
-    if (position.index > head.index) new LogReader(logFolder, head.index).read(position, head.index + 1, 1);
+    if (position.index > head.index) parts.readLog(head.index).read(position, head.index + 1, 1);
   } catch (cause) {
     if (cause instanceof LogGap) return refusal(cause.message, isOurs, true);
     throw cause;
   }
   const unfit = whyUnfit(parts, chain);
   if (unfit !== undefined) return refusal(unfit, true);
-  return { chain, writer: new ChangeWriter(parts, chain.name, head, new LogReader(logFolder, head.index)) };
+  return {
+    hasSnapshot: chain.tail !== undefined,
+    writer: new ChangeWriter(parts, chain.name, head, chain.coverage ?? []),
+  };
 }
 
-const otherHistory = 'it is that of another cluster with the same id, or of this one before it lost data';
+const otherHistory = 'it belongs to another cluster with the same id, or predates a loss of data in this one';
 const noLeader = () => new BackupError('no leader confirms that this member is up to date');
 
 function whyUnfit({ repository }: UploadParts, { info }: Chain): string | undefined {
@@ -111,12 +98,12 @@ function whyUnfit({ repository }: UploadParts, { info }: Chain): string | undefi
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
 }
 
-function hasAnchor(logFolder: string, position: Position, { anchor, index }: ChangeSpan): boolean {
-  const found = readAnchor(new LogReader(logFolder, anchor.index - 1), position, index);
+function hasAnchor(parts: UploadParts, position: Position, { anchor, index }: ChangeSpan): boolean {
+  const found = readAnchor(parts.readLog(anchor.index - 1), position, index);
   return found.index === anchor.index && found.id === anchor.id;
 }
 
-function readAnchor(reader: LogReader, position: Position, lastIndex: number): Anchor {
+function readAnchor(reader: EntryReader, position: Position, lastIndex: number): Anchor {
   let anchor = noAnchor;
   while (reader.index < lastIndex) anchor = anchorAfter(anchor, reader.read(position, lastIndex, readBytes));
   return anchor;
@@ -125,24 +112,39 @@ function readAnchor(reader: LogReader, position: Position, lastIndex: number): A
 /** Begins a chain at the member's position, with a change file that has no entries. The snapshot comes later. */
 export async function beginChain(parts: UploadParts, { previous, isOurs, reason }: NoChain): Promise<Continuation> {
   const { member, repository, settings } = parts;
-  const position = await member.position(Number.POSITIVE_INFINITY, confirmMs);
+  const position = await member.position(confirmMs);
   if (position.confirmedMs === 0) throw noLeader();
   const { index, revision, timeMs } = position;
-  const name = chainName(Date.now(), settings.clusterId, randomBytes(2).toString('hex'));
-  const head = { first: index + 1, index, revision, timeMs, anchor: recentAnchor(settings.logFolder, position) };
+  const name = chainName(timeMs, settings.clusterId, parts.chainSuffix());
+  const head = { first: index + 1, index, revision, timeMs, anchor: recentAnchor(parts, position), sequence: 0 };
   try {
     await repository.beginChain(name, {
       follows: isOurs ? previous : '',
       reason: previous && `${previous}: ${reason}`,
     });
-    await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] });
+    await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
   } catch (cause) {
     // On a full disk, each attempt would leave folders behind.
-    await removeChain(repository, name).catch(() => {});
+    await new Removal(repository).chain({ name, info: undefined }).catch(() => {});
     throw cause;
   }
-  const chain = { name, info: undefined, snapshots: [], changes: [] };
-  return { chain, writer: new ChangeWriter(parts, name, head, new LogReader(settings.logFolder, index)) };
+  return { hasSnapshot: false, writer: new ChangeWriter(parts, name, head, []) };
+}
+
+/**
+ * The ID of the key with which the backup has been encrypted so far, or empty. A cluster without a chain may have been
+ * restored from the newest one in the place.
+ */
+export async function keyIdBefore({ repository }: UploadParts, { previous }: NoChain): Promise<string> {
+  const names = (await repository.chainNames()).reverse();
+  for (const name of previous === '' ? names : [previous, ...names]) {
+    const info = await repository.info(name);
+    if (info !== undefined) return info.keyId;
+    const { head, snapshots } = await readChain(repository, name);
+    const file = head ?? snapshots[0];
+    if (file !== undefined) return file.path.endsWith(encryptedSuffix) ? 'unknown' : '';
+  }
+  return '';
 }
 
 /**
@@ -152,16 +154,16 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
 export async function linkChains(repository: Repository, abandoned: string, current: string): Promise<void> {
   const [before, info] = [await repository.info(abandoned), await repository.info(current)];
   if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
-  if ((await lineageOf(repository, abandoned)).includes(current)) return;
+  if ((await lineageOf(repository, abandoned)).some(({ name }) => name === current)) return;
   const reason = info.reason || `${abandoned}: another member began a chain at the same time`;
   await repository.putInfo(current, { ...info, follows: abandoned, reason });
 }
 
 /** A member that has just received a snapshot has few entries to look at, or none. */
-function recentAnchor(logFolder: string, position: Position): Anchor {
+function recentAnchor(parts: UploadParts, position: Position): Anchor {
   for (const count of [32, 4, 1]) {
     try {
-      return readAnchor(new LogReader(logFolder, Math.max(0, position.index - count)), position, position.index);
+      return readAnchor(parts.readLog(Math.max(0, position.index - count)), position, position.index);
     } catch (cause) {
       if (!(cause instanceof LogGap)) throw cause;
     }

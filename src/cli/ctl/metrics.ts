@@ -5,6 +5,7 @@ import { silentLogger } from '../../base/logger.js';
 import { urlOf } from '../../base/urls.js';
 import { type RepairProgress, repairIn } from '../../diagnosis/repair.js';
 import { samplesIn, totalOf } from '../../diagnosis/vitals.js';
+import type { HttpReply, HttpRequest } from '../../net/http-client.js';
 import { securityOf } from './connect.js';
 import type { Session } from './session.js';
 
@@ -15,10 +16,18 @@ export const endpointUrl = (session: Session, endpoint: string): string =>
 
 /** Rejects if the member does not respond. */
 export async function pageAt(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
-  const { get } = await import('../../net/http-client.js');
+  return (await requestAt(session, endpoint, { method: 'GET', path, timeoutMs })).body;
+}
+
+export async function requestAt(
+  session: Session,
+  endpoint: string,
+  sent: Omit<HttpRequest, 'dialing'>,
+): Promise<HttpReply> {
+  const { request } = await import('../../net/http-client.js');
   const { SecureDialing } = await import('../../net/tls/secure-dialing.js');
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
-  return (await get(endpointUrl(session, endpoint), path, { timeoutMs, dialing })).body;
+  return request(endpointUrl(session, endpoint), { ...sent, dialing });
 }
 
 /** Undefined unless the member says that it is repairing its data. */

@@ -16,12 +16,16 @@ export function backupOf(config: Config): HostBackup | undefined {
     retentionMs: config.backupRetentionMs,
     verifyIntervalMs: config.backupVerifyIntervalMs,
     encryptionKeyFile: config.backupEncryptionKeyFile,
+    allowUnencrypted: config.backupAllowUnencrypted,
     s3: {
       endpoint: config.backupS3Endpoint,
       region: config.backupS3Region,
       addressingStyle: config.backupS3AddressingStyle,
       caFile: config.backupS3CaFile,
       credentialsFile: config.backupS3CredentialsFile,
+      sse: config.backupS3Sse,
+      sseKmsKeyId: config.backupS3SseKmsKeyId,
+      partBytes: config.backupS3PartBytes,
     },
   };
 }
@@ -32,6 +36,9 @@ const optionOf: Readonly<Record<BackupOptionName, { readonly flag: string }>> = 
   snapshotIntervalMs: backup.backupSnapshotIntervalMs,
   retentionMs: backup.backupRetentionMs,
   verifyIntervalMs: backup.backupVerifyIntervalMs,
+  's3.sse': backup.backupS3Sse,
+  's3.sseKmsKeyId': backup.backupS3SseKmsKeyId,
+  's3.partBytes': backup.backupS3PartBytes,
   's3.endpoint': backup.backupS3Endpoint,
   's3.addressingStyle': backup.backupS3AddressingStyle,
 };

@@ -1,7 +1,7 @@
 /** The options of continuous backups. See docs/how-to/backups.md. etcd has none of them. */
-import { addressingStyles, defaultSchedule } from '../../backup/options.js';
+import { addressingStyles, defaultPartBytes, defaultSchedule } from '../../backup/options.js';
 import { option } from './option.js';
-import { ownDuration, text, wordOf } from './value-types.js';
+import { boolean, ownDuration, text, uint, wordOf } from './value-types.js';
 
 export const backup = {
   backupTo: option('backup-to', '', text, 'Back up the cluster continuously to this folder or to s3://BUCKET/PREFIX.'),
@@ -30,6 +30,12 @@ export const backup = {
     text,
     'Encrypt the backup with the secret in this file, which has at least 32 characters.',
   ),
+  backupAllowUnencrypted: option(
+    'backup-allow-unencrypted',
+    false,
+    boolean,
+    'Continue without a key although the backup was encrypted so far.',
+  ),
   backupS3Endpoint: option(
     'backup-s3-endpoint',
     '',
@@ -53,6 +59,24 @@ export const backup = {
     'backup-s3-credentials-file',
     '',
     text,
-    "File in the format of ~/.aws/credentials, which may be replaced at any time. Default: AWS's variables and files.",
+    "File in the format of ~/.aws/credentials, which may be replaced at any time. Default: AWS's variables, files and roles.",
+  ),
+  backupS3Sse: option(
+    'backup-s3-sse',
+    '',
+    text,
+    `Server-side encryption: "AES256", "aws:kms" or "aws:kms:dsse". Default: the bucket's.`,
+  ),
+  backupS3SseKmsKeyId: option(
+    'backup-s3-sse-kms-key-id',
+    '',
+    text,
+    'KMS key for server-side encryption. It implies "aws:kms".',
+  ),
+  backupS3PartBytes: option(
+    'backup-s3-part-size',
+    defaultPartBytes,
+    uint,
+    'Size in bytes of the parts in which a snapshot is uploaded. One part is held in memory.',
   ),
 };

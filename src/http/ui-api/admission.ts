@@ -30,8 +30,8 @@ const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
 /** Handles requests of users, or of everybody while there are none. */
 export function forUsers({ guard, member, members }: Assembled, port: Port, allow: Allow) {
   const { rules = peerRules, localLogins = undefined } = port === 'peers' ? {} : port;
-  return (handle: UserHandler): Handler =>
-    onlyGet((request, respond) => {
+  return (handle: UserHandler, onlyMethod = onlyGet): Handler =>
+    onlyMethod((request, respond) => {
       const clientUrls = members.list().flatMap((each) => (port === 'peers' ? each.peerUrls : each.clientUrls));
       const foreign = originRefusal(request, { rules, hasUsers: !guard.isOpen, clientUrls });
       if (foreign !== undefined) return respond(errorResponse(403, foreign));

@@ -1,14 +1,15 @@
 /**
- * The endpoints below `/quorate/`, for the page and for everybody else. They only read, and each caller sees what its
+ * The endpoints below `/quorate/`, for the page and for everybody else. They change no data, and each caller sees what its
  * user may see. `docs/reference/http-api.md` describes them.
  */
 import { type JsonOut, jsonText } from '../../base/json.js';
 import type { Assembled } from '../../member/assembly.js';
 import type { AccessRules } from '../access.js';
-import { errorResponse, type Handler, type HttpResponse, jsonResponse } from '../message.js';
+import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNotAllowed } from '../message.js';
 import { onlyGet } from '../router.js';
 import { accessOf, forUsers } from './admission.js';
 import { askAll, membersJson } from './all-members.js';
+import { backupReports, requestSnapshot } from './backup-view.js';
 import { ClusterViews, memberPath, type ViewSources } from './cluster-view.js';
 import { folderView } from './folder-view.js';
 import { historyView } from './history-view.js';
@@ -21,9 +22,10 @@ import { sizeView } from './size-view.js';
 type HttpRoute = readonly [path: string, handler: Handler];
 
 /** What a member tells of itself to those with the role root, because it names keys and paths. */
-const told: Readonly<Record<string, (instruments: ViewSources) => JsonOut>> = {
+const told: Readonly<Record<string, (instruments: ViewSources, assembled: Assembled) => JsonOut>> = {
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
+  backups: (_, { counters }) => backupReports(counters.backup),
 };
 
 const keyViews = { keys: folderView, size: sizeView, history: historyView, locks: locksView };
@@ -38,7 +40,7 @@ export function peerViewRoutes(assembled: Assembled, instruments: ViewSources): 
     ...Object.entries(told).map(
       ([name, own]): HttpRoute => [
         `${memberPath}/${name}`,
-        forRoot((_, respond) => respond(jsonResponse(jsonText(own(instruments))))),
+        forRoot((_, respond) => respond(jsonResponse(jsonText(own(instruments, assembled))))),
       ],
     ),
   ];
@@ -63,6 +65,7 @@ export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules
       '/quorate/events',
       forReaders((_, respond) => respond(viewResponse(jsonText({ events: recorder.events.newest })))),
     ],
+    ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(assembled, respond), onlyPost)],
     ...Object.entries(keyViews).map(
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
@@ -85,7 +88,7 @@ export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules
           askAll(
             assembled,
             { path: `${memberPath}/${name}`, token: headers.authorization },
-            jsonText(own(instruments)),
+            jsonText(own(instruments, assembled)),
             (answers) => respond(viewResponse(`{"members":${membersJson(answers, 'told')}}`)),
           ),
         ),
@@ -93,6 +96,13 @@ export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules
     ),
   ];
 }
+
+const onlyPost =
+  (handler: Handler): Handler =>
+  (request, respond) => {
+    if (request.method === 'POST') return handler(request, respond);
+    respond({ ...methodNotAllowed, headers: { ...methodNotAllowed.headers, Allow: 'POST' } });
+  };
 
 const busyRestoring = errorResponse(503, 'this member is replacing its data with a snapshot');
 

@@ -1,4 +1,5 @@
 /** The JSON of `/quorate/cluster`: members write it, and the page in `/dashboard` reads it. */
+import type { BackupContents } from '../../base/backup-counters.js';
 import type { RepairProgress } from '../../diagnosis/repair.js';
 import type { Vitals } from '../../diagnosis/vitals.js';
 
@@ -108,7 +109,21 @@ export type Setting = {
   readonly about: string;
 };
 
-/** The answer of `/quorate/slow` and `/quorate/configuration`: null for members that have none. */
+/** One member's view of the continuous backup. `BackupCounters` describes the fields. */
+export type BackupReport = {
+  readonly place: string;
+  readonly chain: string;
+  readonly isActive: boolean;
+  readonly savedMs: number;
+  readonly contents: BackupContents | null;
+  readonly error: string;
+  readonly lastFailure: { readonly error: string; readonly timeMs: number } | null;
+  readonly uploadFailures: number;
+  readonly wantedIndex: number;
+  readonly differingFlags: readonly string[];
+};
+
+/** The answer of `/quorate/slow`, `/quorate/backups` and `/quorate/configuration`: null for members that have none. */
 export type MemberReports<T> = {
   readonly members: readonly (Omit<Member, 'view'> & { readonly told: readonly T[] | null })[];
 };

@@ -5,7 +5,7 @@ import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { headOf, readChains } from '../../../dist/backup/chain.js';
+import { chainFiles } from '../../../dist/backup/fixtures/memory-store.js';
 import {
   activeOf,
   backupLog,
@@ -126,7 +126,7 @@ test('a missing file, a damaged file and a log that has moved on each begin a ne
     await untilSaved(member);
     await putSome(member, prefix);
     await untilSaved(member);
-    return headOf((await readChains(place.repository)).at(-1)).path;
+    return (await chainFiles(place.repository)).at(-1).changes.at(-1).path;
   };
   const missing = await writtenFile('a');
   rmSync(join(place.name, missing));
@@ -171,7 +171,7 @@ test('retention keeps what the period needs, files of others, and the backup of 
   await untilSaved(member);
   const lostContent = await contentOf(member);
   await member.stop();
-  const [lost] = await readChains(place.repository);
+  const [lost] = await chainFiles(place.repository);
 
   // The member comes back empty, as after the loss of its volume.
   rmSync(member.dataDir, { recursive: true });
@@ -179,7 +179,7 @@ test('retention keeps what the period needs, files of others, and the backup of 
   await member.start().ready();
   await newChainLine(member, /another cluster with the same id/);
   await untilSaved(member);
-  const [, { name, snapshots }] = await readChains(place.repository);
+  const [, { name, snapshots }] = await chainFiles(place.repository);
   const foreign = ['notes.txt', `${name}/snapshots/0000000000000001.db`, `${name}/changes/0-notes`];
   for (const path of foreign) writeFileSync(join(place.name, path), 'not ours');
   await waitFor('retention', async () => {
@@ -189,7 +189,7 @@ test('retention keeps what the period needs, files of others, and the backup of 
   });
   await member.stop();
 
-  const [kept, current] = await readChains(place.repository);
+  const [kept, current] = await chainFiles(place.repository);
   deepEqual(kept, lost);
   ok(current.snapshots[0].timeMs <= Date.now() - 2000);
   ok(foreign.every((path) => existsSync(join(place.name, path))));
@@ -200,5 +200,5 @@ test('retention keeps what the period needs, files of others, and the backup of 
   const restored = await place.restored([`--chain=${lost.name}`], [...place.flags, ...quick, ...short]);
   deepEqual(await contentOf(restored), lostContent);
   await untilSaved(restored);
-  deepEqual((await readChains(place.repository)).slice(0, 2), [lost, current]);
+  deepEqual((await chainFiles(place.repository)).slice(0, 2), [lost, current]);
 });

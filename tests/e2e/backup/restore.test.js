@@ -10,7 +10,7 @@ import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createServer } from 'node:tls';
-import { readChains } from '../../../dist/backup/chain.js';
+import { chainFiles } from '../../../dist/backup/fixtures/memory-store.js';
 import { wholeOf } from '../../../dist/backup/store/object-store.js';
 import { startMember as embedMember } from '../../../dist/index.js';
 import { server, testCa } from '../../../dist/net/fixtures/tls-files.js';
@@ -93,7 +93,7 @@ test('three members that restore by themselves form a cluster, and etcdutl resto
   // A member that stops saves its last changes.
   await source.stop();
 
-  const [{ snapshots, changes }] = await readChains(place.repository);
+  const [{ snapshots, changes }] = await chainFiles(place.repository);
   for (const file of changes)
     for (const { data } of (await place.repository.readChanges(file)).entries)
       ok(!Buffer.from(data).includes(token.split('.')[0]), 'no token is in the backup');
@@ -153,12 +153,16 @@ test('an encrypted backup in S3 goes over TLS, has parts and pages, and needs it
   await member.stop();
 
   const { store } = place.repository;
-  const [{ name, snapshots, changes }] = await readChains(place.repository);
+  const [{ name, snapshots, changes }] = await chainFiles(place.repository);
   ok(snapshots[0].sizeBytes > 16 << 20);
   for (const { path } of [...snapshots, ...changes]) ok(!(await wholeOf(store.get(path))).includes('plain text'));
   // These sort before the change files, which are then on the second page.
   for (let i = 0; i < 1000; i += 20)
-    await Promise.all(Array.from({ length: 20 }, (_, j) => store.put(`${name}/changes/+${i + j}`, [], 0)));
+    await Promise.all(
+      Array.from({ length: 20 }, (_, j) =>
+        store.put(`${name}/changes/${String(snapshots[0].index).padStart(16, '0')}+${i + j}`, [], 0),
+      ),
+    );
 
   const refusal = async (...args) => (await place.tool('restore', `--data-dir=${join(dir, 'new')}`, ...args)).stderr;
   match(await refusal(), /is encrypted: name its key with --encryption-key-file/);

@@ -8,7 +8,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readChains } from '../../../dist/backup/chain.js';
+import { chainFiles } from '../../../dist/backup/fixtures/memory-store.js';
 import { wholeOf } from '../../../dist/backup/store/object-store.js';
 import { Random } from '../../../dist/base/random.js';
 import { connect } from '../../../dist/client/index.js';
@@ -142,7 +142,7 @@ function startLoad(t, cluster, random) {
 async function refusesBadFiles(t, place) {
   const { store } = place.repository;
   const put = (path, bytes) => store.put(path, [bytes], bytes.length);
-  const [{ name, snapshots, changes }] = await readChains(place.repository);
+  const [{ name, snapshots, changes }] = await chainFiles(place.repository);
   // Files that two members wrote can stand in for each other.
   const isNeeded = (file) =>
     changes.every((other) => other === file || other.index < file.first || other.first > file.index);

@@ -73,8 +73,8 @@
 {{- if hasPrefix (printf "%s/" (trimSuffix "/" .mountPath)) (printf "%s/" $v.backup.to) }}{{ $isMounted = true }}{{ end -}}
 {{- end -}}
 {{- if not $isMounted }}{{ fail (printf "backup.to is the folder %s, which is in none of extraVolumeMounts" $v.backup.to) }}{{ end -}}
-{{- else if and (hasPrefix "s3://" $v.backup.to) (not (or $v.backup.credentialsSecret $v.extraEnv $v.extraArgs)) -}}
-{{- fail "backup.to is a bucket, so it needs backup.credentialsSecret, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY" -}}
+{{- else if and (hasPrefix "s3://" $v.backup.to) (not (or $v.backup.credentialsSecret $v.serviceAccount.name $v.serviceAccount.annotations $v.extraEnv $v.extraArgs)) -}}
+{{- fail "backup.to is a bucket, so it needs backup.credentialsSecret, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a role of the pod or the node, set serviceAccount.name or serviceAccount.annotations" -}}
 {{- end -}}
 
 {{- /* The server refuses a flag beside its variable. */ -}}

@@ -12,12 +12,15 @@ import { argumentBytes } from '../argument-bytes.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
+import { BackupApi } from './backup-reports.js';
 import { PrefixRestore } from './prefix-restore.js';
+import { snapshotNowCommand } from './snapshot-now.js';
 
 const restoreCommand: Command = {
   use: 'restore <place> --prefix <prefix> [--revision N | --time T]',
   short: 'Restores the keys under a prefix from a backup',
   long: `Restores the keys under a prefix from a backup of --backup-to, as they were at a revision or a time. Try --dry-run first.
+It uses only the backup of the connected cluster, unless --chain names another.
 
 By default, only keys that are missing now are created. A key is attached to its lease if that still exists, and is skipped
 if it has expired. The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
@@ -35,11 +38,11 @@ if it has expired. The keys are written in several transactions, as new revision
 
 export const backupCommand: Command = {
   use: 'backup <subcommand>',
-  short: 'Restores keys from the continuous backup',
+  short: 'Restores keys from the continuous backup, or adds a snapshot to it',
   group: groups.maintenance,
   isOwn: true,
   flags: [],
-  commands: [restoreCommand],
+  commands: [restoreCommand, snapshotNowCommand],
 };
 
 async function restorePrefix(session: Session): Promise<void> {
@@ -53,12 +56,15 @@ async function restorePrefix(session: Session): Promise<void> {
   // This fails before the download if the cluster cannot be reached.
   const key = prefix.length > 0 ? prefix : Uint8Array.of(0);
   const { header } = await session.call(kvService.range, { key, countOnly: true });
-  const wanted = { ...choice.value, preferredCluster: idToHex(header?.clusterId ?? 0n) };
+  // If the cluster does not name its chains, for example to a user other than root, its ID has to do.
+  const reports = choice.value.chain ? [] : await new BackupApi(session).reports().catch(() => []);
+  const chains = reports.map(({ chain }) => chain).filter((chain) => chain !== '');
+  const wanted = { ...choice.value, cluster: { id: idToHex(header?.clusterId ?? 0n), chains } };
   const restore = new PrefixRestore(session);
   try {
     const { withBackup } = await backupReading();
-    await withBackup(source.value, wanted, session.output, async (state) => {
-      session.print(`From revision ${state.revision} (${new Date(state.timeMs).toISOString()}) of the backup:\n`);
+    await withBackup(source.value, wanted, session.output, async (state, description) => {
+      session.print(`From ${description}:\n`);
       await restore.run(prefix, state.pairs(prefix));
     });
   } catch (cause) {

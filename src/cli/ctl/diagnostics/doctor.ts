@@ -3,6 +3,7 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { Command } from '../../command-tree.js';
+import { BackupApi, problemLines } from '../backup/backup-reports.js';
 import { colored } from '../color.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
@@ -38,9 +39,22 @@ It exits with 1 if something is broken.`,
     if (findings.length === 0) session.print(colored('green', `All is well with ${nameOf(members.length)}.\n`));
     const backups = backupAgesOf(stateOf(examined));
     if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
+    session.print(await backupProblems(session, examined));
     if (findings.some(({ level }) => level === 'broken')) throw new Failure('', exitCode.error);
   }),
 };
+
+/** Metrics have no room for the store's error, and only root may see it. */
+async function backupProblems(session: Session, { members }: Examined): Promise<string[]> {
+  const troubled = members.filter(({ vitals }) => vitals?.backupFailing === 1 || vitals?.backupSettingsDiffer === 1);
+  if (troubled.length === 0) return [];
+  return new BackupApi(
+    session,
+    troubled.map(({ endpoint }) => endpoint),
+  )
+    .reports()
+    .then(problemLines, () => []);
+}
 
 async function examine(session: Session): Promise<Examined> {
   session.configure();

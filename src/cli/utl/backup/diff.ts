@@ -1,11 +1,9 @@
 /** `quorateutl backup diff`: what differs between two points in a backup. */
-import { requireChains } from '../../../backup/nearby-places.js';
-import { choosePoint, markText } from '../../../backup/restore/restore-point.js';
 import type { RestoredState, StoredPair } from '../../../backup/restore/restored-state.js';
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { choiceOf, pointFlags } from '../../backup-flags.js';
-import { withPoint } from '../../backup-reading.js';
+import { findPoint, stateText, withPoint } from '../../backup-reading.js';
 import type { Output } from '../../command-tree.js';
 import { colored } from '../../ctl/color.js';
 import { briefText } from '../../ctl/data/plain-text.js';
@@ -29,11 +27,11 @@ A restore to that point would undo these changes.`,
   async ({ repository, flags, given, output, choice }) => {
     if (choice.target.kind === 'latest') throw new BadArguments('backup diff requires --revision or --time');
     const later = required(choiceOf(flags, given, 'to-'));
-    const chains = await requireChains(repository);
-    const [from, to] = [choosePoint(chains, choice), choosePoint(chains, later)];
+    const { point: from } = await findPoint(repository, choice);
+    const { point: to } = await findPoint(repository, later);
     await withPoint(repository, from, { output }, (before) =>
       withPoint(repository, to, { output }, async (after) => {
-        output.out(`--- ${markText(before)}\n+++ ${markText(after)}\n`);
+        output.out(`--- ${stateText(from, before)}\n+++ ${stateText(to, after)}\n`);
         await printKeys(before, after, utf8(flags.get('prefix') ?? ''), output);
         if (!given.has('prefix')) output.out(otherChanges(before, after));
       }),

@@ -1,29 +1,46 @@
 /** `quorateutl backup list`: what can be restored. It needs no key. */
-import { type Chain, gapText, readChains, runsOf } from '../../../backup/chain.js';
-import { clusterOf, type Mark, timeText } from '../../../backup/format/names.js';
+import { type Chain, gapText, readChains } from '../../../backup/chain.js';
+import { skewMs } from '../../../backup/coverage.js';
+import { clusterOf, type Mark, markText, timeText } from '../../../backup/format/names.js';
+import { coverageRows, type Inventory, inventoryOf, timesOf } from '../../../backup/inventory.js';
 import { placeAdvice } from '../../../backup/nearby-places.js';
-import { markText } from '../../../backup/restore/restore-point.js';
 import { countText } from '../../../base/count-text.js';
 import { printBytes } from '../../../base/go-text.js';
 import { visibleJson, visibleLines, visibleText } from '../../../base/visible-text.js';
+import { on } from '../../flags.js';
 import { table } from '../../table.js';
 import { exitCode, failed } from '../failure.js';
 import { backupSubcommand } from './subcommand.js';
 
-type Listed = Chain & { readonly verifiedMs: number };
+interface Listed {
+  readonly chain: Chain;
+  readonly inventory: Inventory;
+  readonly verifiedMs: number;
+  /** The chains of the place. */
+  readonly all: readonly Chain[];
+}
 
 export const listCommand = backupSubcommand(
-  { use: 'list <place>', short: 'Lists the revisions and times that can be restored', flags: [] },
+  {
+    use: 'list <place>',
+    short: 'Lists the revisions and times that can be restored, and the gaps',
+    flags: [on('all-files', 'Look for missing files throughout a long chain, not only at its ends')],
+  },
   async ({ repository, flags, output, choice }) => {
     const format = flags.get('write-out');
     if (format !== 'simple' && format !== 'json' && format !== 'table')
       return failed(output, exitCode.badFeature, 'backup list supports the output formats simple, table and json');
     const foreign: string[] = [];
     const chains: Listed[] = [];
-    const all = await readChains(repository, (path) => foreign.push(path));
-    for (const chain of all)
-      if (chain.name.includes(choice.chain ?? ''))
-        chains.push({ ...chain, verifiedMs: await repository.verifiedMs(chain.name) });
+    const options = {
+      foreign: (path: string) => void foreign.push(path),
+      filesMax: flags.get('all-files') === 'true' ? Infinity : undefined,
+    };
+    const all = await readChains(repository, options.foreign);
+    for (const chain of all.filter(({ name }) => name.includes(choice.chain ?? ''))) {
+      const inventory = await inventoryOf(repository, chain, options);
+      chains.push({ chain, inventory, all, verifiedMs: await repository.verifiedMs(chain.name) });
+    }
     if (format === 'json') output.out(`${visibleJson(JSON.stringify({ chains: chains.map(chainJson), foreign }))}\n`);
     else if (all.length === 0) output.out(`There is no backup in ${visibleText(repository.store.name)}.\n`);
     else if (chains.length === 0) output.out('No chain matches --chain.\n');
@@ -45,51 +62,72 @@ export function foreignWarning(paths: readonly string[]): string {
 const sizeOf = (files: readonly { readonly sizeBytes: number }[]): number =>
   files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 0);
 
-function chainText(chain: Listed): string {
-  const { name, info, snapshots, changes, verifiedMs } = chain;
-  const runs = runsOf(chain);
+function chainText({ chain, inventory, verifiedMs, all }: Listed): string {
+  const { name, info, snapshots } = chain;
+  const { files, sizeBytes, unlisted } = inventory;
   const rows = [
-    ...runs.flatMap(({ snapshot, end, gap }) => [
-      ['restores', `${markText(snapshot)} to ${markText(end)}`],
-      ...(gap === undefined ? [] : [['BROKEN', gapText(gap)]]),
-    ]),
-    ...(runs.length === 0 ? [['restores', 'nothing, because it has no snapshot']] : []),
+    ...coverageRows(chain, inventory, all),
     ...(info === undefined ? [['BROKEN', 'chain.json is missing or damaged']] : []),
     ...(info?.reason ? [['began after', visibleText(info.reason)]] : []),
     ...(info?.keyId ? [['encrypted', `with the key of id ${visibleText(info.keyId)}`]] : []),
     ['verified', verifiedMs === 0 ? 'never' : timeText(verifiedMs)],
     ...snapshots.map((snapshot) => ['snapshot', `${markText(snapshot)}, ${printBytes(snapshot.sizeBytes)}`]),
-    ['changes', `${countText(changes.length, 'file')}, ${printBytes(sizeOf(changes))}`],
+    ['changes', `${unlisted ? 'about ' : ''}${countText(files, 'file')}, ${printBytes(sizeBytes)}`],
+    ...(unlisted
+      ? [
+          [
+            'not checked',
+            `the files of revisions ${unlisted.from.revision} to ${unlisted.to.revision}: use --all-files`,
+          ],
+        ]
+      : []),
   ];
   return `chain ${name}\n${rows.map(([label = '', text]) => `  ${label.padEnd(12)} ${text}\n`).join('')}`;
 }
 
 function chainTable(chains: readonly Listed[]): string {
-  const rows = chains.flatMap((chain) =>
-    runsOf(chain).map(({ snapshot, end, gap }) => [
+  const rows = chains.flatMap(({ chain, inventory: { ranges }, all }) => [
+    ...ranges.map(({ snapshot, end, gap }) => [
       chain.name,
       ...[snapshot, end].flatMap(({ revision, timeMs }) => [String(revision), timeText(timeMs)]),
       gap === undefined ? '' : 'a file is missing',
     ]),
-  );
+    ...timesOf(chain, ranges, all).gaps.map(({ fromMs, toMs, reason }) => [
+      chain.name,
+      '',
+      timeText(fromMs),
+      '',
+      timeText(toMs),
+      `gap: ${reason}`,
+    ]),
+  ]);
   return table(['chain', 'from revision', 'from time', 'to revision', 'to time', 'error'], rows);
 }
 
-function chainJson(chain: Listed) {
-  const { name, info, snapshots, changes, verifiedMs } = chain;
+function chainJson({ chain, inventory, verifiedMs, all }: Listed) {
+  const { name, info, snapshots, coverage, unreadable } = chain;
+  const { ranges, files, sizeBytes, unlisted } = inventory;
+  const { spans, gaps } = timesOf(chain, ranges, all);
   const markJson = ({ revision, timeMs }: Mark) => ({ revision, time: timeText(timeMs) });
   return {
     name,
     clusterId: clusterOf(name),
     ...info,
     verified: verifiedMs === 0 ? undefined : timeText(verifiedMs),
-    ranges: runsOf(chain).map(({ snapshot, end, gap }) => ({
+    ranges: ranges.map(({ snapshot, end, gap }) => ({
       from: markJson(snapshot),
       to: markJson(end),
       error: gap && gapText(gap),
     })),
+    ...(coverage && {
+      skewMs,
+      times: spans.map(({ from, to, shortGaps }) => ({ from: markJson(from), to: markJson(to), shortGaps })),
+      gaps: gaps.map(({ fromMs, toMs, reason }) => ({ from: timeText(fromMs), to: timeText(toMs), reason })),
+    }),
+    error: unreadable,
+    notChecked: unlisted && { from: markJson(unlisted.from), to: markJson(unlisted.to) },
     snapshots: snapshots.map((file) => ({ ...markJson(file), path: file.path, sizeBytes: file.sizeBytes })),
-    changeFiles: changes.length,
-    sizeBytes: sizeOf(snapshots) + sizeOf(changes),
+    changeFiles: files,
+    sizeBytes: sizeOf(snapshots) + sizeBytes,
   };
 }

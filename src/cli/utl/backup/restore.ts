@@ -1,10 +1,9 @@
 /** `quorateutl backup restore` and `fetch`: a data directory or a snapshot file from a point in a backup. */
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { Chain } from '../../../backup/chain.js';
+import { type Chain, newestRevisionOf } from '../../../backup/chain.js';
 import { BackupError } from '../../../backup/errors.js';
-import { requireChains } from '../../../backup/nearby-places.js';
-import { choosePoint, markText, newestRevisionOf } from '../../../backup/restore/restore-point.js';
+import { timeText } from '../../../backup/format/names.js';
 import { bumpBeyond, bumpStep, defaultBump } from '../../../backup/restore/revision-bump.js';
 import { printBytes, quote } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
@@ -12,7 +11,8 @@ import { isVacant } from '../../../disk/new-directory.js';
 import { restoreDirectory, restoredClusterId } from '../../../disk/offline/restore-directory.js';
 import { saveSnapshotFile } from '../../../disk/snapshot-file.js';
 import { pointFlags } from '../../backup-flags.js';
-import { withPoint, withScratch } from '../../backup-reading.js';
+import { findPoint, pointText, stateText, withPoint, withScratch } from '../../backup-reading.js';
+import { isRelativeTime } from '../../backup-time.js';
 import { restoreFlags, restoreTarget } from '../restore-flags.js';
 import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js';
 
@@ -37,14 +37,18 @@ The revision is raised and marked compacted, so that watchers notice the restore
     const target = await restoreTarget(flags);
     if (!target.ok) throw new BackupError(target.why);
     const { dataDir, founders } = target.value;
+    if (founders.length > 1 && choice.target.kind === 'time' && isRelativeTime(flags.get('time') ?? ''))
+      throw new BadArguments(
+        `a relative time would differ from member to member: give each of them --time ${timeText(choice.target.timeMs)}`,
+      );
     // The restore checks this too, but only after the download.
     if (!flags.get('wal-dir') && !isVacant(dataDir)) throw new BackupError(`data-dir ${quote(dataDir)} is not empty`);
-    const chains = await requireChains(repository);
-    const point = choosePoint(chains, choice);
+    const { point, chains } = await findPoint(repository, choice);
     // The system's temporary folder is often in memory.
     return withScratch(nearestFolder(dataDir), async (scratchIn) => {
       const file = join(scratchIn, 'snapshot.db');
       const reached = await withPoint(repository, point, { output, scratchIn }, async (state) => {
+        output.err(`Restoring ${pointText(point, state)}\n`);
         await saveSnapshotFile(state.dump(), file, () => {});
         return { index: state.index, revision: state.revision, timeMs: state.timeMs };
       });
@@ -52,7 +56,7 @@ The revision is raised and marked compacted, so that watchers notice the restore
       const bumpRevision = givenBump ?? defaultBump(chains, reached.revision, { members: founders.length, idWith });
       const refusal = await restoreDirectory({ ...target.value, file, bumpRevision });
       if (refusal !== undefined) throw new BackupError(refusal);
-      output.out(`Restored ${markText(reached)} of chain ${point.chain.name} to ${dataDir}\n`);
+      output.out(`Restored ${stateText(point, reached)} of chain ${point.chain.name} to ${dataDir}\n`);
       if (bumpRevision > 0) output.out(`The revision is raised by ${bumpRevision}, and all before it are compacted.\n`);
       const used = usedRevisionWarning(chains, reached.revision, bumpRevision);
       if (used !== '') output.err(used);
@@ -71,10 +75,11 @@ export const fetchCommand = backupSubcommand(
     if (existsSync(file)) throw new BackupError(`${file} exists already`);
     const scratchIn = dirname(resolve(file));
     if (!existsSync(scratchIn)) throw new BackupError(`the folder ${scratchIn} does not exist`);
-    const point = choosePoint(await requireChains(repository), choice);
+    const { point } = await findPoint(repository, choice);
     return withPoint(repository, point, { output, scratchIn }, async (state) => {
+      output.err(`Fetching ${pointText(point, state)}\n`);
       const { sizeBytes } = await saveSnapshotFile(state.dump(), file, () => {});
-      output.out(`Snapshot saved at ${file}\n${markText(state)}, ${printBytes(sizeBytes)}\n`);
+      output.out(`Snapshot saved at ${file}\n${stateText(point, state)}, ${printBytes(sizeBytes)}\n`);
       return 0;
     });
   },

@@ -1,4 +1,7 @@
 /** What the commands under `quorateutl backup` share: the place as their first argument, and how they fail. */
+import { existsSync } from 'node:fs';
+import { EncryptionKey } from '../../../backup/format/encryption.js';
+import { readKeyFile } from '../../../backup/format/key-file.js';
 import type { Repository } from '../../../backup/repository.js';
 import type { Choice } from '../../../backup/restore/restore-point.js';
 import { faultText } from '../../../base/fault.js';
@@ -11,6 +14,8 @@ import { exitCode, failed } from '../failure.js';
 
 export interface Invocation {
   readonly repository: Repository;
+  /** The repository has the first. Only a command that declares the flag as a list gets more than one. */
+  readonly keys: readonly EncryptionKey[];
   /** The arguments after the place. */
   readonly args: readonly string[];
   readonly flags: FlagValues;
@@ -33,9 +38,10 @@ export function backupSubcommand(
   act: (invocation: Invocation) => Promise<number>,
 ): Command {
   const names = about.use.match(/<\w+>/g) ?? [];
+  const declares = (flag: string) => about.flags.some(({ name }) => name === flag);
   return {
     ...about,
-    flags: [...about.flags, ...sourceFlags],
+    flags: [...about.flags, ...sourceFlags.filter(({ name }) => !declares(name))],
     async run([place, ...args], flags, output, { given }) {
       try {
         if (place === undefined || args.length !== names.length - 1)
@@ -43,8 +49,21 @@ export function backupSubcommand(
             `backup ${about.use.split(' ')[0]} requires ${names.join(' and ')}; a place is a folder or s3://BUCKET/PREFIX`,
           );
         const choice = required(choiceOf(flags, given));
-        return await withRepository(required(sourceOf(place, flags)), (repository) =>
-          act({ repository, args, flags, given, output, choice }),
+        const source = required(sourceOf(place, flags));
+        // The values of a list are joined by commas, which the name of a file may have too.
+        const isList = declares('encryption-key-file') && !existsSync(source.keyFile);
+        const [keyFile = '', ...more] = isList ? source.keyFile.split(',') : [source.keyFile];
+        const otherKeys = more.map((file) => new EncryptionKey(readKeyFile(file)));
+        return await withRepository({ ...source, keyFile }, (repository) =>
+          act({
+            repository,
+            keys: repository.key ? [repository.key, ...otherKeys] : otherKeys,
+            args,
+            flags,
+            given,
+            output,
+            choice,
+          }),
         );
       } catch (cause) {
         const code = cause instanceof BadArguments ? exitCode.badArguments : exitCode.failed;

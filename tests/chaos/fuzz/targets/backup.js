@@ -6,6 +6,7 @@ import { dirname } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { BackupError } from '../../../../dist/backup/errors.js';
 import { decodeChanges, encodeChanges } from '../../../../dist/backup/format/change-file.js';
+import { splitTrailer, trailerAround } from '../../../../dist/backup/format/coverage-trailer.js';
 import { EncryptionKey } from '../../../../dist/backup/format/encryption.js';
 import * as names from '../../../../dist/backup/format/names.js';
 import { awsCredentials } from '../../../../dist/backup/store/aws-config.js';
@@ -27,7 +28,7 @@ import { anyOf, chunksOf, same, some, written } from '../oracles.js';
 const refusal = (/** @type {unknown} */ error) => error instanceof BackupError;
 const mark = { index: 9, revision: 5, timeMs: 1_800_000_000_000 };
 const settings = { heartbeatMs: 100, electionMs: 1000, learnersMax: 1, leaseCheckpointPersist: false };
-const magic = 'quorate-changes 1\n';
+const magic = 'quorate-changes 2\n';
 
 /**
  * A change file around this body, which is stored as one uncompressed block of Brotli (RFC 7932, section 9.2).
@@ -57,7 +58,7 @@ const changeFiles = {
       index: 7 + i,
       data: random.bytes(9),
     }));
-    const file = encodeChanges('p', { settings, entries, marks: [mark] });
+    const file = encodeChanges('p', { settings, entries, marks: [{ ...mark, untilMs: mark.timeMs + 3 }] });
     return plainBytes(brotliDecompressSync(file.subarray(magic.length, -32)));
   },
   parse(input) {
@@ -70,6 +71,20 @@ const changeFiles = {
     ];
     ok(numbers.every(Number.isFinite), 'marks and settings are numbers');
     return true;
+  },
+};
+
+/** @type {Target} An input is the text in a trailer, and also the start of a file that ends like one. */
+const coverageTrailers = {
+  words: jsonTokens,
+  refusal,
+  valid: () => `[[1,1,${mark.timeMs},9,5,${mark.timeMs + 7},0]]`,
+  parse(input) {
+    const trailer = trailerAround(input);
+    const file = input.length % 16 === 15 ? Buffer.concat([input, trailer.subarray(-19)]) : trailer;
+    const { coverage } = splitTrailer('p', file);
+    for (const { from, to } of coverage ?? []) ok(names.markText(from) && names.markText(to), 'times can be printed');
+    return coverage !== undefined;
   },
 };
 
@@ -103,7 +118,7 @@ const encryptedFiles = {
 /** @type {Target} */
 const fileNames = anyOf([
   {
-    valid: () => names.changesName({ ...mark, first: 7, anchor: { index: 8, id: 'a1' } }),
+    valid: () => names.changesName({ ...mark, first: 7, sequence: 3, anchor: { index: 8, id: 'a1' } }),
     parse(input) {
       const span = names.parseChangesName(text(input));
       if (span !== undefined) same(names.parseChangesName(names.changesName(span)), span);
@@ -152,7 +167,7 @@ const awsFiles = {
   refusal: (error) => refusal(error) && !error.message.includes('hidden'),
   parse(input) {
     const options = /** @type {any} */ ({ credentialsFile: asFile('credentials', input) });
-    const { accessKeyId, secretAccessKey } = awsCredentials(options, {});
+    const { accessKeyId = '', secretAccessKey = '' } = awsCredentials(options, {}) ?? {};
     ok(/^[^\r\n]+$/.test(accessKeyId + secretAccessKey), 'credentials have one line');
     return true;
   },
@@ -189,6 +204,7 @@ const growingLog = {
 /** @type {Record<string, Target>} */
 export const targets = {
   'backup-changes': changeFiles,
+  'backup-coverage': coverageTrailers,
   'backup-encryption': encryptedFiles,
   'backup-names': { words: ['99', '.enc', '/../', '99999999999999999999999'], ...fileNames },
   'backup-log-reader': growingLog,

@@ -1,7 +1,7 @@
 // @ts-check
 /** The small files of a repair, and what members tell each other about it. */
 import { equal, ok } from 'node:assert/strict';
-import { statusIn } from '../../../../dist/backup/member/live-source.js';
+import { statusIn } from '../../../../dist/backup/member/peer-status.js';
 import { concatBytes, text, utf8 } from '../../../../dist/base/bytes.js';
 import { crc32c } from '../../../../dist/base/crc32c.js';
 import { jsonText, parseJson } from '../../../../dist/base/json.js';

@@ -1,0 +1,130 @@
+/**
+ * Coverage: the times for which a chain knows the cluster's state.
+ *
+ * The evidence is a timed mark, which says that the state at one log entry is the right answer for a period. Change files
+ * store the marks. Each file also ends with a summary of the whole chain, as a list of spans. The summary tells where to
+ * look, but a restore always needs the mark itself.
+ */
+import type { Mark } from './format/names.js';
+
+/** A member records times only while it is known to be at most this far behind the cluster. */
+export const lagMsMax = 1000;
+/** It also needs a clock that is this close to most other members' clocks, */
+export const clockDifferenceMsMax = 1000;
+/** as measured by a request that took at most this long. */
+export const roundTripMsMax = 500;
+/** A larger step of the clock is a jump. */
+export const clockStepMsMax = 250;
+/** A restore to time T has every write acknowledged before T - skew, and none begun after T + skew. */
+export const skewMs = lagMsMax + clockDifferenceMsMax + roundTripMsMax / 2 + clockStepMsMax;
+
+/** The state at `index` stands for the times from `timeMs` to `untilMs`. If `untilMs` is lower, it stands for none. */
+export interface TimedMark extends Mark {
+  readonly untilMs: number;
+}
+
+export interface Span {
+  readonly from: Mark;
+  readonly to: Mark;
+  /** Gaps inside this span that the summary has no room for. */
+  readonly shortGaps: number;
+}
+
+const spansMax = 64;
+
+export const isTimed = ({ timeMs, untilMs }: TimedMark): boolean => untilMs >= timeMs;
+export const untimed = ({ index, revision, timeMs }: Mark): TimedMark => ({
+  index,
+  revision,
+  timeMs,
+  untilMs: timeMs - 1,
+});
+export const covers = ({ from, to }: Span, timeMs: number): boolean => from.timeMs <= timeMs && timeMs <= to.timeMs;
+
+/** Adds one member's marks to a summary. Also returns the marks that added something, which must be stored with it. */
+export function extendCoverage(before: readonly Span[], marks: readonly TimedMark[]) {
+  const spans = [...before];
+  const added = new Set<TimedMark>();
+  const timed = marks.filter(isTimed);
+  const newest = spans.at(-1)?.from;
+  // Marks are offered again until the member learns that they are stored.
+  const resumed = timed.findLastIndex(({ index, timeMs }) => index === newest?.index && timeMs === newest.timeMs);
+  let previous: TimedMark | undefined;
+  for (const mark of timed.slice(Math.max(0, resumed))) {
+    if (addMark(spans, mark, previous !== undefined && mark.timeMs < previous.untilMs)) added.add(mark);
+    previous = mark;
+  }
+  return { spans: shortened(spans), added };
+}
+
+function addMark(spans: Span[], { index, revision, timeMs, untilMs }: TimedMark, followsJumpBack: boolean): boolean {
+  const to = { index, revision, timeMs: untilMs };
+  const last = spans.at(-1);
+  const end = last?.to ?? to;
+  // The second test finds a clock that was set back while no member was running.
+  const repeatsTimes = followsJumpBack || (index > end.index && timeMs < end.timeMs - skewMs);
+  if (last === undefined || repeatsTimes || timeMs > end.timeMs + 1) {
+    if (index < end.index) return false;
+    spans.push({ from: { index, revision, timeMs }, to, shortGaps: 0 });
+  } else {
+    if (untilMs <= end.timeMs) return false;
+    spans[spans.length - 1] = { ...last, to: index < end.index ? { ...end, timeMs: untilMs } : to };
+  }
+  return true;
+}
+
+/** Joins spans across the shortest gaps. Spans that overlap stay apart, because they record a jump of the clock. */
+function shortened(spans: readonly Span[]): readonly Span[] {
+  if (spans.length <= spansMax) return spans;
+  const gaps = spans
+    .map(({ from }, at) => ({ at, ms: from.timeMs - (spans[at - 1]?.to.timeMs ?? Infinity) }))
+    .filter(({ ms }) => ms > 0)
+    .sort((a, b) => a.ms - b.ms);
+  const closed = new Set(gaps.slice(0, spans.length - spansMax).map(({ at }) => at));
+  const joined: Span[] = [];
+  for (const [at, span] of spans.entries()) {
+    const last = closed.has(at) ? joined.pop() : undefined;
+    joined.push(last ? { from: last.from, to: span.to, shortGaps: last.shortGaps + span.shortGaps + 1 } : span);
+  }
+  return joined;
+}
+
+export interface Period {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** The times that occurred twice because a clock was set back. `chains` has the spans of each chain of one cluster. */
+export function repeatedTimes(chains: readonly (readonly Span[])[]): Period[] {
+  const all = chains.flatMap((spans, chain) => spans.map((span) => ({ ...span, chain })));
+  return all.flatMap((earlier, i) =>
+    all.flatMap((later, j) => {
+      const fromMs = Math.max(earlier.from.timeMs, later.from.timeMs);
+      const toMs = Math.min(earlier.to.timeMs, later.to.timeMs);
+      // Two chains also overlap if two members wrote them at once.
+      const wentBack =
+        earlier.chain === later.chain
+          ? i < j
+          : later.from.index > earlier.to.index && later.from.timeMs < earlier.to.timeMs - skewMs;
+      return wentBack && fromMs <= toMs ? [{ fromMs: fromMs - skewMs, toMs: toMs + skewMs }] : [];
+    }),
+  );
+}
+
+/** The parts of `spans` whose entries lie between two marks. */
+export function spansWithin(spans: readonly Span[], first: Mark, last: Mark): Span[] {
+  return spans
+    .filter(({ from, to }) => to.index >= first.index && from.index <= last.index)
+    .map(({ from, to, shortGaps }) => {
+      const inside = ({ index, revision, timeMs }: Mark) => ({
+        index,
+        revision,
+        timeMs: Math.min(Math.max(timeMs, from.timeMs), to.timeMs),
+      });
+      return {
+        from: from.index < first.index ? inside(first) : from,
+        to: to.index > last.index ? inside(last) : to,
+        shortGaps,
+      };
+    });
+}

@@ -1,0 +1,127 @@
+/** What a chain can restore and what it cannot, for `backup list` and for the error of a restore that refuses. */
+import { countText } from '../base/count-text.js';
+import { type Chain, gapText, historiesOf, Run } from './chain.js';
+import { type Period, repeatedTimes, type Span, spansWithin } from './coverage.js';
+import { type Mark, markText, type StoredChanges, timeText } from './format/names.js';
+import type { ForeignListener, Repository } from './repository.js';
+
+export type Range = Pick<Run, 'snapshot' | 'end' | 'gap'>;
+
+export interface Inventory {
+  /** Oldest first. There is more than one only if files are missing. */
+  readonly ranges: readonly Range[];
+  readonly files: number;
+  readonly sizeBytes: number;
+  /** The change files in between were not listed, and the totals are estimates. */
+  readonly unlisted?: { readonly from: Mark; readonly to: Mark };
+}
+
+export interface InventoryOptions {
+  /** The listing begins with the oldest files, where lifecycle rules delete, and skips to the newest snapshot after so many. */
+  readonly filesMax?: number | undefined;
+  readonly foreign?: ForeignListener;
+  readonly visit?: (file: StoredChanges) => Promise<void>;
+}
+
+export async function inventoryOf(
+  repository: Repository,
+  chain: Chain,
+  { filesMax = 20_000, foreign, visit }: InventoryOptions = {},
+): Promise<Inventory> {
+  const { snapshots, tail } = chain;
+  const runs = snapshots.map((snapshot) => new Run(snapshot));
+  let [files, sizeBytes, begun] = [0, 0, 0];
+  let open: Run[] = [];
+  if (chain.unreadable !== undefined) return { ranges: [], files, sizeBytes };
+  for await (const file of repository.changes(chain, snapshots[0]?.index, foreign)) {
+    if (files >= filesMax && tail !== undefined && file.index < tail.snapshot.index)
+      return skipToTail({ ranges: distinct(runs.slice(0, begun)), files, sizeBytes }, file, runs[begun] ?? tail, tail);
+    for (let run = runs[begun]; run !== undefined && run.snapshot.index <= file.index; run = runs[++begun])
+      open.push(run);
+    for (const run of open) run.add(file);
+    open = distinct(open).filter((run) => !run.endsBefore(file));
+    files++;
+    sizeBytes += file.sizeBytes;
+    await visit?.(file);
+  }
+  return { ranges: distinct(runs), files, sizeBytes };
+}
+
+/** Leaves out the runs that are part of an earlier one. */
+function distinct(runs: readonly Run[]): Run[] {
+  const kept: Run[] = [];
+  for (const run of runs) if (run.snapshot.index > (kept.at(-1)?.end.index ?? -1)) kept.push(run);
+  return kept;
+}
+
+function skipToTail({ ranges, files, sizeBytes }: Inventory, from: Mark, next: Run, tail: Run): Inventory {
+  const { snapshot } = ranges.find(({ gap }) => gap === undefined) ?? next;
+  const start = ranges[0]?.snapshot.index ?? 0;
+  const scale = (tail.snapshot.index - start) / Math.max(1, from.index - start);
+  return {
+    ranges: [...ranges.filter(({ gap }) => gap !== undefined), { snapshot, end: tail.end, gap: tail.gap }],
+    files: Math.round(files * scale) + tail.files,
+    sizeBytes: Math.round(sizeBytes * scale) + tail.sizeBytes,
+    unlisted: { from, to: tail.snapshot },
+  };
+}
+
+export interface TimeGap extends Period {
+  readonly reason: string;
+}
+
+/** The times that a chain restores, and the gaps in and before them. `all` has the chains of the place. */
+export function timesOf(chain: Chain, ranges: readonly Range[], all: readonly Chain[]) {
+  const history = historiesOf(all).find((each) => each.includes(chain)) ?? [chain];
+  const spans = ranges.flatMap(({ snapshot, end }) => spansWithin(chain.coverage ?? [], snapshot, end));
+  const previous = history.slice(0, history.indexOf(chain)).findLast(({ tail }) => tail !== undefined);
+  const start = previous?.coverage?.at(-1)?.to ?? previous?.tail?.end ?? ranges[0]?.snapshot;
+  const gaps = spans.flatMap(({ from }, i) => gapBetween(spans[i - 1]?.to ?? start, from));
+  const [timed, end] = [spans.at(-1)?.to ?? start, ranges.at(-1)?.end];
+  if (chain.coverage && timed && end && end.revision > timed.revision) gaps.push(...gapBetween(timed, end));
+  for (const period of repeatedTimes(history.map(({ coverage = [] }) => coverage)))
+    if (spans.some(({ from, to }) => from.timeMs <= period.toMs && period.fromMs <= to.timeMs))
+      gaps.push({ ...period, reason: 'a clock was set back, so these times occurred twice' });
+  return { spans, gaps };
+}
+
+function gapBetween(before: Mark | undefined, after: Mark): TimeGap[] {
+  if (before === undefined || after.timeMs <= before.timeMs + 1) return [];
+  const reason =
+    before.revision === after.revision
+      ? `no times were recorded, but the revision stayed ${before.revision}`
+      : `no times were recorded between revisions ${before.revision} and ${after.revision}`;
+  return [{ fromMs: before.timeMs + 1, toMs: after.timeMs - 1, reason }];
+}
+
+export const format1Warning =
+  'has backup format 1, in which writes from around a restart or an outage may be dated too late';
+
+export type Row = readonly [label: string, text: string];
+
+export function coverageRows(chain: Chain, { ranges }: Inventory, all: readonly Chain[]): Row[] {
+  if (chain.unreadable !== undefined) return [['BROKEN', chain.unreadable]];
+  if (ranges.length === 0) return [['restores', 'nothing, because it has no snapshot']];
+  const rows = ranges.flatMap(({ snapshot, end, gap }): Row[] => [
+    ['restores', `${markText(snapshot)} to ${markText(end)}`],
+    ...(gap === undefined ? [] : [['BROKEN', gapText(gap)] as const]),
+  ]);
+  if (chain.coverage === undefined) return [...rows, ['times', `not exact: the chain ${format1Warning}`]];
+  const { spans, gaps } = timesOf(chain, ranges, all);
+  const times = [
+    ...spans.map((span): Row => ['times', spanText(span)]),
+    ...gaps.map(({ fromMs, toMs, reason }): Row => ['gap', `${timeText(fromMs)} to ${timeText(toMs)}: ${reason}`]),
+  ];
+  return [...rows, ...times.sort(([, a], [, b]) => Number(a > b) - Number(a < b))];
+}
+
+const spanText = ({ from, to, shortGaps }: Span): string =>
+  `${timeText(from.timeMs)} to ${timeText(to.timeMs)}${shortGaps > 0 ? `, with up to ${countText(shortGaps, 'short gap')}` : ''}`;
+
+export async function overviewOf(repository: Repository, chains: readonly Chain[]): Promise<string> {
+  const lines = ['It has:'];
+  for (const chain of chains)
+    for (const [label, text] of coverageRows(chain, await inventoryOf(repository, chain), chains))
+      lines.push(label === 'restores' ? `  ${chain.name}: ${text}` : `    ${label.padEnd(6)} ${text}`);
+  return lines.join('\n');
+}

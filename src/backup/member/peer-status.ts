@@ -1,0 +1,69 @@
+/** What members tell each other at `/quorate/backup`. Release 0.2.0 sends only some of the fields. */
+import { text } from '../../base/bytes.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import { parseJson } from '../../base/json.js';
+import type { PeerAnswer } from '../../member/peers.js';
+import { clusterOf, isTime } from '../format/names.js';
+import type { PeerStatus, SharedSettings } from './source.js';
+
+const fieldsOf = (answer: PeerAnswer | undefined): Readonly<Record<string, unknown>> =>
+  answer?.status === 200 ? Object(parseJson(text(answer.body))) : {};
+
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && isTime(Number(value));
+const countOr = (value: unknown, fallback: number): number => (isCount(value) ? value : fallback);
+
+/** The fields that members without backups send too. */
+export function basicsIn(answer: PeerAnswer | undefined) {
+  const { nowMs, wantedIndex, snapshotRequests } = fieldsOf(answer);
+  return {
+    nowMs: isCount(nowMs) ? nowMs : undefined,
+    wantedIndex: countOr(wantedIndex, 0),
+    snapshotRequests: countOr(snapshotRequests, 0),
+  };
+}
+
+/** Undefined for members without backups, and for etcd. */
+export function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStatus | undefined {
+  const fields = fieldsOf(answer);
+  const { isWorking, isActive = isWorking, chain, savedIndex, savedMs, verifiedMs, suspectIndex, settings } = fields;
+  if (!isCount(savedIndex) || !isCount(savedMs) || !isCount(verifiedMs) || !isCount(suspectIndex)) return undefined;
+  if (typeof chain !== 'string' || (chain !== '' && clusterOf(chain) === undefined)) return undefined;
+  return {
+    id: idToHex(id),
+    isWorking: isWorking === true,
+    isActive: isActive === true,
+    recordsTimes: fields.recordsTimes === true,
+    chain,
+    savedIndex,
+    savedMs,
+    verifiedMs,
+    suspectIndex,
+    timedIndex: countOr(fields.timedIndex, savedIndex),
+    timedMs: countOr(fields.timedMs, savedMs),
+    settings: isSettings(settings) ? settings : undefined,
+  };
+}
+
+const flags: Readonly<Record<keyof SharedSettings, string>> = {
+  keyId: '--backup-encryption-key-file',
+  place: '--backup-to',
+  intervalMs: '--backup-interval',
+  snapshotIntervalMs: '--backup-snapshot-interval',
+  retentionMs: '--backup-retention',
+  verifyIntervalMs: '--backup-verify-interval',
+  serverSideEncryption: '--backup-s3-sse',
+};
+
+function isSettings(value: unknown): value is SharedSettings {
+  const { keyId, retentionMs }: Partial<SharedSettings> = Object(value);
+  return typeof keyId === 'string' && isCount(retentionMs);
+}
+
+/** Members on one chain share their place, even if they have mounted it at different paths. */
+export function differingFlags(own: SharedSettings, chain: string, peers: readonly PeerStatus[]): string[] {
+  const differs = (name: string, peer: PeerStatus) =>
+    peer.settings !== undefined &&
+    Reflect.get(peer.settings, name) !== Reflect.get(own, name) &&
+    !(name === 'place' && peer.chain === chain);
+  return Object.entries(flags).flatMap(([name, flag]) => (peers.some((peer) => differs(name, peer)) ? [flag] : []));
+}

@@ -1,0 +1,58 @@
+/** Decides whose backup a restore may use. That only one cluster has the wanted point is no reason to take that cluster. */
+import { quote } from '../../base/go-text.js';
+import { type Chain, historiesOf, newestRevisionOf } from '../chain.js';
+import { skewMs } from '../coverage.js';
+import { beganMsOf, clusterOf } from '../format/names.js';
+import { bumpStep } from './revision-bump.js';
+
+export interface ClusterChoice {
+  /** Only chains whose name contains this. */
+  readonly chain?: string | undefined;
+  /** The running cluster that will receive the keys. Without `chain`, only its own backup is used. */
+  readonly cluster?: LiveCluster | undefined;
+}
+
+export interface LiveCluster {
+  readonly id: string;
+  /** The chains that its members report. They tell apart clusters with the same ID. */
+  readonly chains: readonly string[];
+}
+
+export type History = readonly Chain[];
+
+export const severalClusters = 'this place has the backups of several clusters: choose one with --chain';
+
+/** Returns the reason for a refusal, or histories. There are several only if each took the place of the one before. */
+export function eligibleHistories(all: readonly Chain[], { chain: part, cluster }: ClusterChoice): History[] | string {
+  let histories = historiesOf(all);
+  if (part) {
+    histories = histories
+      .map((history) => history.filter(({ name }) => name.includes(part)))
+      .filter(([first]) => first);
+    if (histories.length === 0) return `no chain has ${quote(part)} in its name`;
+  } else if (cluster !== undefined) {
+    const isOwn = ({ name }: Chain) =>
+      cluster.chains.length > 0 ? cluster.chains.includes(name) : clusterOf(name) === cluster.id;
+    histories = histories.filter((history) => history.some(isOwn));
+    if (histories.length === 0)
+      return `this place has no backup of the connected cluster ${cluster.id}: to take keys from another backup, name it with --chain`;
+  }
+  // An attempt to begin a chain may leave one behind that has no snapshot.
+  const usable = histories.filter((history) => history.some(({ tail }) => tail !== undefined));
+  if (usable.length === 0) return 'the backup has no snapshot: the first one is not complete yet, or it is missing';
+  const rivals = histories.filter(
+    (history) => usable.includes(history) || usable.every((other) => idOf(other) !== idOf(history)),
+  );
+  return rivals.every((history, i) => i === 0 || succeeds(history, rivals[i - 1] ?? [])) ? rivals : severalClusters;
+}
+
+const idOf = ([first]: History) => clusterOf(first?.name ?? '');
+
+/** Whether `later` began after `earlier` had ended, as the same cluster or as one that was restored. */
+function succeeds(later: History, earlier: History): boolean {
+  const [first] = later;
+  const revision = (first?.snapshots[0] ?? first?.head)?.revision ?? 0;
+  const hasEnded = (chain: Chain) =>
+    newestRevisionOf(chain) <= revision && (chain.head?.timeMs ?? 0) <= beganMsOf(first?.name ?? '') + skewMs;
+  return earlier.every(hasEnded) && (idOf(later) === idOf(earlier) || revision >= bumpStep);
+}

@@ -1,0 +1,113 @@
+/** The files that lead to a revision or a log entry: a snapshot, and the changes after it. Only these are listed. */
+import type { Entry } from '../../wire/raftpb/types.js';
+import { type Chain, Run } from '../chain.js';
+import { Damage, onlyDamage } from '../errors.js';
+import type { Changes } from '../format/change-file.js';
+import type { Mark, StoredChanges, StoredFile } from '../format/names.js';
+import type { Repository } from '../repository.js';
+
+export type LogTarget =
+  /** The moment right after the write that created this revision. */
+  { readonly kind: 'revision'; readonly revision: number } | { readonly kind: 'index'; readonly index: number };
+
+export interface FileSet {
+  readonly snapshot: StoredFile;
+  readonly changes: readonly StoredChanges[];
+}
+
+/** Negative beyond the target. */
+export const distanceTo = (target: LogTarget, { index, revision }: Mark): number =>
+  target.kind === 'index' ? target.index - index : target.revision - revision;
+
+/** The snapshots from which the target may be reached, the best first. */
+function snapshotsFor({ snapshots }: Chain, target: LogTarget): StoredFile[] {
+  const before = snapshots.filter((snapshot) => distanceTo(target, snapshot) > 0).reverse();
+  const at = snapshots.filter((snapshot) => distanceTo(target, snapshot) === 0);
+  // A snapshot of this very revision may have later changes of users, leases and v2 keys.
+  return target.kind === 'index' ? [...at, ...before] : [...before, ...at];
+}
+
+/** Undefined if the chain lacks a file on the way, or ends before the target. */
+export async function bestFileSet(
+  repository: Repository,
+  chain: Chain,
+  target: LogTarget,
+): Promise<FileSet | undefined> {
+  const [best, ...others] = snapshotsFor(chain, target);
+  if (best === undefined || distanceTo(target, chain.tail?.end ?? best) > 0) return undefined;
+  const snapshot = others.find((other) => distanceTo(target, other) === 0);
+  return (await fileSetFrom(repository, chain, best, target)) ?? (snapshot && { snapshot, changes: [] });
+}
+
+async function fileSetFrom(repository: Repository, chain: Chain, snapshot: StoredFile, target: LogTarget) {
+  const changes: StoredChanges[] = [];
+  if (distanceTo(target, snapshot) === 0) return { snapshot, changes };
+  const run = new Run(snapshot);
+  for await (const file of repository.changes(chain, snapshot.index + 1)) {
+    if (run.add(file)) changes.push(file);
+    if (distanceTo(target, run.end) <= 0) return { snapshot, changes };
+    if (run.endsBefore(file)) break;
+  }
+  return undefined;
+}
+
+/** Calls `attempt` with `files`. If that finds damage and `avoided` is given, it tries other files with the same result. */
+export async function withFileSets<T>(
+  repository: Repository,
+  { chain, target, files }: { readonly chain: Chain; readonly target: LogTarget; readonly files: FileSet },
+  avoided: ((damage: Damage) => void) | undefined,
+  attempt: (files: FileSet) => Promise<Damage | { readonly result: T }>,
+): Promise<T> {
+  let outcome = await attempt(files);
+  let hasChanges = true;
+  for (const snapshot of snapshotsFor(chain, target).filter((each) => each !== files.snapshot)) {
+    if (!(outcome instanceof Damage) || avoided === undefined) break;
+    const damaged = outcome.path;
+    // An older snapshot needs all the change files that a newer one does.
+    hasChanges &&= chain.snapshots.some(({ path }) => path === damaged);
+    if (!hasChanges && distanceTo(target, snapshot) > 0) continue;
+    if ((await probe(repository, snapshot).catch(onlyDamage)) instanceof Damage) continue;
+    const others = await fileSetFrom(repository, chain, snapshot, target);
+    if (others === undefined) hasChanges = false;
+    else {
+      avoided(outcome);
+      outcome = await attempt(others);
+    }
+  }
+  if (outcome instanceof Damage) throw outcome;
+  return outcome.result;
+}
+
+/** A lifecycle rule archives all old snapshots, and their changes need not be listed to find that out. */
+async function probe({ store }: Repository, { path }: StoredFile): Promise<void> {
+  for await (const _ of store.get(path)) return;
+}
+
+export interface Replayed extends Mark {
+  timeMs: number;
+  apply(entry: Entry): void;
+}
+
+/** Returns true when the target is reached. */
+export function applyChanges(
+  state: Replayed,
+  file: StoredChanges,
+  { entries, marks }: Changes,
+  target: LogTarget,
+): boolean {
+  let next = 0;
+  for (const entry of entries) {
+    if (entry.index <= state.index) continue;
+    while ((marks[next]?.index ?? entry.index) < entry.index) next++;
+    const mark = marks[next];
+    state.apply(entry);
+    state.timeMs = (mark ?? file).timeMs;
+    if (mark?.index === entry.index && mark.revision !== state.revision)
+      throw new Damage(
+        file.path,
+        `does not replay as it was applied: entry ${entry.index} gives revision ${state.revision}, not ${mark.revision}`,
+      );
+    if (distanceTo(target, state) <= 0) return true;
+  }
+  return false;
+}

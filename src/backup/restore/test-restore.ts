@@ -1,0 +1,48 @@
+/** Restores a chain for a verification. It gives up before it takes the disk space that the member needs. */
+import { statfsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { faultText } from '../../base/fault.js';
+import { printBytes } from '../../base/go-text.js';
+import { readChain } from '../chain.js';
+import { BackupError, Damage } from '../errors.js';
+import { fingerprintOf } from '../fingerprint.js';
+import { openRepository } from '../repository.js';
+import type { VerifyRequest, VerifyResult } from '../upload/verification.js';
+import { withRestored } from './replay.js';
+import { pointAt } from './restore-point.js';
+
+const checkEveryMs = 50;
+
+export const testRestore = (request: VerifyRequest): Promise<VerifyResult> =>
+  verify(request).catch((cause: unknown) => ({
+    kind: cause instanceof Damage ? 'damaged' : 'failed',
+    why: faultText(cause),
+  }));
+
+async function verify(request: VerifyRequest): Promise<VerifyResult> {
+  const { access, chain, index, scratch } = request;
+  const repository = openRepository(access);
+  const point = await pointAt(repository, await readChain(repository, chain), { kind: 'index', index });
+  if (point === undefined) throw new BackupError(`log entry ${index} is not in the backup`);
+  // The snapshot is on disk twice for a moment: as a file, and as values.
+  requireRoom(request, 2 * point.files.snapshot.sizeBytes);
+  let checkedMs = 0;
+  const progress = () => {
+    if (performance.now() - checkedMs < checkEveryMs) return;
+    checkedMs = performance.now();
+    requireRoom(request, 0);
+  };
+  const fingerprint = await withRestored(repository, point, { scratch, progress }, ({ parts }) =>
+    fingerprintOf(parts, progress),
+  );
+  return { kind: 'restored', fingerprint, peakBytes: process.resourceUsage().maxRSS * 1024 };
+}
+
+function requireRoom({ scratch }: VerifyRequest, neededBytes: number): void {
+  const { bavail, blocks, bsize } = statfsSync(dirname(scratch));
+  const reserve = Math.max(384 << 20, Math.min(2 * 1024 ** 3, (blocks * bsize) / 10));
+  if (bavail * bsize < neededBytes + reserve)
+    throw new BackupError(
+      `not enough disk space to verify: it needs ${printBytes(neededBytes + reserve)} in the data directory, but only ${printBytes(bavail * bsize)} is free`,
+    );
+}

@@ -1,0 +1,64 @@
+/** Finds the log entry whose state a chain has recorded for a time. */
+import { type Chain, Run } from '../chain.js';
+import { type Span, skewMs } from '../coverage.js';
+import { Damage, onlyDamage } from '../errors.js';
+import type { Repository } from '../repository.js';
+
+/** The first file that ends after the time has its mark, unless several members were writing. */
+const readsMax = 16;
+
+/** `span` covers the time. Undefined if no stored mark does. */
+export async function indexAt(
+  repository: Repository,
+  chain: Chain,
+  span: Span,
+  timeMs: number,
+): Promise<number | undefined> {
+  const { snapshots } = chain;
+  const first = Math.max(span.from.index, snapshots[0]?.index ?? 0);
+  // The time of a snapshot is only a hint, because it may come from a wrong clock.
+  const hint = snapshots.findLast(
+    (at) => first <= at.index && at.index <= span.to.index && at.timeMs <= timeMs - skewMs,
+  );
+  let damage: Damage | undefined;
+  for (const start of new Set([hint?.index ?? first, first])) {
+    let reads = 0;
+    for await (const file of repository.changes(chain, start)) {
+      if (file.sequence === 0 || file.timeMs < timeMs) continue;
+      const changes = await repository.readChanges(file).catch(onlyDamage);
+      if (changes instanceof Damage) damage ??= changes;
+      else {
+        const mark = changes.marks.findLast((each) => each.timeMs <= timeMs && timeMs <= each.untilMs);
+        if (mark !== undefined) return mark.index;
+      }
+      if (++reads === readsMax) break;
+    }
+  }
+  if (damage !== undefined) throw damage;
+  return undefined;
+}
+
+/**
+ * Format 1 records only when the uploader applied each entry, which may be long after it was acknowledged. It records no
+ * idle time either, so the end of a chain stands for later times if `isOpen`.
+ */
+export async function format1IndexAt(
+  repository: Repository,
+  chain: Chain,
+  timeMs: number,
+  isOpen: boolean,
+): Promise<number | undefined> {
+  const snapshot = chain.snapshots.findLast((each) => each.timeMs <= timeMs);
+  if (snapshot === undefined) return undefined;
+  const run = new Run(snapshot);
+  for await (const file of repository.changes(chain, snapshot.index + 1)) {
+    const before = run.end.index;
+    if (run.add(file) && file.timeMs > timeMs) {
+      const { marks } = await repository.readChanges(file);
+      return Math.max(before, marks.findLast((mark) => mark.timeMs <= timeMs)?.index ?? 0);
+    }
+    if (run.endsBefore(file)) break;
+  }
+  const isAtEnd = run.gap === undefined && run.end.index === chain.tail?.end.index;
+  return timeMs === run.end.timeMs || (isOpen && isAtEnd) ? run.end.index : undefined;
+}

@@ -1,0 +1,149 @@
+/** Carries out what the uploader has decided, on the store and the member. It reads no clock and sets no timer. */
+import type { BackupContents } from '../../base/backup-counters.js';
+import { check } from '../../base/check.js';
+import { faultText } from '../../base/fault.js';
+import { type Chain, readChain } from '../chain.js';
+import { clusterOf, type Mark } from '../format/names.js';
+import { timesOf } from '../inventory.js';
+import type {
+  Action,
+  Failed,
+  Inspection,
+  MaintenanceOperation,
+  MaintenanceResult,
+  UploaderEvent,
+  UploadOperation,
+  UploadResult,
+} from '../uploader/protocol.js';
+import type { ChangeWriter } from './change-writer.js';
+import type { UploadParts } from './parts.js';
+import { Retention, removeUnfinished } from './retention.js';
+import { beginChain, type Continuation, findChain, keyIdBefore, linkChains } from './takeover.js';
+
+const gapsShown = 10;
+
+export class Operations {
+  readonly #parts: UploadParts;
+  readonly #retention: Retention;
+  /** Chains of other members that were found in this member's place. */
+  readonly #visible = new Set<string>();
+  #writer: ChangeWriter | undefined;
+  #isPrepared = false;
+
+  constructor(parts: UploadParts) {
+    this.#parts = parts;
+    this.#retention = new Retention(parts.repository);
+  }
+
+  /** Resolves to the event that answers the action, also if it fails. */
+  async run(action: Extract<Action, { kind: 'upload' | 'maintain' }>): Promise<UploaderEvent> {
+    const failed = (cause: unknown): Failed => ({ kind: 'failed', error: faultText(cause) });
+    if (action.kind === 'upload')
+      return { kind: 'uploaded', result: await this.#upload(action.operation).catch(failed) };
+    return { kind: 'maintained', result: await this.#maintain(action.operation).catch(failed) };
+  }
+
+  async #upload(operation: UploadOperation): Promise<UploadResult> {
+    const parts = this.#parts;
+    switch (operation.kind) {
+      case 'survey':
+        return this.#survey(operation.chain);
+      case 'link':
+        await linkChains(parts.repository, operation.abandoned, operation.current);
+        return { kind: 'linked' };
+      case 'search': {
+        const found = await findChain(parts, operation.known, operation.broken);
+        return 'writer' in found
+          ? this.#opened(found)
+          : { kind: 'noChain', why: found, keyId: await keyIdBefore(parts, found) };
+      }
+      case 'begin':
+        return this.#opened(await beginChain(parts, operation.why));
+      case 'save':
+        check(this.#writer !== undefined, 'a chain is opened before it is written');
+        return this.#writer.save(operation.evenIfIdle);
+    }
+  }
+
+  async #maintain(operation: MaintenanceOperation): Promise<MaintenanceResult> {
+    const { member, repository } = this.#parts;
+    switch (operation.kind) {
+      case 'inspect':
+        return { kind: 'inspected', ...(await this.#inspect(operation.chain)) };
+      case 'prune':
+        return { kind: 'pruned', files: await this.#retention.prune(operation.chain, operation) };
+      case 'snapshot':
+        return this.#snapshot(operation.chain, operation.nowMs);
+      case 'fingerprint':
+        return { kind: 'fingerprinted', live: await member.fingerprint() };
+      case 'verify':
+        return { kind: 'verified', result: await this.#parts.verify(operation.chain, operation.index) };
+      case 'markVerified':
+        await repository.putVerified(operation.chain, operation.mark);
+        return { kind: 'markedVerified' };
+    }
+  }
+
+  async #survey(ownChain: string): Promise<UploadResult> {
+    const { member, repository } = this.#parts;
+    const survey = await member.survey();
+    const others = survey.peers.filter(({ chain }) => chain !== '');
+    if (!this.#isPrepared) {
+      this.#isPrepared = true;
+      repository.store.prepare(others.length > 0);
+    }
+    const chains = others.filter(({ isWorking }) => isWorking).map(({ chain }) => chain);
+    for (const chain of chains)
+      if (chain === ownChain || this.#visible.has(chain) || (await repository.hasInfo(chain))) this.#visible.add(chain);
+    return { kind: 'surveyed', survey, visible: chains.filter((chain) => this.#visible.has(chain)) };
+  }
+
+  #opened({ writer, hasSnapshot }: Continuation): UploadResult {
+    this.#writer = writer;
+    return { kind: 'opened', chain: writer.chain, index: writer.head.index, hasSnapshot };
+  }
+
+  async #inspect(name: string): Promise<Inspection> {
+    const { member, repository } = this.#parts;
+    const chain = await readChain(repository, name);
+    if (this.#writer?.chain === name) this.#writer.oldestIndex = chain.snapshots[0]?.index ?? 0;
+    let isSuperseded = false;
+    for (const other of await repository.chainNames())
+      if (clusterOf(other) === clusterOf(name) && other !== name && other !== chain.info?.follows)
+        isSuperseded ||= (await repository.info(other))?.follows === name;
+    const verifiedMs = await repository.verifiedMs(name);
+    return { chain, isSuperseded, verifiedMs, contents: contentsOf(chain), demands: await member.demands() };
+  }
+
+  async #snapshot(chain: string, nowMs: number): Promise<MaintenanceResult> {
+    const { member, repository } = this.#parts;
+    async function* pieces() {
+      for (let piece = await member.readSnapshot(); piece !== undefined; piece = await member.readSnapshot())
+        yield piece;
+    }
+    await removeUnfinished(repository, chain, this.#writer?.head.index ?? 0, nowMs).catch(() => {});
+    try {
+      const { sizeBytes, ...mark } = await member.openSnapshot();
+      return {
+        kind: 'snapshotSaved',
+        file: await repository.putSnapshot(chain, mark, pieces(), sizeBytes),
+        mark,
+        sizeBytes,
+      };
+    } finally {
+      await member.closeSnapshot();
+    }
+  }
+}
+
+function contentsOf(chain: Chain): BackupContents | undefined {
+  const [[oldest], tail] = [chain.snapshots, chain.tail];
+  if (oldest === undefined || tail === undefined) return undefined;
+  const { gaps } = timesOf(chain, [{ snapshot: oldest, end: tail.end, gap: undefined }], [chain]);
+  const markOf = ({ index, revision, timeMs }: Mark) => ({ index, revision, timeMs });
+  return {
+    oldest: markOf(oldest),
+    snapshot: markOf(tail.snapshot),
+    gaps: gaps.slice(-gapsShown).map(({ fromMs, toMs }) => ({ fromMs, toMs })),
+  };
+}

@@ -1,0 +1,276 @@
+/**
+ * The part of the uploader that decides on slow work. It runs beside the saving of changes, one step after the other:
+ *
+ *     check that the chain is complete -> retention -> snapshot, if due -> verification, if due
+ *
+ * Retention comes first, because it may make room in a store that is full.
+ */
+import { check } from '../../base/check.js';
+import { printBytes, printDuration } from '../../base/go-text.js';
+import { type Chain, gapText } from '../chain.js';
+import { clockStepMsMax } from '../coverage.js';
+import { differenceOf } from '../fingerprint.js';
+import type { Now } from '../member/source.js';
+import { clockStepMs } from '../member/timeline.js';
+import type { Schedule } from '../options.js';
+import type { VerifyResult } from '../upload/verification.js';
+import type { Peers } from './peers.js';
+import type { Failed, Inspection, LiveState, MaintenanceOperation, MaintenanceResult } from './protocol.js';
+import type { Status, Task } from './status.js';
+
+/** The work on one chain, from a takeover until this member stands down. */
+export interface Session {
+  readonly chain: string;
+  savedIndex: number;
+  /** Without one, the changes cannot be restored. */
+  hasSnapshot: boolean;
+  /** After an outage, all members take over at once. Only the one that stays should maintain the chain. */
+  isSettled: boolean;
+  nextRoundMs: number;
+}
+
+/** Why a session must end. */
+export type Ending = { readonly kind: 'broken'; readonly reason: string } | { readonly kind: 'superseded' } | Failed;
+
+type Step =
+  | { readonly kind: 'inspection'; readonly savedIndex: number }
+  | { readonly kind: 'retention' | 'snapshot'; readonly found: Inspection }
+  | { readonly kind: 'fingerprint' }
+  /** `catchingUp` has no operation: it waits until the changes have reached `live`. */
+  | { readonly kind: 'catchingUp' | 'restoring' | 'marking'; readonly live: LiveState };
+
+interface Running {
+  readonly session: Session;
+  readonly step: Step;
+  readonly beganMs: number;
+}
+
+/** Changes of this size, or of the snapshot's, make the next snapshot due. That bounds the time of a restore. */
+const replayBytesMin = 256 << 20;
+/** Replaying an entry takes as long as importing this many bytes. */
+const entryBytes = 100;
+const retryMsMax = 3_600_000;
+
+export class Maintenance {
+  readonly #schedule: Schedule;
+  readonly #status: Status;
+  readonly #peers: Peers;
+  readonly #everyMs: number;
+  readonly #retries = new Map<Task, { readonly delayMs: number; readonly atMs: number }>();
+  #running: Running | undefined;
+  #isHurried = false;
+  #now: Now | undefined;
+  /** How far the clock has jumped ahead, and when it last jumped. Files do not age by that. */
+  #jumped = { byMs: 0, atMs: 0 };
+
+  constructor(schedule: Schedule, status: Status, peers: Peers) {
+    this.#schedule = schedule;
+    this.#status = status;
+    this.#peers = peers;
+    const { intervalMs, snapshotIntervalMs, verifyIntervalMs } = schedule;
+    this.#everyMs = Math.min(Math.max(15 * intervalMs, 1000), snapshotIntervalMs, verifyIntervalMs || Infinity);
+  }
+
+  get isBusy(): boolean {
+    return this.#running !== undefined;
+  }
+
+  get isTakingSnapshot(): boolean {
+    return this.#running?.step.kind === 'snapshot';
+  }
+
+  /** An operator waits for a snapshot. */
+  hurry(): void {
+    this.#isHurried = true;
+    this.#retries.delete('snapshot');
+  }
+
+  observe(now: Now): void {
+    const stepMs = clockStepMs(this.#now ?? now, now);
+    this.#now = now;
+    if (Math.abs(stepMs) > clockStepMsMax)
+      this.#jumped = { byMs: Math.max(0, this.#jumpedMs(now) + stepMs), atMs: now.monotonicMs };
+  }
+
+  #jumpedMs(now: Now): number {
+    return now.monotonicMs - this.#jumped.atMs < this.#peers.retentionMs ? this.#jumped.byMs : 0;
+  }
+
+  /** Starts what has become due. */
+  advance(session: Session | undefined, now: Now): void {
+    if (this.#running?.step.kind === 'catchingUp') {
+      const { live } = this.#running.step;
+      if (session !== this.#running.session) this.#running = undefined;
+      else if (session.savedIndex >= live.index)
+        this.#start(
+          session,
+          { kind: 'restoring', live },
+          { kind: 'verify', chain: session.chain, index: live.index },
+          now,
+        );
+    }
+    if (this.isBusy || session?.isSettled !== true || (now.monotonicMs < session.nextRoundMs && !this.#isHurried))
+      return;
+    this.#isHurried = false;
+    session.nextRoundMs = now.monotonicMs + this.#everyMs;
+    this.#start(
+      session,
+      { kind: 'inspection', savedIndex: session.savedIndex },
+      { kind: 'inspect', chain: session.chain },
+      now,
+    );
+  }
+
+  /** `current` is the session that may go on. The result of an earlier one is dropped. */
+  completed(result: MaintenanceResult, current: Session | undefined, now: Now): Ending | undefined {
+    const running = this.#running;
+    check(running !== undefined, 'each result answers an operation');
+    this.#running = undefined;
+    const { session, step } = running;
+    if (session !== current) return undefined;
+    if (step.kind === 'inspection') {
+      check(result.kind === 'inspected' || result.kind === 'failed', 'an inspection has its own result');
+      return result.kind === 'failed' ? result : this.#inspected(session, result, step.savedIndex, now);
+    }
+    if (result.kind === 'verified' && 'live' in step) return this.#compare(running, step.live, result.result, now);
+    const task = 'found' in step ? step.kind : 'verification';
+    if (result.kind === 'failed') this.#failed(task, result.error, now);
+    else if (result.kind === 'fingerprinted')
+      this.#running = { ...running, step: { kind: 'catchingUp', live: result.live } };
+    else this.#succeeded(task, running, result, now);
+    if (step.kind === 'retention') this.#snapshotIfDue(session, step.found, now);
+    if (step.kind === 'snapshot') this.#verifyIfDue(session, step.found, now);
+    return undefined;
+  }
+
+  #inspected(session: Session, found: Inspection, savedIndex: number, now: Now): Ending | undefined {
+    const { chain, verifiedMs, contents, demands } = found;
+    if (found.isSuperseded) return { kind: 'superseded' };
+    const reason = faultIn(chain, savedIndex, session.hasSnapshot);
+    if (reason !== undefined) return { kind: 'broken', reason };
+    session.hasSnapshot = chain.tail !== undefined;
+    this.#status.update({ contents, ...(verifiedMs > 0 && { verifiedMs }) });
+    const keepFromMs = demands.clock.earliestMs - this.#peers.retentionMs - this.#jumpedMs(now);
+    if (keepFromMs <= 0 || !this.#mayTry('retention', now)) this.#snapshotIfDue(session, found, now);
+    else
+      this.#start(
+        session,
+        { kind: 'retention', found },
+        { kind: 'prune', chain: chain.name, keepFromMs, nowMs: demands.clock.latestMs },
+        now,
+      );
+    return undefined;
+  }
+
+  #snapshotIfDue(session: Session, found: Inspection, now: Now): void {
+    const isDue = isSnapshotDue(found, session.savedIndex, this.#schedule);
+    // An upload whose reply was lost has succeeded after all.
+    if (!isDue) this.#status.succeeded('snapshot');
+    if (!isDue || !this.#mayTry('snapshot', now)) return this.#verifyIfDue(session, found, now);
+    this.#start(
+      session,
+      { kind: 'snapshot', found },
+      { kind: 'snapshot', chain: session.chain, nowMs: found.demands.clock.earliestMs },
+      now,
+    );
+  }
+
+  #verifyIfDue(session: Session, found: Inspection, now: Now): void {
+    const { verifyIntervalMs } = this.#schedule;
+    const isDue = verifyIntervalMs > 0 && ageOf(found.verifiedMs, found) >= verifyIntervalMs;
+    if (isDue && session.hasSnapshot && this.#mayTry('verification', now))
+      this.#start(session, { kind: 'fingerprint' }, { kind: 'fingerprint' }, now);
+  }
+
+  #compare({ session, beganMs }: Running, live: LiveState, result: VerifyResult, now: Now): Ending | undefined {
+    if (result.kind === 'failed') return void this.#failed('verification', result.why, now);
+    if (result.kind !== 'restored') return this.#foundBroken(result.why, now);
+    const difference = differenceOf(live.fingerprint, result.fingerprint);
+    if (difference !== undefined)
+      return this.#foundBroken(
+        `restored to revision ${live.revision}, it differs from this member: ${difference}`,
+        now,
+      );
+    const { chain } = session;
+    const { revision, hash } = live.fingerprint;
+    const cost = { took: tookSince(beganMs, now), memory: printBytes(result.peakBytes) };
+    this.#status.log('info', 'verified the backup by restoring it', { chain, revision, hash, ...cost });
+    this.#start(session, { kind: 'marking', live }, { kind: 'markVerified', chain, mark: live }, now);
+    return undefined;
+  }
+
+  #foundBroken(reason: string, now: Now): Ending {
+    this.#backOff('verification', now);
+    return { kind: 'broken', reason };
+  }
+
+  #succeeded(task: Task, { session, step, beganMs }: Running, result: MaintenanceResult, now: Now): void {
+    const status = this.#status;
+    this.#retries.delete(task);
+    status.succeeded(task);
+    if (step.kind === 'marking') status.update({ verifiedMs: step.live.timeMs });
+    if (result.kind === 'pruned' && result.files > 0)
+      status.log('info', 'deleted old backup files', { chain: session.chain, files: result.files });
+    if (result.kind !== 'snapshotSaved') return;
+    const { file, mark, sizeBytes } = result;
+    session.hasSnapshot = true;
+    status.update({ contents: { oldest: mark, gaps: [], ...status.report.contents, snapshot: mark } });
+    status.log('info', 'saved a full snapshot', {
+      file,
+      revision: mark.revision,
+      size: printBytes(sizeBytes),
+      took: tookSince(beganMs, now),
+    });
+  }
+
+  #failed(task: Task, error: string, now: Now): void {
+    this.#backOff(task, now);
+    this.#status.failed(task, error, now.monotonicMs);
+  }
+
+  /** The pause doubles, because each attempt may move the whole database. */
+  #backOff(task: Task, now: Now): void {
+    const doubledMs = 2 * (this.#retries.get(task)?.delayMs ?? this.#everyMs / 4);
+    const delayMs = Math.min(doubledMs, task === 'verification' ? retryMsMax : retryMsMax / 6);
+    this.#retries.set(task, { delayMs, atMs: now.monotonicMs + delayMs });
+  }
+
+  #mayTry(task: Task, now: Now): boolean {
+    return now.monotonicMs >= (this.#retries.get(task)?.atMs ?? 0);
+  }
+
+  #start(session: Session, step: Step, operation: MaintenanceOperation, now: Now): void {
+    this.#running = { session, step, beganMs: now.monotonicMs };
+    this.#status.emit({ kind: 'maintain', operation });
+  }
+}
+
+/** What keeps the newest state from being restored, as far as the names of the files tell. */
+function faultIn(
+  { info, tail, head, unreadable }: Chain,
+  savedIndex: number,
+  hadSnapshot: boolean,
+): string | undefined {
+  if (unreadable !== undefined) return unreadable;
+  if (info === undefined) return 'its chain.json is missing or damaged';
+  if (tail === undefined && hadSnapshot) return 'its snapshots are missing';
+  // A listing may skip a file that appears meanwhile, and show the next.
+  if (tail?.gap !== undefined && tail.gap.first <= savedIndex) return gapText(tail.gap);
+  return (head?.index ?? -1) < savedIndex ? `the change file with entry ${savedIndex} is missing` : undefined;
+}
+
+function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotIntervalMs }: Schedule): boolean {
+  const { tail } = found.chain;
+  const { suspectIndex, wantedIndex } = found.demands;
+  if (tail === undefined || tail.snapshot.index < wantedIndex) return true;
+  const { index, sizeBytes, timeMs } = tail.snapshot;
+  if (savedIndex <= index) return false;
+  if (index < suspectIndex && suspectIndex <= savedIndex) return true;
+  const replayBytes = tail.sizeBytes + entryBytes * (savedIndex - index);
+  return replayBytes > Math.max(replayBytesMin, sizeBytes) || ageOf(timeMs, found) >= snapshotIntervalMs;
+}
+
+/** A time far in the future comes from a wrong clock, and must not put off the work until then. */
+const ageOf = (timeMs: number, { demands }: Inspection): number => Math.abs(demands.clock.latestMs - timeMs);
+
+const tookSince = (beganMs: number, now: Now): string => printDuration(Math.round(now.monotonicMs - beganMs));

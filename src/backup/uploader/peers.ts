@@ -1,0 +1,98 @@
+/** What the uploader concludes from the other members' status: who goes first, and which settings are safe to act on. */
+import type { PeerStatus, Survey, UploaderSettings } from '../member/source.js';
+import type { Status } from './status.js';
+
+/** On NFS, a folder that another machine has created may be invisible for a minute. */
+const invisiblePollsMax = 60;
+/** The settings of a member that has stopped answering still count for this long. */
+const rememberMs = 3_600_000;
+
+export class Peers {
+  all: readonly PeerStatus[] = [];
+  readonly #settings: UploaderSettings;
+  readonly #status: Status;
+  #recordsTimes = false;
+  /** For each member: how often its chain was looked for in vain. Members may each have a folder of their own. */
+  readonly #misses = new Map<string, number>();
+  readonly #known = new Map<
+    string,
+    { readonly keyId: string; readonly retentionMs: number; readonly heardMs: number }
+  >();
+
+  constructor(settings: UploaderSettings, status: Status) {
+    this.#settings = settings;
+    this.#status = status;
+  }
+
+  update({ peers, recordsTimes }: Survey, visible: readonly string[], heardMs: number): void {
+    this.all = peers.toSorted((a, b) => compareIds(a.id, b.id));
+    this.#recordsTimes = recordsTimes;
+    for (const [id, known] of this.#known) if (heardMs - known.heardMs > rememberMs) this.#known.delete(id);
+    for (const { id, chain, isWorking, settings } of peers) {
+      if (settings !== undefined) this.#known.set(id, { ...settings, heardMs });
+      if (!isWorking || chain === '') continue;
+      const misses = visible.includes(chain) ? 0 : (this.#misses.get(id) ?? 0) + 1;
+      this.#misses.set(id, misses);
+      if (misses === invisiblePollsMax + 1)
+        this.#status.log(
+          'warn',
+          'another member backs up to a place that this one does not share, so each keeps a backup of its own',
+          { place: this.#settings.place, 'remote-member-id': id },
+        );
+    }
+  }
+
+  /** Members that do the work or are about to, unless they are known to use another place. */
+  get working(): PeerStatus[] {
+    return this.all.filter(({ id, isWorking }) => isWorking && this.#mayShare(id));
+  }
+
+  isShared({ id, chain }: PeerStatus): boolean {
+    return chain !== '' && this.#misses.get(id) === 0;
+  }
+
+  /** How many members may take over before this one. */
+  get rank(): number {
+    return this.all.filter((peer) => this.precedes(peer)).length;
+  }
+
+  /** A member with a key goes first, then one that records times, then the lowest ID. Release 0.2.0 knows only the last rule. */
+  precedes({ id, settings, recordsTimes }: PeerStatus): boolean {
+    const { keyId, memberId } = this.#settings;
+    if (settings !== undefined && (settings.keyId === '') !== (keyId === '')) return keyId === '';
+    if (settings !== undefined && recordsTimes !== this.#recordsTimes) return recordsTimes;
+    return compareIds(id, memberId) < 0;
+  }
+
+  /** Whether the backup gets gaps under this uploader that it would not get under this member. */
+  needsRelief({ settings, isActive, recordsTimes }: PeerStatus): boolean {
+    return isActive && !recordsTimes && this.#recordsTimes && settings?.keyId === this.#settings.keyId;
+  }
+
+  /** Explains why this member must not begin a chain, if the backup so far has the key `previousKeyId`. */
+  keyRefusal(previousKeyId: string): string | undefined {
+    const { keyId, allowUnencrypted } = this.#settings;
+    const othersEncrypt = [...this.#known].some(([id, known]) => known.keyId !== '' && this.#mayShare(id));
+    if (keyId === '' && !allowUnencrypted && (previousKeyId !== '' || othersEncrypt))
+      return 'the backup is encrypted, but this member has no key: set --backup-encryption-key-file, or --backup-allow-unencrypted to continue in clear text';
+    if (previousKeyId === '' || previousKeyId === keyId) return undefined;
+    const holder = this.all.find(({ id, settings }) => settings?.keyId === previousKeyId && this.#mayShare(id));
+    return (
+      holder &&
+      `the backup has another key than this member, and keeps it until member ${holder.id} has the same --backup-encryption-key-file`
+    );
+  }
+
+  /** The longest of all members, so that one member's mistake deletes nothing. */
+  get retentionMs(): number {
+    const others = [...this.#known].flatMap(([id, known]) => (this.#mayShare(id) ? [known] : []));
+    return Math.max(...[this.#settings.schedule, ...others].map(({ retentionMs }) => retentionMs || Infinity));
+  }
+
+  #mayShare(id: string): boolean {
+    return (this.#misses.get(id) ?? 0) <= invisiblePollsMax;
+  }
+}
+
+/** Compares IDs in hex. */
+const compareIds = (a: string, b: string): number => a.length - b.length || Number(a > b) - Number(a < b);

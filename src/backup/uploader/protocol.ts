@@ -1,0 +1,107 @@
+/** The events that the uploader receives, and the actions that it asks for. Each operation is answered by one event. */
+import type { BackupContents } from '../../base/backup-counters.js';
+import type { Fields } from '../../base/logger.js';
+import type { Chain } from '../chain.js';
+import type { Fingerprint } from '../fingerprint.js';
+import type { Mark } from '../format/names.js';
+import type { Demands, Progress, Report, Survey } from '../member/source.js';
+import type { VerifyResult } from '../upload/verification.js';
+
+/** A chain whose newest state cannot be restored. */
+export interface Broken {
+  readonly chain: string;
+  readonly reason: string;
+}
+
+/** Why a new chain is needed. */
+export interface NoChain {
+  /** The chain that cannot be continued; empty if there is none. */
+  readonly previous: string;
+  readonly isOurs: boolean;
+  readonly reason: string;
+  /** Another member may still have the entries that this one lacks. */
+  readonly lacksLog: boolean;
+}
+
+export type LiveState = Mark & { readonly fingerprint: Fingerprint };
+
+/** One of these runs at a time. */
+export type UploadOperation =
+  | { readonly kind: 'survey'; readonly chain: string }
+  | { readonly kind: 'link'; readonly abandoned: string; readonly current: string }
+  | { readonly kind: 'search'; readonly known: readonly string[]; readonly broken: Broken | undefined }
+  | { readonly kind: 'begin'; readonly why: NoChain }
+  /** With `evenIfIdle`, a file is written even if it only records that time has passed. */
+  | { readonly kind: 'save'; readonly evenIfIdle: boolean };
+
+export type UploadResult =
+  /** `visible` has those chains of working members that are in this member's place. */
+  | { readonly kind: 'surveyed'; readonly survey: Survey; readonly visible: readonly string[] }
+  | { readonly kind: 'linked' }
+  | { readonly kind: 'opened'; readonly chain: string; readonly index: number; readonly hasSnapshot: boolean }
+  /** `keyId` is that of the backup so far, or empty. */
+  | { readonly kind: 'noChain'; readonly why: NoChain; readonly keyId: string }
+  /** One file at most. `completeMs`: the chain has all writes up to this time, or 0 if that is not known. */
+  | ({
+      readonly kind: 'saved';
+      readonly hasMore: boolean;
+      readonly hasWritten: boolean;
+      readonly completeMs: number;
+    } & Pick<Progress, 'savedIndex' | 'timedIndex' | 'timedMs'>)
+  | Failed;
+
+/** One of these runs at a time, beside the upload. */
+export type MaintenanceOperation =
+  | { readonly kind: 'inspect'; readonly chain: string }
+  | { readonly kind: 'prune'; readonly chain: string; readonly keepFromMs: number; readonly nowMs: number }
+  | { readonly kind: 'snapshot'; readonly chain: string; readonly nowMs: number }
+  | { readonly kind: 'fingerprint' }
+  | { readonly kind: 'verify'; readonly chain: string; readonly index: number }
+  | { readonly kind: 'markVerified'; readonly chain: string; readonly mark: Mark };
+
+export interface Inspection {
+  readonly chain: Chain;
+  /** Another member has begun a chain that takes the place of this one. */
+  readonly isSuperseded: boolean;
+  readonly verifiedMs: number;
+  readonly demands: Demands;
+  readonly contents: BackupContents | undefined;
+}
+
+export type MaintenanceResult =
+  | ({ readonly kind: 'inspected' } & Inspection)
+  | { readonly kind: 'pruned'; readonly files: number }
+  | { readonly kind: 'snapshotSaved'; readonly file: string; readonly mark: Mark; readonly sizeBytes: number }
+  | { readonly kind: 'fingerprinted'; readonly live: LiveState }
+  | { readonly kind: 'verified'; readonly result: VerifyResult }
+  | { readonly kind: 'markedVerified' }
+  | Failed;
+
+export interface Failed {
+  readonly kind: 'failed';
+  readonly error: string;
+}
+
+export type UploaderEvent =
+  | { readonly kind: 'uploaded'; readonly result: UploadResult }
+  | { readonly kind: 'maintained'; readonly result: MaintenanceResult }
+  /** The timer has fired, or the member is about to shorten its log. */
+  | { readonly kind: 'wake' }
+  | { readonly kind: 'snapshotWanted' }
+  | { readonly kind: 'finish' };
+
+/** What the member's thread is told. */
+export type Notice =
+  | { readonly kind: 'report'; readonly report: Report }
+  /** Other members leave the work to this one for so long. A worker that hangs thus loses its claim. */
+  | { readonly kind: 'claim'; readonly forMs: number }
+  | { readonly kind: 'log'; readonly level: 'info' | 'warn'; readonly message: string; readonly fields: Fields }
+  | { readonly kind: 'failure'; readonly error: string }
+  | { readonly kind: 'finished' };
+
+export type Action =
+  | { readonly kind: 'upload'; readonly operation: UploadOperation }
+  | { readonly kind: 'maintain'; readonly operation: MaintenanceOperation }
+  /** Replaces the previous timer. */
+  | { readonly kind: 'setTimer'; readonly afterMs: number }
+  | Notice;

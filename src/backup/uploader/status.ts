@@ -1,0 +1,62 @@
+/** The uploader's report and failures, and the actions of its current step. A failure that lasts is logged once a minute. */
+import type { Fields } from '../../base/logger.js';
+import { idleReport, type Report } from '../member/source.js';
+import type { Action } from './protocol.js';
+
+export type Task = 'changes' | 'snapshot' | 'verification' | 'retention';
+
+const repeatMs = 60_000;
+
+export class Status {
+  report: Report;
+  readonly #place: string;
+  readonly #failing = new Map<Task, { readonly error: string; readonly loggedMs: number }>();
+  #actions: Action[] = [];
+  #sent: Report | undefined;
+
+  constructor(place: string, chain: string) {
+    this.report = { ...idleReport, chain };
+    this.#place = place;
+  }
+
+  emit(action: Action): void {
+    this.#actions.push(action);
+  }
+
+  takeActions(): Action[] {
+    const { report } = this;
+    if (report !== this.#sent) this.#actions.unshift({ kind: 'report', report });
+    this.#sent = report;
+    return this.#actions.splice(0);
+  }
+
+  log(level: 'info' | 'warn', message: string, fields: Fields): void {
+    this.emit({ kind: 'log', level, message, fields });
+  }
+
+  update(changes: Partial<Report>): void {
+    const [oldest] = this.#failing.values();
+    const error = (this.#failing.get('changes') ?? this.#failing.get('snapshot') ?? oldest)?.error ?? '';
+    this.report = { ...this.report, ...changes, error };
+  }
+
+  failed(task: Task, error: string, monotonicMs: number): void {
+    const before = this.#failing.get(task)?.loggedMs ?? -Infinity;
+    const isLogged = monotonicMs - before >= repeatMs;
+    if (isLogged) this.log('warn', 'backup failed', { task, place: this.#place, error });
+    this.#failing.set(task, { error, loggedMs: isLogged ? monotonicMs : before });
+    this.emit({ kind: 'failure', error });
+    this.update({ uploadFailures: this.report.uploadFailures + Number(task === 'changes' || task === 'snapshot') });
+  }
+
+  succeeded(task: Task): void {
+    if (!this.#failing.delete(task)) return;
+    this.log('info', 'backup works again', { task });
+    this.update({});
+  }
+
+  /** Another member does the work now, and reports how it goes. */
+  handedOver(): void {
+    this.#failing.clear();
+  }
+}

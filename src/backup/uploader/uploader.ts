@@ -1,0 +1,325 @@
+/**
+ * Decides whether this member makes the backup, and what it does next. It is a pure state machine: `step` takes an event
+ * and the time, and returns actions. The worker thread carries them out, and so does the simulation.
+ *
+ *     standby -> searching -> (claiming -> beginning) -> active
+ *        ^-- a failure, or a member that goes first works too --'
+ *
+ * Members only ask each other, and write nothing to the cluster. Two of them may be active at once, for example across a
+ * partition. That is harmless: both write the same committed entries, into files that are never changed.
+ */
+import { check } from '../../base/check.js';
+import { skewMs } from '../coverage.js';
+import type { Now, PeerStatus, UploaderSettings } from '../member/source.js';
+import { type Ending, Maintenance, type Session } from './maintenance.js';
+import { Peers } from './peers.js';
+import type { Action, Broken, NoChain, UploaderEvent, UploadOperation, UploadResult } from './protocol.js';
+import { Status } from './status.js';
+
+type Role =
+  | { readonly kind: 'standby' }
+  /** Recording that the chain of `uploader` replaces the one that this member knew. */
+  | { readonly kind: 'linking'; readonly uploader: PeerStatus }
+  | { readonly kind: 'searching' }
+  /** Each member claims the work before it asks the others again. So of two that do this together, at least one sees the other. */
+  | { readonly kind: 'claiming' | 'beginning'; readonly why: NoChain }
+  | Active;
+
+/** Times are monotonic. */
+interface Active {
+  readonly kind: 'active';
+  readonly session: Session;
+  changedMs: number;
+  writtenMs: number;
+  /** Takes effect when no upload is in flight. */
+  ending: Ending | undefined;
+}
+
+/** A round is one poll of a standby, or one pass of saving. */
+type Round =
+  | { readonly kind: 'paused' | 'over' }
+  | { readonly kind: 'running'; readonly beganMs: number; readonly isLast: boolean; isHurried: boolean };
+
+/** What has happened since the backup last made progress. */
+interface Attempts {
+  /** Polls for which this member has left the work to others. */
+  vacantPolls: number;
+  failures: number;
+  hasDeferred: boolean;
+}
+
+/** The longest pause after failures, in polls. */
+const backoffMax = 4;
+/** Polls that a member waits for one whose log reaches back further, before it gives up a chain. */
+const deferredPolls = 15;
+/** Polls that a member waits for an uploader that records no times. */
+const reliefPolls = 3;
+/** A member that begins a chain keeps its claim this much longer, so that a slow store does not get two chains. */
+const beginningMs = 30_000;
+/** An idle cluster records that it is idle each time the idle period has grown by a quarter, and at least this often. */
+const idleRecordMsMax = 300_000;
+
+export class Uploader {
+  readonly #settings: UploaderSettings;
+  readonly #status: Status;
+  readonly #peers: Peers;
+  readonly #maintenance: Maintenance;
+  #role: Role = { kind: 'standby' };
+  #round: Round = { kind: 'paused' };
+  #attempts: Attempts = { vacantPolls: 0, failures: 0, hasDeferred: false };
+  #broken: Broken | undefined;
+  #isFinishing = false;
+
+  constructor(settings: UploaderSettings) {
+    this.#settings = settings;
+    this.#status = new Status(settings.place, settings.chain);
+    this.#peers = new Peers(settings, this.#status);
+    this.#maintenance = new Maintenance(settings.schedule, this.#status, this.#peers);
+  }
+
+  /** The first event is `wake`. */
+  step(event: UploaderEvent, now: Now): Action[] {
+    this.#maintenance.observe(now);
+    this.#handle(event, now);
+    this.#maintenance.advance(this.#session, now);
+    if (this.#round.kind === 'over' && !this.#maintenance.isBusy) this.#status.emit({ kind: 'finished' });
+    return this.#status.takeActions();
+  }
+
+  /** The session that maintenance may work on. */
+  get #session(): Session | undefined {
+    const role = this.#role;
+    return role.kind === 'active' && role.ending === undefined && !this.#isFinishing ? role.session : undefined;
+  }
+
+  #handle(event: UploaderEvent, now: Now): void {
+    switch (event.kind) {
+      case 'uploaded':
+        return this.#uploaded(event.result, now);
+      case 'maintained': {
+        const ending = this.#maintenance.completed(event.result, this.#session, now);
+        if (ending !== undefined && this.#role.kind === 'active') this.#role.ending = ending;
+        if (event.result.kind === 'snapshotSaved') this.#wake(now);
+        return;
+      }
+      case 'snapshotWanted':
+        this.#maintenance.hurry();
+        return this.#wake(now);
+      case 'finish':
+        this.#isFinishing = true;
+        return this.#wake(now);
+      case 'wake':
+        return this.#wake(now);
+    }
+  }
+
+  #wake(now: Now): void {
+    if (this.#round.kind === 'running') this.#round.isHurried = true;
+    if (this.#round.kind !== 'paused') return;
+    this.#round = { kind: 'running', beganMs: now.monotonicMs, isLast: this.#isFinishing, isHurried: false };
+    if (this.#role.kind === 'active') this.#save(this.#role, now);
+    else this.#survey();
+  }
+
+  #endRound(now: Now): void {
+    const round = this.#round;
+    check(round.kind === 'running', 'only a running round ends');
+    this.#round = { kind: round.isLast ? 'over' : 'paused' };
+    const { intervalMs } = this.#settings.schedule;
+    const isSteady = this.#session?.hasSnapshot === true && this.#status.report.savedMs > 0;
+    const pauseMs = isSteady
+      ? intervalMs
+      : Math.min(intervalMs, 1000) * Math.max(1, Math.min(this.#attempts.failures, backoffMax));
+    const afterMs = round.isHurried ? 0 : Math.max(0, round.beganMs + pauseMs - now.monotonicMs);
+    if (!round.isLast) this.#status.emit({ kind: 'setTimer', afterMs });
+  }
+
+  #uploaded(result: UploadResult, now: Now): void {
+    const role = this.#role;
+    switch (result.kind) {
+      case 'surveyed':
+        this.#peers.update(result.survey, result.visible, now.monotonicMs);
+        if (role.kind === 'active') return this.#yieldOrSettle(role, now);
+        return role.kind === 'claiming' ? this.#beginIfAlone(role.why, now) : this.#standBy(now);
+      case 'linked':
+        check(role.kind === 'linking', 'a link was asked for');
+        this.#adopt(role.uploader, now);
+        return this.#standDown(now);
+      case 'noChain':
+        return this.#claimNewChain(result.why, result.keyId, now);
+      case 'opened':
+        return this.#activate(result, now);
+      case 'saved':
+        check(role.kind === 'active', 'only an active member saves');
+        return this.#saved(role, result, now);
+      case 'failed':
+        return this.#fail(result.error, now);
+    }
+  }
+
+  #standBy(now: Now): void {
+    const peers = this.#peers;
+    const { working } = peers;
+    const uploader = working.find(({ isActive }) => isActive) ?? working[0];
+    const isVacant = working.every((peer) => peers.needsRelief(peer));
+    const waited = isVacant ? this.#attempts.vacantPolls : -1;
+    this.#attempts.vacantPolls = waited + 1;
+    if (uploader !== undefined && (waited < peers.rank + reliefPolls || this.#isFinishing))
+      return this.#follow(uploader, now);
+    if (waited < peers.rank && !this.#isFinishing) return this.#endRound(now);
+    this.#role = { kind: 'searching' };
+    this.#claim();
+    this.#start({
+      kind: 'search',
+      known: [this.#status.report, ...peers.all].map(({ chain }) => chain),
+      broken: this.#broken,
+    });
+  }
+
+  #follow(uploader: PeerStatus, now: Now): void {
+    if (!this.#peers.isShared(uploader)) return this.#standDown(now);
+    const abandoned = this.#status.report.chain;
+    if (abandoned === '' || abandoned === uploader.chain) this.#adopt(uploader, now);
+    else if (uploader.isActive) {
+      this.#release({ kind: 'linking', uploader });
+      return this.#start({ kind: 'link', abandoned, current: uploader.chain });
+    }
+    this.#standDown(now);
+  }
+
+  #adopt({ chain, savedIndex, savedMs, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus, now: Now): void {
+    const before = this.#status.report.savedMs;
+    // A time in the future came from a wrong clock.
+    const hasAdvanced = savedMs > before || (before > now.wallMs + skewMs && savedMs > 0);
+    // A member that only tries to take over is no sign that the store works.
+    if (hasAdvanced && isActive) {
+      this.#status.handedOver();
+      this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
+    }
+    this.#status.update({
+      chain,
+      savedIndex,
+      verifiedMs,
+      timedIndex,
+      timedMs,
+      ...(hasAdvanced && { savedMs }),
+      ...(isActive && { contents: undefined }),
+    });
+  }
+
+  #claimNewChain(why: NoChain, previousKeyId: string, now: Now): void {
+    if (this.#isFinishing) return this.#standDown(now);
+    const refusal = this.#peers.keyRefusal(previousKeyId);
+    if (refusal !== undefined) return this.#fail(refusal, now);
+    if (why.lacksLog && this.#peers.all.length > 0 && !this.#attempts.hasDeferred) {
+      this.#attempts = { ...this.#attempts, vacantPolls: -deferredPolls, hasDeferred: true };
+      return this.#standDown(now);
+    }
+    this.#role = { kind: 'claiming', why };
+    this.#claim(beginningMs);
+    this.#survey();
+  }
+
+  #beginIfAlone(why: NoChain, now: Now): void {
+    if (this.#peers.working.length > 0) {
+      this.#attempts.vacantPolls = 0;
+      return this.#standDown(now);
+    }
+    this.#role = { kind: 'beginning', why };
+    this.#start({ kind: 'begin', why });
+  }
+
+  #activate({ chain, index, hasSnapshot }: Extract<UploadResult, { kind: 'opened' }>, now: Now): void {
+    if (this.#role.kind === 'beginning') {
+      const { previous, reason } = this.#role.why;
+      if (previous === '') this.#status.log('info', 'began a backup chain', { chain });
+      else
+        this.#status.log('warn', 'began a new backup chain, because the previous one cannot be continued', {
+          chain,
+          previous,
+          reason,
+        });
+    }
+    const session = { chain, savedIndex: index, hasSnapshot, isSettled: false, nextRoundMs: 0 };
+    this.#role = { kind: 'active', session, changedMs: now.monotonicMs, writtenMs: -Infinity, ending: undefined };
+    this.#status.update({ chain });
+    this.#save(this.#role, now);
+  }
+
+  #save({ session, ending, changedMs, writtenMs }: Active, now: Now): void {
+    if (ending?.kind === 'superseded') return this.#standDown(now);
+    if (ending?.kind === 'failed') return this.#fail(ending.error, now);
+    if (ending?.kind === 'broken') {
+      this.#broken = { chain: session.chain, reason: ending.reason };
+      return this.#fail(`chain ${session.chain} is broken: ${ending.reason}`, now);
+    }
+    const isDue = now.monotonicMs - writtenMs >= Math.min((writtenMs - changedMs) / 4, idleRecordMsMax);
+    this.#start({ kind: 'save', evenIfIdle: isDue || this.#isFinishing });
+  }
+
+  #saved(role: Active, saved: Extract<UploadResult, { kind: 'saved' }>, now: Now): void {
+    const { session } = role;
+    const { savedIndex, timedIndex, timedMs, completeMs } = saved;
+    const status = this.#status;
+    if (savedIndex > session.savedIndex) role.changedMs = now.monotonicMs;
+    if (saved.hasWritten) role.writtenMs = now.monotonicMs;
+    session.savedIndex = savedIndex;
+    if (!status.report.isActive)
+      status.log('info', 'this member makes the backup', { place: this.#settings.place, chain: session.chain });
+    status.succeeded('changes');
+    status.update({
+      isActive: true,
+      savedIndex,
+      timedIndex,
+      timedMs,
+      ...(session.hasSnapshot && completeMs > 0 && { savedMs: completeMs }),
+    });
+    this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
+    this.#claim();
+    if (saved.hasMore) this.#save(role, now);
+    else if (this.#isFinishing || this.#maintenance.isTakingSnapshot) this.#endRound(now);
+    else this.#survey();
+  }
+
+  #yieldOrSettle({ session }: Active, now: Now): void {
+    const peers = this.#peers;
+    const rivals = peers.working.filter((peer) => peers.isShared(peer) && peers.precedes(peer));
+    const uploader = rivals.find(({ isActive }) => isActive);
+    if (uploader === undefined) {
+      session.isSettled ||= rivals.length === 0;
+      return this.#endRound(now);
+    }
+    this.#status.log('info', 'left the backup to another member', { 'remote-member-id': uploader.id });
+    this.#attempts.vacantPolls = 0;
+    this.#follow(uploader, now);
+  }
+
+  #fail(error: string, now: Now): void {
+    this.#attempts.failures++;
+    this.#status.failed('changes', error, now.monotonicMs);
+    this.#standDown(now);
+  }
+
+  #standDown(now: Now): void {
+    this.#release({ kind: 'standby' });
+    this.#endRound(now);
+  }
+
+  #release(role: Role): void {
+    if (this.#role.kind !== 'standby') this.#status.emit({ kind: 'claim', forMs: 0 });
+    this.#role = role;
+    this.#status.update({ isActive: false });
+  }
+
+  #claim(extraMs = 0): void {
+    this.#status.emit({ kind: 'claim', forMs: 2 * this.#settings.schedule.intervalMs + 3000 + extraMs });
+  }
+
+  #survey(): void {
+    this.#start({ kind: 'survey', chain: this.#status.report.chain });
+  }
+
+  #start(operation: UploadOperation): void {
+    this.#status.emit({ kind: 'upload', operation });
+  }
+}

@@ -1,0 +1,61 @@
+/** `quoratectl backup snapshot`: has the cluster add a full snapshot to its backup, and waits for it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { visibleJson, visibleText } from '../../../base/visible-text.js';
+import type { Command } from '../../command-tree.js';
+import { badArguments, exitCode, Failure } from '../failure.js';
+import { inSession, type Session } from '../session.js';
+import { BackupApi, type NamedReport, problemLines } from './backup-reports.js';
+
+const pollMs = 250;
+/** By then, all members have heard of a request. */
+const spreadMs = 10_000;
+/** A takeover that waits for another member's log, and for a folder to become visible, takes less. */
+const vacantMsMax = 120_000;
+
+export const snapshotNowCommand: Command = {
+  use: 'snapshot',
+  short: 'Adds a full snapshot to the continuous backup, and waits for it',
+  long: `Adds a full snapshot to the backup of --backup-to, and waits until it is stored. If nothing has changed since the last one, that one counts.
+
+It needs the role root. It waits for as long as the upload takes, unless --command-timeout is given.`,
+  flags: [],
+  run: inSession(async (session) => {
+    if (session.args.length > 0)
+      throw badArguments('backup snapshot takes no arguments: it saves to the --backup-to of the members');
+    session.configure();
+    const { place, chain, contents } = await untilSaved(session, new BackupApi(session));
+    const { revision = 0, timeMs = 0 } = contents?.snapshot ?? {};
+    const time = new Date(timeMs).toISOString();
+    const text = `Snapshot of revision ${revision} (${time}) is in chain ${chain} at ${place}`;
+    session.print(
+      `${session.format === 'json' ? visibleJson(JSON.stringify({ place, chain, revision, time })) : visibleText(text)}\n`,
+    );
+  }),
+};
+
+async function untilSaved(session: Session, api: BackupApi): Promise<NamedReport> {
+  const failure = (why: string, reports: readonly NamedReport[]) =>
+    new Failure(`${why}\n${problemLines(reports).join('')}`.trimEnd(), exitCode.error);
+  const before = await api.reports();
+  if (before.length === 0)
+    throw failure('no member that answers has --backup-to. To save a file, use quoratectl snapshot save', []);
+  const index = await api.requestSnapshot();
+  const beganMs = performance.now();
+  const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : Infinity;
+  const hasFailed = ({ name, error, uploadFailures }: NamedReport) =>
+    error !== '' && uploadFailures > (before.find((each) => each.name === name)?.uploadFailures ?? 0);
+  for (let activeMs = beganMs; ; await sleep(pollMs)) {
+    const reports = await api.reports();
+    const active = reports.filter(({ isActive }) => isActive);
+    const saved = active.find(({ contents }) => (contents?.snapshot.index ?? -1) >= index);
+    if (saved !== undefined) return saved;
+    const nowMs = performance.now();
+    if (active.length > 0) activeMs = nowMs;
+    if ((active.length > 0 ? active : reports).every(hasFailed)) throw failure('the snapshot was not saved', reports);
+    if (nowMs - activeMs > vacantMsMax) throw failure('no member is writing the backup', reports);
+    if (nowMs - beganMs > timeoutMs) throw failure('the snapshot was not saved within --command-timeout', reports);
+    // The member that was asked may have restarted before any other heard of the request.
+    if (reports.every(({ wantedIndex }) => wantedIndex < index) && nowMs - beganMs > spreadMs)
+      await api.requestSnapshot();
+  }
+}

@@ -1,0 +1,37 @@
+/** The continuous backup for operators. It needs the role root, because errors name buckets, paths and cloud accounts. */
+import type { BackupCounters } from '../../base/backup-counters.js';
+import { jsonText } from '../../base/json.js';
+import type { Assembled } from '../../member/assembly.js';
+import { errors } from '../../wire/errors.js';
+import { errorResponse, jsonResponse, type Respond } from '../message.js';
+import type { BackupReport } from './views.js';
+
+/** Empty without `--backup-to`. */
+export function backupReports(backup: BackupCounters): readonly BackupReport[] {
+  const {
+    place,
+    chain,
+    error,
+    uploadFailures,
+    wantedIndex,
+    differingFlags,
+    lastFailure = null,
+    contents = null,
+  } = backup;
+  const progress = { isActive: backup.active === 1, savedMs: Math.round(backup.lastSuccessSeconds * 1000) };
+  return backup.enabled === 1
+    ? [{ place, chain, ...progress, contents, error, lastFailure, uploadFailures, wantedIndex, differingFlags }]
+    : [];
+}
+
+/** Asks for a snapshot with all writes up to now. The member that makes the backup finds the request when it next polls. */
+export function requestSnapshot({ member, counters: { backup } }: Assembled, respond: Respond): void {
+  member.readIndex({
+    confirmed() {
+      backup.wantedIndex = member.applied;
+      backup.snapshotRequests++;
+      respond(jsonResponse(jsonText({ index: member.applied })));
+    },
+    failed: (error) => respond(errorResponse(503, errors[error].text)),
+  });
+}

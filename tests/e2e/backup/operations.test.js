@@ -1,0 +1,213 @@
+// Proves: unknown times are refused and listed; keys rotate but never lapse; a snapshot can be asked for; a backup of the
+// previous release goes on; and backups work in a strict bucket and in a folder that a group shares.
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { chmodSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import {
+  activeOf,
+  backupLog,
+  ctlCommand,
+  folderPlace,
+  Place,
+  restoresLike,
+  untilSaved,
+} from '../../harness/backup-places.js';
+import { startCluster } from '../../harness/cluster.js';
+import { startMember } from '../../harness/member.js';
+import { outputOf, run } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
+import { tempDir } from '../../harness/scope.js';
+import { waitFor } from '../../harness/wait.js';
+import { refusal, startBucket } from './mock-bucket.js';
+
+const quick = ['--backup-interval=100ms', '--backup-verify-interval=0'];
+const ctl = (member, ...args) => run(ctlCommand(member, ...args));
+const fetchAt = (place, time) => place.tool('fetch', join(tempDir(place.scope), 'at.db'), `--time=${time}`);
+
+/** Returns a time after the write, in an idle period. */
+async function putAndPause(member, key) {
+  await outputOf(ctlCommand(member, 'put', key, 'value'));
+  const time = new Date().toISOString();
+  await sleep(600);
+  return time;
+}
+
+test('the times of an outage are restored, unless a crash has lost them', async (t) => {
+  const place = folderPlace(t);
+  const member = await startMember(t, { flags: [...place.flags, ...quick] });
+  await untilSaved(member);
+  place.leave();
+  const known = await putAndPause(member, 'a');
+  await putAndPause(member, 'b');
+  place.comeBack();
+  await untilSaved(member);
+  place.leave();
+  const lost = await putAndPause(member, 'c');
+  await putAndPause(member, 'd');
+  await member.stop('SIGKILL');
+  place.comeBack();
+  await member.start().ready();
+  await untilSaved(member);
+
+  match(
+    (await fetchAt(place, known)).stderr,
+    new RegExp(`^Fetching revision 2 \\(${known}\\) of cluster \\w+, chain \\S+\n$`),
+  );
+  const refused = await ctl(member, 'backup', 'restore', place.name, '--prefix=', `--time=${lost}`, '--delete');
+  equal(refused.code, 1);
+  match(refused.stderr, /is not in the backup.*gap .* between revisions 3 and 5/s);
+  ok((await place.chains())[0].gaps.some(({ from, to }) => from < lost && lost < to));
+  await putAndPause(member, 'e');
+  match((await fetchAt(place, 'now')).stdout, /revision 6 /);
+  t.diagnostic(refused.stderr + (await place.tool('list')).stdout);
+});
+
+test('a member without the key uploads nothing and fails doctor, and a rotation begins one new chain', async (t) => {
+  const place = folderPlace(t);
+  const keys = ['a', 'b'].map((name) => join(tempDir(t), name));
+  for (const key of keys) writeFileSync(key, key.padEnd(32, 'x'));
+  const [plain, [withOld, withNew]] = [
+    [...place.flags, ...quick],
+    keys.map((key) => `--backup-encryption-key-file=${key}`),
+  ];
+  const cluster = await startCluster(t, { flags: [...plain, withOld] });
+  const [first, second, third] = cluster.members;
+  const restart = async (member, flags) => {
+    await member.stop();
+    member.flags = flags;
+    await cluster.start(member).ready();
+  };
+  const doctorFails = (pattern) =>
+    waitFor(`doctor to say ${pattern}`, async () => {
+      const { code, stdout } = await ctl(first, 'doctor');
+      return code === 1 && pattern.test(stdout);
+    });
+  await untilSaved(first);
+  for (const member of cluster.members) await restart(member, [...plain, withNew]);
+  await untilSaved(third);
+  equal((await place.chains()).length, 2);
+  equal((await place.tool('verify', ...keys.map((key) => `--encryption-key-file=${key}`))).code, 0);
+
+  await restart(first, plain);
+  await doctorFails(/different backup settings.*flags that differ: --backup-encryption-key-file\n/s);
+  for (const member of [second, third]) await restart(member, []);
+  await restart(first, plain);
+  await doctorFails(/Backup error on m1: the backup is encrypted, but this member has no key/);
+  ok((await place.chains()).every(({ keyId }) => keyId !== ''));
+  await restart(first, [...plain, '--backup-allow-unencrypted']);
+  await untilSaved(first);
+  await restoresLike(place, first);
+});
+
+test('any member takes the request for a snapshot from root, and a restore drops alarms', async (t) => {
+  const place = folderPlace(t);
+  const cluster = await startCluster(t, { flags: [...place.flags, ...quick] });
+  await untilSaved(cluster.members[0]);
+  const active = await activeOf(cluster.members);
+  const [asked, other] = cluster.members.filter((member) => member !== active);
+  const root = '--user=root:secret';
+  await ctl(asked, 'put', 'a', '1');
+  await ctl(asked, 'user', 'add', 'root:secret');
+  const alarm = { method: 'POST', body: JSON.stringify({ action: 'ACTIVATE', memberID: '7', alarm: 'NOSPACE' }) };
+  ok((await fetch(`${asked.url}/v3/maintenance/alarm`, alarm)).ok);
+  await ctl(asked, 'auth', 'enable');
+  match((await ctl(asked, 'backup', 'snapshot')).stderr, /user name is empty/);
+  match((await ctl(asked, root, 'backup', 'snapshot')).stdout, /^Snapshot of revision 2 /);
+  equal((await place.chains())[0].snapshots.at(-1).revision, 2);
+  equal((await ctl(await place.restored([]), root, 'put', 'b', '2')).code, 0);
+
+  place.leave();
+  const failed = await ctl(asked, root, 'backup', 'snapshot');
+  equal(failed.code, 1);
+  match(failed.stderr, /the snapshot was not saved\n.*does not exist/);
+
+  await other.stop();
+  const save = (...members) =>
+    run(
+      commandOf(
+        'quoratectl',
+        root,
+        `--endpoints=${members.map(({ url }) => url)}`,
+        '--dial-timeout=10s',
+        'snapshot',
+        'save',
+        join(tempDir(t), 's.db'),
+      ),
+    );
+  await waitFor('a leader', async () => (await ctl(asked, root, 'get', 'a')).code === 0);
+  match((await save(other, asked, active)).stdout, /^Snapshot saved/);
+  match((await save(asked, await startMember(t))).stderr, /one selected node, not multiple/);
+});
+
+test('a backup of the previous release is followed, and its times come with a warning', async (t) => {
+  const place = folderPlace(t);
+  const member = await startMember(t, { program: 'quorate-2b833e84', flags: [...place.flags, ...quick] });
+  await untilSaved(member);
+  const time = await putAndPause(member, 'a');
+  await putAndPause(member, 'b');
+  await member.stop();
+  member.program = 'quorate';
+  await member.start().ready();
+  await untilSaved(member);
+  const [old, current] = await place.chains();
+  deepEqual([old.format, current.format, current.follows], [1, 2, old.name]);
+  match((await fetchAt(place, time)).stderr, /^Warning: .* format 1.*\nFetching revision 2 /);
+  await restoresLike(place, member);
+});
+
+test('a bucket that demands encryption, hides missing keys, has another time and archives objects', async (t) => {
+  const archived = new Set();
+  const { endpoint, objects } = await startBucket(t, ({ method, headers, query }, key) => {
+    if (!headers['x-amz-date'].startsWith('2001'))
+      return refusal(403, 'RequestTimeTooSkewed', { Date: 'Fri, 01 Jun 2001 00:00:00 GMT' });
+    const isEncrypted =
+      headers['x-amz-server-side-encryption'] === 'aws:kms' &&
+      headers['x-amz-server-side-encryption-aws-kms-key-id'] === 'alias/k';
+    const isHidden = method === 'GET' && key !== '' && !objects.has(key);
+    if (isEncrypted !== (method === 'PUT') || isHidden || !(key || query.get('prefix')).startsWith('etcd/'))
+      return refusal(403, 'AccessDenied');
+    return archived.has(key) ? refusal(403, 'InvalidObjectState') : undefined;
+  });
+  const credentialsFile = join(tempDir(t), 'credentials');
+  writeFileSync(credentialsFile, '[default]\naws_access_key_id=a\naws_secret_access_key=b\n');
+  const place = new Place(t, 's3://bucket/etcd', { s3: { endpoint, credentialsFile } });
+  const member = await startMember(t, { flags: [...place.flags, ...quick] });
+  await waitFor('a failure', async () => (await member.metric('quorate_backup_failing')) === 1);
+  const { code, stdout } = await ctl(member, 'doctor');
+  equal(code, 1);
+  match(stdout, /Backup error on default: PUT .*AccessDenied: refused/);
+  await member.stop();
+  member.flags.push('--backup-s3-sse-kms-key-id=alias/k');
+  await member.start().ready();
+  await untilSaved(member);
+  await putAndPause(member, 'a');
+  equal((await ctl(member, 'backup', 'snapshot')).code, 0);
+  archived.add([...objects.keys()].findLast((key) => key.endsWith('.db')));
+  await restoresLike(place, member);
+
+  for (const key of objects.keys()) archived.add(key);
+  await waitFor('a new chain', () => backupLog(member).some(({ previous }) => previous));
+  await putAndPause(member, 'b');
+  await untilSaved(member);
+  await restoresLike(place, member);
+});
+
+test('files are private, unless the group may write to the folder', async (t) => {
+  for (const [mode, expected] of [
+    [0o755, ['600', '700']],
+    [0o1777, ['600', '700']],
+    [0o2770, ['2770', '660']],
+  ]) {
+    const place = folderPlace(t);
+    chmodSync(place.name, mode);
+    const member = await startMember(t, { flags: [...place.flags, ...quick] });
+    await untilSaved(member);
+    await member.stop();
+    const modes = readdirSync(place.name, { recursive: true }).map((path) =>
+      (statSync(join(place.name, path)).mode & 0o7777).toString(8),
+    );
+    deepEqual([...new Set(modes)].sort(), expected);
+  }
+});

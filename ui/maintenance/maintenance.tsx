@@ -11,6 +11,7 @@ import { type Confirmation, showConfirmation } from '../components/confirmation'
 import { size, whole } from '../components/format';
 import { hasQuorum } from '../live/facts';
 import { backup } from './backup';
+import { ContinuousBackup } from './continuous-backup';
 
 interface Action {
   readonly label: string;
@@ -60,6 +61,7 @@ export function Maintenance() {
           </li>
         ))}
       </ul>
+      {isRoot.value && hasFullLogin() && <ContinuousBackup />}
     </div>
   );
 }

@@ -37,7 +37,7 @@ export class OutgoingStream implements Flushable {
   #writer = new Writer(16 * 1024);
   #heartbeatDue = false;
   #dirty = false;
-  /** Number of bytes that the kernel had taken at the last heartbeat, and when that number last changed. */
+  /** Number of bytes that the kernel had taken at the last check, and when that number last changed. */
   #takenBytes = 0;
   #movedMs = 0;
 
@@ -93,20 +93,26 @@ export class OutgoingStream implements Flushable {
   }
 
   sendHeartbeat(): void {
-    const socket = this.#socket;
-    if (socket === undefined) return;
-    if (this.#isStuck(socket)) return this.#lost(socket, 'heartbeat', 'i/o timeout');
+    if (this.#socket === undefined) return;
     this.#heartbeatDue = true;
     this.#markDirty();
   }
 
   /** Whether queued bytes have not moved for the whole timeout. */
-  #isStuck(socket: Socket): boolean {
-    const nowMs = performance.now();
+  isStuck(): boolean {
+    if (this.#socket === undefined) return false;
+    this.#noteProgress(this.#socket);
+    return performance.now() - this.#movedMs >= this.#setup.timeouts.writeMs;
+  }
+
+  timeOut(): void {
+    if (this.#socket !== undefined) this.#lost(this.#socket, 'heartbeat', 'i/o timeout');
+  }
+
+  #noteProgress(socket: Socket): void {
     const takenBytes = socket.bytesWritten - socket.writableLength;
-    if (socket.writableLength === 0 || takenBytes !== this.#takenBytes) this.#movedMs = nowMs;
+    if (socket.writableLength === 0 || takenBytes !== this.#takenBytes) this.#movedMs = performance.now();
     this.#takenBytes = takenBytes;
-    return nowMs - this.#movedMs >= this.#setup.timeouts.writeMs;
   }
 
   #markDirty(): void {
@@ -144,6 +150,7 @@ export class OutgoingStream implements Flushable {
     this.#status.count.sentBytes += length;
     // Bytes that the kernel has not taken yet are still read from the buffer.
     const isRead = socket.writableLength > 0 && !isCopied;
+    if (isRead) this.#noteProgress(socket);
     if (isRead || writer.bytes.length > bufferBytesMax) this.#writer = new Writer(16 * 1024);
   }
 

@@ -69,11 +69,21 @@ export class Peer {
     this.#probers = (['ROUND_TRIPPER_SNAPSHOT', 'ROUND_TRIPPER_RAFT_MESSAGE'] as const).map(
       (name) => new Prober(setup, http, picker, this, name),
     );
-    this.#heartbeats = setInterval(() => {
-      this.#appends.sendHeartbeat();
-      this.#messages.sendHeartbeat();
-    }, linkHeartbeatMs);
+    this.#heartbeats = setInterval(() => this.#checkStreams(), linkHeartbeatMs);
     log.info('started remote peer', named);
+  }
+
+  /**
+   * Both streams take the same path, so they time out together, and posts take over. Otherwise the second one would
+   * swallow messages until its socket's buffer was full too.
+   */
+  #checkStreams(): void {
+    const streams = [this.#appends, this.#messages];
+    const isStuck = streams.some((stream) => stream.isStuck());
+    for (const stream of streams) {
+      if (isStuck) stream.timeOut();
+      else stream.sendHeartbeat();
+    }
   }
 
   /** Sends a message, or drops it and tells raft if the queue is full. */

@@ -422,22 +422,26 @@ test('a process that has stood still reads what came meanwhile before it gives u
   await until(() => left.log.has('established TCP streaming connection with remote peer'), 'a stream');
 });
 
-test('a stream to a peer that takes no more bytes ends after the write timeout', async (context) => {
+test('both streams to a peer end once one of them has taken no bytes for the write timeout', async (context) => {
   context.mock.timers.enable({ apis: ['setInterval'] });
   const left = new Place(a);
   left.timeouts = { readMs: 5000, writeMs: 30 };
   const one = await left.start();
   one.add(b, ['http://127.0.0.1:1']);
-  const asked = httpRequest(`${left.url}/raft/stream/msgapp/${idToHex(b)}`, { headers: good });
-  asked.on('response', (response) => response.pause()).on('error', () => {});
-  asked.end();
-  opened.push(() => asked.destroy());
-  await until(() => left.log.has('established TCP streaming connection with remote peer'), 'the stream');
+  for (const kind of ['msgapp', 'message']) {
+    const asked = httpRequest(`${left.url}/raft/stream/${kind}/${idToHex(b)}`, { headers: good });
+    asked.on('response', (response) => response.pause()).on('error', () => {});
+    asked.end();
+    opened.push(() => asked.destroy());
+  }
+  const streams = (state: string) => left.log.lines.filter(({ msg }) => msg.startsWith(`${state} TCP`)).length;
+  await until(() => streams('established') === 2, 'the streams');
   for (let i = 0; i < 20; i++) one.send(b, append(a, b, i, new Uint8Array(1_000_000)));
   await until(() => {
     context.mock.timers.tick(linkHeartbeatMs);
-    return left.log.has('lost TCP streaming connection with remote peer');
-  }, 'the end of the stream');
+    return streams('lost') > 0;
+  }, 'the end of a stream');
+  equal(streams('lost'), 2);
 });
 
 test('connections come from the chosen address', { skip: process.platform !== 'linux' }, async () => {

@@ -155,8 +155,9 @@ function linesOf(found: Detailed): Lines {
       ];
     case 'stuckDisk':
       return [
-        `${found.member.stuckWrites === 1 ? '1 write is pending' : `${found.member.stuckWrites} writes are pending`} on ${found.member.name}, and its disk is making no progress.`,
+        `${found.member.stuckWrites === 1 ? '1 write is pending' : `${found.member.stuckWrites} writes are pending`} on ${found.member.name}, and none is reaching its disk.`,
         fasterDisk,
+        'If the disk is idle, check that this member and the leader can reach each other at their peer URLs.',
       ];
   }
 }

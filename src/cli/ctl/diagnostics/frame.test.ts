@@ -45,7 +45,7 @@ test('a member that is gone, and a slow disk', () => {
   equal(lines[5], 'm3            no answer for 12 s: connection refused');
   ok(lines.includes('Slow disk: a write to the log takes 250 ms on m2.'), lines.join('\n'));
   const stuck = textOf([sample(0, members, disk(1, 0, 4)), sample(1000, members, disk(1, 0, 7))]);
-  ok(stuck.includes('7 writes are pending on m2, and its disk is making no progress.'), stuck.join('\n'));
+  ok(stuck.includes('7 writes are pending on m2, and none is reaching its disk.'), stuck.join('\n'));
 });
 
 test('CPU, memory, free disk and backups are shown as far as each member reports them', () => {

@@ -38,11 +38,18 @@ const [secretKey, deploymentKey] = ['/registry/secrets/default/database', '/regi
 /** As text, in base64 and in hex. */
 const secretData = /hunter2|aHVudGVy|68 75 6e 74/;
 
+/** A CustomResourceDefinition is stored as v1beta1, where a schema that all versions share is a field of the spec. */
+function asStored(item) {
+  if (item.kind !== 'CustomResourceDefinition') return item;
+  const [{ schema, ...version }] = item.spec.versions;
+  const moved = { version: version.name, versions: [version], validation: schema, preserveUnknownFields: false };
+  return { ...item, spec: { ...item.spec, ...moved } };
+}
+
 test('each object has the fields that kubectl shows', async (t) => {
-  // A CustomResourceDefinition is stored in an older version with other fields, so kubectl shows something else.
   const kinds = [
     ...['deploy,po,svc,cm,secret,no,pv,cj,lease,hpa,ing,ns,clusterrole,clusterrolebinding,role,rolebinding'],
-    ...['priorityclass,flowschema,prioritylevelconfiguration,servicecidr,ipaddress,apiservice,widget'],
+    ...['priorityclass,flowschema,prioritylevelconfiguration,servicecidr,ipaddress,crd,apiservice,widget'],
   ];
   const { items } = JSON.parse(await kubectl('get', kinds.join(), '-A', '-o', 'json', '--show-managed-fields'));
   const byUid = new Map();
@@ -61,7 +68,7 @@ test('each object has the fields that kubectl shows', async (t) => {
     // The server renews a lease of its own.
     if (String(modRevision) !== item.metadata.resourceVersion) continue;
     // Some kinds are stored in an older version with the same fields.
-    deepEqual(plain(jsonOf({ ...fields, apiVersion: item.apiVersion })), plain(JSON.stringify(item)));
+    deepEqual(plain(jsonOf({ ...fields, apiVersion: item.apiVersion })), plain(JSON.stringify(asStored(item))));
     encodings[encoding] = (encodings[encoding] ?? 0) + 1;
   }
   t.diagnostic(`${new Set(items.map(({ kind }) => kind)).size} kinds: ${JSON.stringify(encodings)}`);

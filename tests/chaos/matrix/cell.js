@@ -7,12 +7,16 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { test } from 'node:test';
 import { outputOf } from '../../harness/processes.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { cells } from './faults.js';
 import { clustersOf, recordingsFile } from './recording.js';
 import { Trial } from './trial.js';
+
+/** An election timeout. A machine that stalls for longer harms etcd's cluster too, which would excuse anything. */
+const stallMsMax = 1000;
 
 const [name, folder = ''] = process.argv.slice(2);
 const cell = cells.find((each) => each.name === name);
@@ -29,8 +33,12 @@ void test(cell.name, async (t) => {
     return { kind, trial: await Trial.start(t, cell, { programs, disks, logs: join(folder, kind) }) };
   });
   const trials = await allEnded(starts);
+  const delays = monitorEventLoopDelay({ resolution: 50 });
+  delays.enable();
   const suffering = await allEnded(trials.map(async ({ kind, trial }) => ({ kind, end: await trial.suffer() })));
   const recordings = await allEnded(suffering.map(async ({ kind, end }) => [kind, await end()]));
+  const stallMs = Math.round(delays.max / 1e6);
+  ok(stallMs < stallMsMax, `the machine is too busy for a verdict: this process stalled for ${stallMs} ms`);
   writeFileSync(join(folder, recordingsFile), JSON.stringify(Object.fromEntries(recordings)));
 });
 

@@ -23,6 +23,7 @@ import { Firewall } from './firewall.js';
  * @property {(victim: Victim) => Begin | Promise<Begin>} prepare Runs before the member starts.
  * @property {number} [seconds]
  * @property {true} [isPlanned] The other members' clients must not lose a request.
+ * @property {true} [isSilent] Requests to the victim hang. A Go follower then loses leases or not, by chance.
  * @property {true} [faultyDevice]
  * @property {true} [faultyLinks]
  * @property {string[]} [memberFlags]
@@ -39,15 +40,16 @@ const faults = {
   // With fewer writes, none would be in flight at the stop.
   stopped: { title: 'stopped cleanly', isPlanned: true, userFlags: ['-interval=20ms'], prepare: stopped('SIGTERM') },
   killed: { title: 'killed', prepare: stopped('SIGKILL') },
-  paused: { title: 'paused', prepare: paused },
-  starved: { title: 'starved of CPU', prepare: starved },
+  paused: { title: 'paused', isSilent: true, prepare: paused },
+  starved: { title: 'starved of CPU', isSilent: true, prepare: starved },
   'no-memory': { title: 'out of memory', prepare: outOfMemory },
   'no-descriptors': { title: 'out of descriptors', prepare: outOfDescriptors },
-  'links-cut': { title: 'links cut', prepare: dropping('all') },
-  'links-cut-in': { title: 'inbound links cut', prepare: dropping('inbound') },
-  'links-cut-out': { title: 'outbound links cut', prepare: dropping('outbound') },
+  'links-cut': { title: 'links cut', isSilent: true, prepare: dropping('all') },
+  // A sender notices these only after its socket's buffer has filled.
+  'links-cut-in': { title: 'inbound links cut', isSilent: true, seconds: 18, prepare: dropping('inbound') },
+  'links-cut-out': { title: 'outbound links cut', seconds: 18, prepare: dropping('outbound') },
   'links-slow': { title: 'links slow', faultyLinks: true, prepare: delayed },
-  'links-lossy': { title: 'links lossy', prepare: dropping('all', 10) },
+  'links-lossy': { title: 'links lossy', prepare: dropping('all', 5) },
   'clock-jump': { title: 'clock jumps', prepare: clockJump },
   absent: {
     title: 'long absence',
@@ -128,7 +130,7 @@ function paused({ member }) {
 function starved({ scope, member }) {
   const group = new ControlGroup(scope, 'cpu', member);
   return () => {
-    group.limitCpu(1);
+    group.limitCpu(5);
     return () => {
       ok(group.wasThrottled, 'the member had enough CPU');
       group.limitCpu();

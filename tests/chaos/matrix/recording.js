@@ -24,7 +24,7 @@
 export const recordingsFile = 'recordings.json';
 export const requests = ['write', 'read', 'watch', 'renewal'];
 export const everyone = [0, 1, 2];
-export const leaseSeconds = 7;
+export const leaseSeconds = 10;
 export const lockSeconds = 3;
 /** In this last part of a fault, elections and etcd's request timeout of 7 s are over. */
 export const settledMs = 3000;

@@ -91,7 +91,7 @@ function summaryOf(harms) {
   const shown = harms.filter((harm) => !harm.endsWith('leases lost'));
   const own = shown.filter((harm) => harm.startsWith(prefix)).map((harm) => harm.slice(prefix.length));
   const isDown = requests.every((kind) => own.includes(`no ${kind}`));
-  const victim = isDown ? ['down', ...own.filter((harm) => !/^no |lock late|livez/.test(harm))] : own;
+  const victim = isDown ? ['down', ...own.filter((harm) => !/^no |livez/.test(harm))] : own;
   const parts = shown.filter((harm) => !harm.startsWith(prefix));
   return [...parts, ...(victim.length > 0 ? [prefix + victim.join(', ')] : [])].join(', ') || 'ok';
 }

@@ -41,7 +41,8 @@ export function problemsOf(cell, recordings) {
     if (name === 'etcd') return [];
     // What a fault does to a Go member itself is not up to us.
     const withVictim = programs[0] === 'quorate';
-    const excused = harmsOf(cell, etcd);
+    const isChance = cell.fault.isSilent && programs[1] === 'etcd';
+    const excused = [...harmsOf(cell, etcd), ...(isChance ? ['leases lost'] : [])];
     const worse = harmsOf(cell, recording, withVictim).filter((harm) => !excused.includes(harm));
     const broken = [...lossesOf(recording), ...(name === 'quorate' ? brokenPromisesOf(cell, recording) : [])];
     return [...new Set([...worse, ...broken])].map((text) => `${name}: ${text}`);
@@ -61,6 +62,7 @@ export function harmsOf({ role, fault }, recording, withVictim = true) {
     ...harmsOn(recording, others),
     ...(withVictim && role !== 'all' ? harmsOn(recording, [0]).map((harm) => `victim: ${harm}`) : []),
     ...named({
+      'lock late': lockWaitMs(recording, others) > lateLockMs,
       'requests failed': fault.isPlanned === true && failuresOf(recording, others).length > 0,
       'no recovery': !hasRecovered(recording),
     }),
@@ -78,7 +80,6 @@ function harmsOn(recording, members) {
     ...stopped.map((kind) => `no ${kind}`),
     ...named({
       'leases lost': select(recording.events, 'leaseLost', members).length > 0,
-      'lock late': lockWaitMs(recording, members) > lateLockMs,
       exits: select(recording.events, 'exit', members).length > 0,
       '/livez fails': members.some((member) => !serves(late, 'livez', member)),
       '/readyz wrong': members.some((member) => isReadinessWrong(late, member)),

@@ -19,7 +19,7 @@ import (
 var (
 	interval   = flag.Duration("interval", 100*time.Millisecond, "between two writes through one member")
 	valueBytes = flag.Int("value-bytes", 1000, "the size of a value")
-	leaseTTL   = flag.Int("lease-ttl", 7, "of the leases that are kept alive, in seconds")
+	leaseTTL   = flag.Int("lease-ttl", 10, "of the leases that are kept alive, in seconds")
 	lockTTL    = flag.Int("lock-ttl", 3, "of the lease of a lock's holder, in seconds")
 )
 

@@ -166,6 +166,12 @@ export const suites = [
     proves: 'on small file systems that fill up, members raise NOSPACE, and still delete, defragment and restart',
   },
   {
+    name: 'matrix',
+    args: ['tests/chaos/matrix/run.js'],
+    needs: ['go', 'unshare', 'mount', 'ip', 'tc', 'nft', 'setpriv', 'prlimit', 'fsfreeze', 'mkfs.ext4', 'faketime'],
+    proves: 'under each fault, users fare no worse than with Go etcd',
+  },
+  {
     name: 'stalled-disk',
     args: nodeTest('tests/e2e/stalled-disk.test.js'),
     needs: ['fsfreeze'],
@@ -341,6 +347,26 @@ export const suites = [
     needs: ['unshare', 'mount'],
     proves:
       'backups stay whole on small and full disks, and while the scrub or a repair replaces the files of a member',
+  },
+  {
+    name: 'backup-operations',
+    args: nodeTest('tests/e2e/backup/operations.test.js'),
+    needs: ['git', 'npm'],
+    proves:
+      'unknown times are refused, encryption never lapses, and backups work in strict buckets and after an upgrade',
+  },
+  {
+    name: 'backup-credentials',
+    args: nodeTest('tests/e2e/backup/credentials.test.js'),
+    needs: ['unshare', 'ip'],
+    proves: 'each source of AWS credentials works and is renewed, against mocks',
+  },
+  {
+    name: 'backup-simulation',
+    args: ['tools/sim-backups.js'],
+    needs: [],
+    parallel: true,
+    proves: 'in 5,000 simulated runs with faults, every restore is exact or refused',
   },
   {
     name: 'backup-restore',

@@ -102,6 +102,8 @@ type Row = {
 
 test('any member shows all, with what each of them measured', () => {
   const { servers, get } = served(3);
+  // The commits of the start must be out of the two seconds that are shown.
+  servers.pass(2000);
   servers.request(1, KV.method.put, { key: utf8('a'), value: utf8('b') });
   servers.pass(1500);
   const found = get(2, '/quorate/cluster?seconds=2&minutes=0').json();

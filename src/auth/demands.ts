@@ -159,6 +159,8 @@ export const routeDemands = {
     '/leases/batch': 'nothing',
     // The database is sent only to the peer URL of a member.
     '/quorate/repair': 'nothing',
+    // Stored values for a damaged member. A raft stream on this port gives away as much.
+    '/quorate/revisions': 'nothing',
     // It only makes the member compare its hash earlier, a few times in an interval at most.
     '/quorate/check-hash': 'nothing',
     // Metrics like those of /metrics. It names no keys, users or paths.

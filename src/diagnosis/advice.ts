@@ -96,6 +96,11 @@ export const advice = {
     text: 'It needs about {neededBytes} and has {freeBytes} free. The repair resumes automatically when there is enough space.',
     steps: [otherFiles, ...shrinkingData, { text: 'Do not stop another member in the meantime.' }],
   },
+  diverged: {
+    title: 'The history of {name} conflicts with that of another member.',
+    text: 'It has stopped serving. Each side may have acknowledged writes that the other lacks.',
+    steps: [{ text: 'Keep the files of all members, and choose which history to keep: see docs/how-to/repair.md.' }],
+  },
   repairWaiting: { ...repairing, text: 'It is waiting for another member to provide a copy.' },
   repairReceiving: { ...repairing, text: 'It has received {receivedBytes} of about {totalBytes} from another member.' },
   repairLoading: { ...repairing, text: 'It is loading the copy that it received from another member.' },

@@ -4,12 +4,14 @@ import { majorityOf } from './groups.js';
 import { repairAdvice } from './repair.js';
 import { type ClusterState, type MemberState, type Members, revisionOf } from './state.js';
 
-export function dataFindings({ members, data }: ClusterState): Finding[] {
+export function dataFindings({ members, data, alarms }: ClusterState): Finding[] {
   if (data === undefined) return [];
   // A member may have been replaced since the comparison.
   const withIds = (ids: readonly string[]) => members.filter(({ id }) => ids.includes(id));
   const groups = data.groups.map(withIds).filter(({ length }) => length > 0);
-  const right = majorityOf(groups, members);
+  // The members name nobody if the majority rests on a copy, which its hash does not show.
+  const isUndecided = alarms.some(({ alarm, member }) => alarm === 'CORRUPT' && /^0+$/.test(member));
+  const right = isUndecided ? undefined : majorityOf(groups, members);
   const findings: Finding[] = [];
   if (right === undefined && groups.length > 1) findings.push({ kind: 'splitData', level: 'broken', groups });
   for (const wrong of groups)
@@ -22,8 +24,10 @@ export function dataFindings({ members, data }: ClusterState): Finding[] {
 }
 
 export function integrityFindings({ members, alarms }: ClusterState): Finding[] {
+  // The alarm of a conflict does not say who is wrong.
+  const hasConflict = members.some(({ repair }) => repair?.isDiverged);
   const corrupt = alarms
-    .filter(({ alarm }) => alarm === 'CORRUPT')
+    .filter(({ alarm }) => alarm === 'CORRUPT' && !hasConflict)
     .map(({ member: id }): Finding => {
       return { kind: 'corrupt', level: 'broken', id, member: members.find((member) => member.id === id) };
     });
@@ -33,6 +37,7 @@ export function integrityFindings({ members, alarms }: ClusterState): Finding[] 
 function damageFindings(member: MemberState, members: Members): Finding[] {
   const { name, answers, repair, behindEntries = 0, vitals: { damagedFiles = 0 } = {} } = member;
   if (repair === undefined) return damagedFiles > 0 ? [risky('damaged', { name, n: damagedFiles })] : [];
+  if (repair.isDiverged) return [broken('diverged', { name, alarm: 'CORRUPT' })];
   const { phase, detail, receivedBytes, shortage } = repair;
   const totalBytes = Math.max(receivedBytes, ...members.map(({ database }) => database?.inUseBytes ?? 0));
   // The member needs room for the database that it receives, and for the values that it makes from that.

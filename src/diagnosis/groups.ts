@@ -18,6 +18,11 @@ export function groupedBy<Member>(
 export const clustersOf = <Member extends { readonly clusterId?: unknown }>(members: readonly Member[]) =>
   groupedBy(members, ({ clusterId }) => clusterId);
 
-/** With half of the members or fewer, nobody can tell who is wrong, and so whose data may be deleted. */
-export const majorityOf = <Member>(groups: Groups<Member>, members: readonly Member[]) =>
-  groups.find(({ length }) => length > members.length / 2);
+/** With half of the voters or fewer, nobody can tell who is wrong, and so whose data may be deleted. */
+export function majorityOf<Member extends { readonly isLearner: boolean }>(
+  groups: Groups<Member>,
+  members: readonly Member[],
+): readonly Member[] | undefined {
+  const votersIn = (group: readonly Member[]) => group.filter(({ isLearner }) => !isLearner).length;
+  return groups.find((group) => 2 * votersIn(group) > votersIn(members));
+}

@@ -8,10 +8,18 @@ type Quorum = Details['noQuorum'];
 /** Such a member runs, and may well work with the others. Only the asking program cannot talk to it. */
 export const failsHandshake = ({ fault = '' }: Pick<MemberState, 'fault'>): boolean => /\b(tls|x509): /.test(fault);
 
+/**
+ * Whether a quorum can count on a member. One under repair answers its peers, but may be unable to vote. Membership
+ * changes and repairs count like this, and `/readyz` fails for the same members.
+ */
+export const isHealthy = ({ answers, repair }: Pick<MemberState, 'answers' | 'repair'>): boolean =>
+  answers && repair === undefined;
+
 /** `own` are the members that do not belong to another cluster. */
 export function quorumAmong(members: Members, own: Members): Quorum {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
-  const runs = (member: MemberState) => member.answers || member.isLoginSlow || failsHandshake(member);
+  const runs = (member: MemberState) =>
+    isHealthy({ ...member, answers: member.answers || member.isLoginSlow === true || failsHandshake(member) });
   const up = own.filter((member) => !member.isLearner && runs(member)).length;
   return { up, voters, needed: quorumOf(voters) };
 }

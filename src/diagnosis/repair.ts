@@ -13,6 +13,8 @@ export type RepairProgress = {
   /** What it does or waits for, in its own words. */
   readonly detail: string;
   readonly receivedBytes: number;
+  /** It waits for a person, because its history conflicts with a peer's. */
+  readonly isDiverged?: true;
   /** Set if its last attempt has failed for lack of disk space. */
   readonly shortage?: { readonly freeBytes: number };
 };
@@ -29,6 +31,7 @@ export function repairIn(answer: unknown): RepairProgress | undefined {
     phase,
     detail: typeof detail === 'string' ? detail : '',
     receivedBytes: sizeOf(received),
+    ...(fieldOf(fieldOf(answer, 'repair'), 'isDiverged') === true && { isDiverged: true }),
     ...(failure === 'no space left on device' && { shortage: { freeBytes: sizeOf(free) } }),
   };
 }

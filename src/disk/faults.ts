@@ -81,6 +81,8 @@ export class StorageFaults {
   #damageOf(path: string, cause: unknown): DamagedFile | undefined {
     if (cause instanceof DamagedFile) return cause;
     if (isBadPage(cause)) return new DamagedFile(catalogIn(valuesFolderOf(this.#dataDir)), cause.message, { cause });
+    if (cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read')
+      return new DamagedFile(path, cause.message, { cause });
     return cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFrom(path, cause) : undefined;
   }
 }

@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { Logger } from '../base/logger.js';
 import { RepairDirectory, refuseIncomplete } from '../member/repair/directory.js';
+import { isUnreadable } from '../member/repair/examination.js';
 import { identityFileIn, removeIdentity } from '../member/repair/identity-file.js';
-import { isUnreadable } from '../member/repair/rebuild.js';
 import type { Damage } from '../member/repair/status.js';
 import { checksum } from './checksum.js';
 import { DamagedFile, isBadPage } from './damage.js';
@@ -49,15 +49,15 @@ export function repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled, log }: 
 
 /** Returns the damage that an exception reports: a failed check of a file, or a sector that cannot be read. */
 export function damageIn(cause: unknown, { options }: RepairDirectory): Damage | undefined {
-  const found = (path: string, error: string): Damage => {
+  const found = (path: string, error: string, isReadError = false): Damage => {
     const isLog = path === options.logFolder || path.endsWith('.wal');
-    return { cause: isLog ? 'log' : 'values', path, error };
+    return { cause: isLog ? 'log' : 'values', path, error, isReadError };
   };
-  if (cause instanceof DamagedFile) return found(cause.path, cause.what);
-  if (isUnreadable(cause)) return found(cause.path, cause.message);
+  if (cause instanceof DamagedFile) return found(cause.path, cause.what, codeOf(cause.cause) === 'EIO');
+  if (isUnreadable(cause)) return found(cause.path, cause.message, true);
   const isBadRead = cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read';
   const values = join(options.memberFolder, 'snap', 'values');
-  if (isBadRead) return found(values, cause.message);
+  if (isBadRead) return found(values, cause.message, true);
   return isBadPage(cause) ? found(catalogIn(values), cause.message) : undefined;
 }
 

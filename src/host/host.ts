@@ -3,7 +3,7 @@
  *
  * A start has the same order as in etcd. Ports are bound first, so that a busy port stops the start before anything is
  * written. Then the log and the values are read. Then raft runs, and clients are served once the member has published
- * itself. A stop goes through these steps in reverse. A repair repeats all of them but the first (`repairing-host.ts`).
+ * itself. A stop goes through these steps in reverse. A repair repeats all of them but the first (`supervised-host.ts`).
  */
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
@@ -12,11 +12,10 @@ import type { BackupService, CreateBackups } from '../backup/member/service.js';
 import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import type { Unservable } from '../base/unservable.js';
 import type { Identity, Storage } from '../disk/storage.js';
+import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import type { MemberOptions } from '../member/options.js';
 import type { RepairDirectory } from '../member/repair/directory.js';
-import type { RepairHost } from '../member/repair/repair.js';
 import type { World } from '../member/world.js';
 import { shareDescriptors } from '../net/connections.js';
 import { http1Limits } from '../net/http1/server.js';
@@ -37,10 +36,9 @@ import { Loop } from './loop.js';
 import { type MemberTls, Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process/process-stats.js';
 import { adviceFor } from './repair/damage-advice.js';
-import { guarded, guardedServer } from './repair/guarded-server.js';
 import { reportingIntake } from './repair/repair-intake.js';
-import { RepairingHost, type Run } from './repair/repairing-host.js';
 import { startScrub } from './repair/scrubbing.js';
+import { type Run, superviseHost } from './supervised-host.js';
 
 /** Time for calls in flight to finish when the member stops. */
 const closeGraceMs = 5000;
@@ -116,12 +114,12 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     clientConnections: () => shares.clients.count,
     waitingPasswords: () => passwords.waiting,
   });
-  const start = async (repairHost: RepairHost | undefined): Promise<Run> => {
+  const open = async (link: LifecycleLink): Promise<Run> => {
     storage = undefined;
     const bootstrap = once(() => options.bootstrap({ dialing, ports, logged: storage?.identity }));
     storage = await options.openStorage(async () => (await bootstrap()).identity);
     const { forceNewCluster = false, urls } = options;
-    const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir, directory: repairHost?.directory };
+    const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir, directory: link.directory };
     const startState = await startStateOf(storage, parts).catch(async (cause: unknown) => {
       await storage?.close(undefined);
       throw cause;
@@ -137,7 +135,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
       passwords,
       watch,
       createBackups,
-      repairHost,
+      link,
     });
   };
   const close = once(async () => {
@@ -148,11 +146,10 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   try {
     await ports.bind(options.urls, options.tls);
     const directory = await options.openRepairs?.();
-    if (directory === undefined) return await start(undefined);
     const transport = (identity: Identity, events: PeerEvents) =>
       transportOf(options, { log, turn, dialing }, identity, events);
-    const parts = { directory, ports, log, counters: options.counters.disk, times: options.member, isBackground };
-    return await RepairingHost.start({ ...parts, autoRepair: options.member.autoRepair, transport, start, close });
+    const parts = { directory, ports, log, counters: options.counters.disk, member: options.member, isBackground };
+    return await superviseHost({ ...parts, isForced: options.forceNewCluster === true, transport, open, close });
   } catch (cause) {
     await close();
     throw cause;
@@ -169,21 +166,16 @@ interface HostParts {
   readonly watch: ProcessWatch;
   readonly createBackups: CreateBackups | undefined;
   readonly dialing: SecureDialing;
-  readonly repairHost: RepairHost | undefined;
+  readonly link: LifecycleLink;
 }
 
 class RunningHost implements Run {
-  readonly ready: Promise<void>;
-  readonly left: Promise<void>;
   readonly #parts: HostParts;
   readonly #lifecycle: LifecycleLog;
   readonly #peers: PeerTransport;
   readonly server: Server;
   readonly #loop: Loop;
   readonly #backups: BackupService | undefined;
-  #stopping: Promise<void> | undefined;
-  /** The member stops because it left its cluster, so there is no leadership to hand over. */
-  #leaving = false;
 
   static async start(options: HostOptions, parts: HostParts): Promise<Run> {
     const { log, storage, startState } = parts;
@@ -197,13 +189,11 @@ class RunningHost implements Run {
         parts,
         worldOf(parts, peers, () => server),
       );
-      const { repair } = server.assembled;
-      const persisted = guarded(repair, (batches: number) => server.persisted(batches), undefined);
       storage.onPersisted((batches) => {
-        persisted(batches);
+        server.persisted(batches);
         parts.turn.begin();
       });
-      const hasOwnData = !isEmpty(startState.recovered) && repair.directory?.progress.isActive !== true;
+      const hasOwnData = !isEmpty(startState.recovered) && parts.link.directory?.progress.isActive !== true;
       if (options.initialCorruptCheck === true && hasOwnData) await compareAtStart(server);
     } catch (cause) {
       // This server must not serve the data, or not with these options.
@@ -213,7 +203,7 @@ class RunningHost implements Run {
     }
     const host = new RunningHost(parts, lifecycle, peers, server);
     if (options.isBackground === true) host.#loop.unref();
-    host.#repairOnDamage();
+    host.#reportDamage();
     startScrub(storage, server.assembled);
     return host;
   }
@@ -224,25 +214,11 @@ class RunningHost implements Run {
     this.#peers = peers;
     this.server = server;
     const { assembled } = server;
-    this.#loop = new Loop(parts.turn, guardedServer(server), assembled.options.heartbeatMs);
+    this.#loop = new Loop(parts.turn, server, assembled.options.heartbeatMs);
     this.#backups = parts.createBackups?.(assembled, parts.turn);
     if (this.#backups !== undefined) parts.storage.holdLog?.(this.#backups.holdsLog);
     lifecycle.restored(parts.storage.identity, assembled.store.revision, assembled.members.version);
     this.#servePeers();
-    this.ready = this.#whenReady();
-    this.left = this.#whenLeft();
-    // A refusal rejects both promises, possibly before a caller awaits them.
-    for (const promise of [this.ready, this.left]) promise.catch(() => {});
-    guarded<void, void>(assembled.repair, () => server.start(), undefined)();
-  }
-
-  get clientUrls(): readonly string[] {
-    return this.#parts.ports.clientUrls;
-  }
-
-  stop(): Promise<void> {
-    this.#stopping ??= this.#stop();
-    return this.#stopping;
   }
 
   async release(): Promise<void> {
@@ -254,17 +230,19 @@ class RunningHost implements Run {
     await this.#parts.storage.close(undefined);
   }
 
-  #repairOnDamage(): void {
-    const { storage, repairHost } = this.#parts;
-    const { repair, options } = this.server.assembled;
-    if (repairHost === undefined) return;
+  /** Damage that a write finds has no stack to unwind. */
+  #reportDamage(): void {
+    const { storage, link } = this.#parts;
+    const { boundary, options } = this.server.assembled;
+    const { directory } = link;
+    if (directory === undefined) return;
     storage.onDamage?.({
-      repairs: (found) => {
-        const damage = repairHost.damageOf(found);
+      repairs(found) {
         // A stop that has begun waits for writes that would never end.
-        return repair.hasHalted || (this.#stopping === undefined && damage !== undefined && repair.report(damage));
+        if (directory.canRepair && link.lifecycle.state !== 'stopping') boundary.caught(found);
+        return boundary.isHalted;
       },
-      advice: () => adviceFor(repairHost.directory, options.autoRepair),
+      advice: () => adviceFor(directory, options.autoRepair),
     });
   }
 
@@ -273,10 +251,9 @@ class RunningHost implements Run {
     const { http } = this.server;
     ports.servePeers((exchange) => this.#peers.serve(exchange) ?? http.peer(exchange));
     this.#lifecycle.servingPeers(ports.peerAddresses);
-    if (this.server.assembled.repair.directory?.progress.isActive !== true) ports.serveMetrics(http.metrics);
   }
 
-  #serveClients(): void {
+  serveClients(): void {
     const { ports } = this.#parts;
     this.#lifecycle.ready();
     this.#backups?.start();
@@ -287,52 +264,26 @@ class RunningHost implements Run {
     this.#lifecycle.servingClients(ports.clientHttpAddresses, 'http');
   }
 
-  #whenReady(): Promise<void> {
-    const { background, departure } = this.server.assembled;
-    return new Promise((resolve, reject) => {
-      background.publication.whenDone(() => {
-        this.#serveClients();
-        resolve();
-      });
-      departure.whenLeaving((refusal) => (refusal === undefined ? resolve() : reject(refusal)));
-    });
-  }
-
-  async #whenLeft(): Promise<void> {
-    const { departure } = this.server.assembled;
-    const refusal = await new Promise<Unservable | undefined>((resolve) => {
-      departure.whenLeaving((why) => {
-        this.#leaving = true;
-        // If the data must not be served, all sockets are closed before this returns, so that no further call is
-        // answered.
-        if (why !== undefined) void this.#parts.ports.close();
-        resolve(why);
-      });
-    });
-    await this.stop();
-    if (refusal !== undefined) throw refusal;
-  }
-
-  async #stop(): Promise<void> {
+  async stop(handsOver: boolean): Promise<void> {
     const { ports, storage } = this.#parts;
     const server = this.server;
-    const { member, restoring, repair, store, v2 } = server.assembled;
+    const { member, restoring, boundary, store, v2 } = server.assembled;
     this.#lifecycle.closing();
     server.gateway.drain();
     v2.watchers.stop();
     // Without a leader, most calls in flight would never be answered.
     await settledOr(ports.closeToClients(closeGraceMs), () => member.leader === noMember);
-    if (!this.#leaving && !repair.hasHalted)
-      await settledOr(new Promise<void>((resolve) => server.handOver(resolve)), () => repair.hasHalted);
-    guarded<void, void>(repair, () => server.stop(), undefined)();
+    if (handsOver && !boundary.isHalted)
+      await settledOr(new Promise<void>((resolve) => server.handOver(resolve)), () => boundary.isHalted);
+    server.stop();
     await Promise.all([ports.closeToClients(lastWordsMs), this.#backups?.stop()]);
     this.#loop.stop();
     this.#peers.stop();
     this.#parts.watch.close();
     await this.#parts.passwords.close();
     await ports.close();
-    if (!repair.hasHalted) await new Promise<void>((resolve) => server.finish(resolve));
-    if (!restoring.active && !repair.hasHalted) await storage.saveIndex(store);
+    if (!boundary.isHalted) await new Promise<void>((resolve) => server.finish(resolve));
+    if (!restoring.active && !boundary.isHalted) await storage.saveIndex(store);
     await storage.close(member.takeUnwrittenHardState());
     this.#lifecycle.closed();
   }
@@ -355,7 +306,7 @@ function serverOf(options: HostOptions, parts: HostParts, world: World): Server 
     {
       ...startState,
       world,
-      repairHost: parts.repairHost,
+      link: parts.link,
       log,
       counters: options.counters,
       // An operator may choose the plain index because the kept one crashes the member, so the kept one is not loaded.
@@ -369,7 +320,7 @@ function serverOf(options: HostOptions, parts: HostParts, world: World): Server 
 }
 
 function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () => Server): World {
-  const guard = (done: () => void) => guarded<void, void>(server().assembled.repair, done, undefined);
+  const guard = (done: () => void) => () => server().assembled.boundary.run(done);
   return {
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),
@@ -395,13 +346,10 @@ function peersOf(options: HostOptions, parts: HostParts, server: () => Server): 
   const { storage } = parts;
   const member = () => server().assembled.member;
   return transportOf(options, parts, storage.identity, {
-    received: (message) => member().received(message),
+    received: (message) => server().received(message),
     unreachable: (id) => member().unreachable(id),
-    removedByPeer() {
-      const { repair, departure } = server().assembled;
-      if (!repair.hasHalted) departure.removedByPeer();
-    },
-    receiveDatabase: (index) => reportingIntake(storage.receiveDatabase(index), parts.repairHost?.directory),
+    removedByPeer: () => server().assembled.departure.removedByPeer(),
+    receiveDatabase: (index) => reportingIntake(storage.receiveDatabase(index), parts.link.directory),
     isRemoved: (id) => server().assembled.members.isRemoved(id),
   });
 }
@@ -432,9 +380,9 @@ async function compareAtStart(server: Server): Promise<void> {
   server.compareAtStart((fault) => {
     found = { fault };
   });
-  const { repair } = server.assembled;
-  while (found === undefined && !repair.hasHalted) await sleep(Math.min(server.work(), pollMs));
-  if (found?.fault !== undefined && !repair.hasHalted) throw new Error(found.fault);
+  const { boundary } = server.assembled;
+  while (found === undefined && !boundary.isHalted) await sleep(Math.min(server.work(), pollMs));
+  if (found?.fault !== undefined && !boundary.isHalted) throw new Error(found.fault);
 }
 
 /** Waits until `work` has settled or `givenUp` returns true. */

@@ -1,21 +1,28 @@
 /** Repairs over HTTP: their metrics, the route by which members help each other, and all that a member answers meanwhile. */
+
 import { text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { idFromHex, idToHex, type MemberId } from '../base/ids.js';
-import { jsonText } from '../base/json.js';
+import { jsonText, parseJson } from '../base/json.js';
+import type { Boundary } from '../member/lifecycle/boundary.js';
+import { markIn } from '../member/repair/history.js';
 import type { RepairProgress } from '../member/repair/progress.js';
 import type { Repair } from '../member/repair/repair.js';
+import { encodeRevisions, rangeIn, revisionsPath } from '../member/repair/revisions.js';
 import { repairCauses, repairPhases } from '../member/repair/status.js';
-import { type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
-import { bodiless, type Serve } from './exchange.js';
+import { historyHeader, type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
+import { bodiless, type Serve, whole } from './exchange.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse, jsonResponse, textType } from './message.js';
 import type { Family, Sample } from './metrics/metrics-text.js';
 
 const unavailable = errorResponse(503, 'this member is being repaired; use another one', { 'Retry-After': '1' });
 
+type RepairFigures = Pick<RepairProgress, 'status'> & { readonly counts: RepairProgress['counts'] | undefined };
+type Route = readonly [string, Handler];
+
 /** The replacement of a lost disk counts as a repair too. */
-export function repairFamilies(progress: RepairProgress | undefined, server?: ServerCounters): readonly Family[] {
-  const status = progress?.isActive === true ? progress.status : undefined;
+export function repairFamilies(progress: RepairFigures | undefined, server?: ServerCounters): readonly Family[] {
+  const status = progress?.status?.phase === 'done' ? undefined : progress?.status;
   const phases = repairPhases.filter((phase) => phase !== 'done');
   return [
     {
@@ -41,7 +48,7 @@ export function repairFamilies(progress: RepairProgress | undefined, server?: Se
       help: 'Repairs that this process has begun, by what was damaged.',
       type: 'counter',
       samples: () => [
-        ...repairCauses.map((cause): Sample => [{ cause }, progress?.counts[cause] ?? 0]),
+        ...repairCauses.map((cause): Sample => [{ cause }, progress?.counts?.[cause] ?? 0]),
         [{ cause: 'lost-disk' }, server?.replacements ?? 0],
       ],
     },
@@ -51,7 +58,8 @@ export function repairFamilies(progress: RepairProgress | undefined, server?: Se
 /** GET describes this member. POST, with the id of a member as its body, sends the database to that member. */
 export function repairPeerRoute(repair: Pick<Repair, 'describe' | 'sendDatabase'>): readonly [string, Handler] {
   const handler: Handler = ({ method, headers, body }, respond) => {
-    const report = repair.describe();
+    const mark = headers[historyHeader];
+    const report = repair.describe(mark === undefined ? undefined : markIn(parseJson(mark)));
     if (method === 'GET') return respond(jsonResponse(jsonText(reportJson(report))));
     if (method !== 'POST') return respond(errorResponse(405, 'Method Not Allowed', { Allow: 'GET, POST' }));
     if (headers['x-etcd-cluster-id'] !== idToHex(report.clusterId))
@@ -64,11 +72,46 @@ export function repairPeerRoute(repair: Pick<Repair, 'describe' | 'sendDatabase'
   return [repairPath, handler];
 }
 
+/** POST, with a range in JSON as its body, returns the first page of the revisions in it. */
+export function revisionsRoute(member: Pick<Repair, 'describe' | 'revisions'>): Route {
+  const handler: Handler = ({ method, headers, body }, respond) => {
+    if (method !== 'POST') return respond(errorResponse(405, 'Method Not Allowed', { Allow: 'POST' }));
+    if (headers['x-etcd-cluster-id'] !== idToHex(member.describe().clusterId))
+      return respond(errorResponse(412, 'cluster ID mismatch'));
+    const found = member.revisions(rangeIn(parseJson(text(body))));
+    const type = { 'Content-Type': 'application/octet-stream' };
+    respond(found === undefined ? unavailable : { status: 200, headers: type, body: encodeRevisions(found) });
+  };
+  return [revisionsPath, handler];
+}
+
+/** For routes that may read values. */
+export function withinBoundary(boundary: Boundary, routes: Iterable<Route>): Route[] {
+  return [...routes].map(([path, handler]) => [
+    path,
+    (request, respond) => {
+      if (boundary.isHalted) return respond(unavailable);
+      const refuse = () => respond(unavailable);
+      boundary.listeners.add(refuse);
+      boundary.run(() =>
+        handler(request, (response) => {
+          boundary.listeners.delete(refuse);
+          respond(response);
+        }),
+      );
+    },
+  ]);
+}
+
 /** The peer port while raft does not run. */
-export function stoppedPeerPort(report: () => RepairReport): Serve {
-  return bodiless(({ method, path }, respond) =>
-    respond(method === 'GET' && path === repairPath ? jsonResponse(jsonText(reportJson(report()))) : unavailable),
+export function stoppedPeerPort(member: Pick<Repair, 'describe' | 'revisions'>): Serve {
+  const revisions = whole(revisionsRoute(member)[1]);
+  const others = bodiless(({ method, path }, respond) =>
+    respond(
+      method === 'GET' && path === repairPath ? jsonResponse(jsonText(reportJson(member.describe()))) : unavailable,
+    ),
   );
+  return (exchange) => (exchange.head.path === revisionsPath ? revisions : others)(exchange);
 }
 
 /** The client and metrics ports during a repair. The member is alive, and a restart would only delay it, but it is not ready. */

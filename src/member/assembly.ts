@@ -33,6 +33,8 @@ import { Reconfiguration } from './background/reconfiguration.js';
 import { StorageVersion } from './background/storage-version.js';
 import { V2Tasks } from './background/v2-tasks.js';
 import { ClusterEvents } from './cluster-events.js';
+import type { Boundary, LifecycleLink } from './lifecycle/boundary.js';
+import { guardedDump } from './lifecycle/guarded-dump.js';
 import { withoutCarriedV2 } from './old-v2-store.js';
 import type { MemberOptions } from './options.js';
 import { PeerSync } from './peer-sync.js';
@@ -40,8 +42,7 @@ import type { Peers } from './peers.js';
 import { PermanentStop } from './permanent-stop.js';
 import { bootstrapRaft, raftNode } from './raft-node.js';
 import { appliedPosition, type RecoveredLog, raftStorage, withoutTornStart } from './recovered-log.js';
-import { guardedDump } from './repair/guarded-dump.js';
-import { Repair, type RepairHost } from './repair/repair.js';
+import { Repair } from './repair/repair.js';
 import { Replica } from './replica.js';
 import { ReplicatedState, type ReplicatedStateParts } from './replicated-state.js';
 import { RequestIds } from './request-ids.js';
@@ -88,6 +89,7 @@ interface MemberCore {
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
   readonly repair: Repair;
+  readonly boundary: Boundary;
   readonly storage: MemoryStorage;
 }
 
@@ -115,8 +117,8 @@ export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'co
   readonly founders: () => readonly ClusterMember[];
   /** The members to contact until the log says who belongs to the cluster. */
   readonly known?: readonly ClusterMember[];
-  /** Without it, the member never repairs itself. */
-  readonly repairHost?: RepairHost | undefined;
+  /** Without it, a failed read is an exception like any other. */
+  readonly link?: LifecycleLink | undefined;
 }
 
 export function assemble(options: MemberOptions, parts: AssemblyParts): Assembled {
@@ -124,7 +126,10 @@ export function assemble(options: MemberOptions, parts: AssemblyParts): Assemble
   const { dump, ...core } = coreOf(options, parts, counters);
   const background = backgroundTasksOf(options, core, parts, counters);
   core.member.listen(background.background);
-  background.background.publication.whenDone(() => core.repair.published());
+  background.background.publication.whenDone(() => core.boundary.report({ kind: 'published' }));
+  core.departure.whenLeaving((cause) =>
+    core.boundary.report({ kind: 'end', ending: cause === undefined ? { why: 'removed' } : { why: 'failed', cause } }),
+  );
   const beginDump = () => (core.restoring.active ? undefined : dump());
   return {
     beginDump,
@@ -174,7 +179,7 @@ function coreOf(
     if (applier.isPartlyApplied) return undefined;
     state.v2.record();
     const begun = beginDump(values, { ...applier.position, revision: store.revision });
-    return guardedDump(timedDump(begun, nowMs, counters.disk.snapshotSeconds), (cause) => repair.caught(cause));
+    return guardedDump(timedDump(begun, nowMs, counters.disk.snapshotSeconds), repair.boundary);
   };
   const snapshotSends = new SnapshotSends({
     world,
@@ -214,10 +219,10 @@ function coreOf(
     loadV2: (max) => state.loadV2(max),
   });
   const ids = new RequestIds(options.memberId, world.wallMs());
-  const { repairHost: host } = parts;
-  const votes = host?.directory;
+  const { link } = parts;
+  const votes = link?.directory;
   const member: Replica = new Replica(options, { ...shared, node, storage, restoring, snapshotSends, ids, votes });
-  const repair: Repair = new Repair(options, { ...shared, host, member, restoring, snapshotSends });
+  const repair: Repair = new Repair(options, { ...shared, link, store, alarms, member, restoring, snapshotSends });
 
   roster.introduce(parts.known ?? []);
   // After a repair, the values may be empty, or older than the last membership change.
@@ -225,7 +230,19 @@ function coreOf(
   events.loaded();
   if (storage.lastIndex() === 0 && recovered.hardState === undefined) bootstrapRaft(node, parts.founders());
   const kept = { guard, auth, tokens, store, kv, leases, alarms, members, v2, hub, storage };
-  return { ...kept, member, events, departure, storageVersion, ids, committer, restoring, repair, dump };
+  return {
+    ...kept,
+    member,
+    events,
+    departure,
+    storageVersion,
+    ids,
+    committer,
+    restoring,
+    repair,
+    boundary: repair.boundary,
+    dump,
+  };
 }
 
 function backgroundTasksOf(
@@ -239,7 +256,7 @@ function backgroundTasksOf(
   const checkpointMs = options.leaseCheckpointMs;
   const leaseTasks = new LeaseTasks({ guard, member, log, leases, deadlines, times: options, checkpointMs });
   const reconfiguration = new Reconfiguration(
-    { guard, member, world, log, members, counters: counters.server },
+    { guard, member, world, log, members, counters: counters.server, survey: (done) => core.repair.survey(done) },
     options.strictReconfigCheck,
   );
   const transfer = new LeaderTransfer({ member, members, peers: world.peers, log, heartbeatMs: options.heartbeatMs });

@@ -113,6 +113,8 @@ export class Replica implements MemberApi {
   readonly #leader: KnownLeader;
   readonly #entries: CommittedEntries;
 
+  /** Keeps the messages of a leader with another history from raft. */
+  historyGuard: { admits(message: Message): boolean } | undefined;
   turns = 0;
   term = 0;
   #committed = 0;
@@ -434,7 +436,7 @@ export class Replica implements MemberApi {
   received(message: Message): void {
     // A snapshot without a term was requested for a repair that has ended since.
     if (this.#stopped || (message.type === messageType.snap && message.term === 0)) return;
-    if (!this.#peerMessages.accepts(message)) return;
+    if (!this.#peerMessages.accepts(message) || this.historyGuard?.admits(message) === false) return;
     if (message.type === messageType.prop) return this.#forwarding.received(message);
     if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
       this.#leader.transferMs = this.#world.nowMs();

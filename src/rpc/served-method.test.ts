@@ -84,8 +84,8 @@ function served(kind: Method['kind'] = 'bidi') {
     seen,
     method: new ServedMethod(seen, {
       restoring: store,
-      repair: {
-        hasHalted: false,
+      boundary: {
+        isHalted: false,
         caught: (cause) => {
           throw cause;
         },

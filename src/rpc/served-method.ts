@@ -5,8 +5,8 @@
  */
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
+import type { Boundary } from '../member/lifecycle/boundary.js';
 import type { ReadWaiter } from '../member/member-api.js';
-import type { Repair } from '../member/repair/repair.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';
@@ -30,7 +30,7 @@ export class Waiting {
 export interface ServedMethodParts {
   readonly restoring: Pick<Restoring, 'active' | 'whenWhole'>;
   /** Told of exceptions, because a request may find damaged values. */
-  readonly repair: Pick<Repair, 'hasHalted' | 'caught'>;
+  readonly boundary: Pick<Boundary, 'isHalted' | 'caught'>;
   readonly leaders: LeaderWatch;
   readonly waiting: Waiting;
   readonly guard: Pick<Guard, 'isOpen' | 'loginEntry'>;
@@ -84,20 +84,20 @@ export class ServedMethod implements Method {
   }
 
   drained(call: Call): void {
-    const { repair } = this.#parts;
+    const { boundary } = this.#parts;
     try {
-      if (!repair.hasHalted) this.#method.drained?.(call);
+      if (!boundary.isHalted) this.#method.drained?.(call);
     } catch (cause) {
-      repair.caught(cause);
+      boundary.caught(cause);
     }
   }
 
   #deliver(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { repair } = this.#parts;
+    const { boundary } = this.#parts;
     try {
-      if (!repair.hasHalted) return this.#method.message(call, bytes, start, end);
+      if (!boundary.isHalted) return this.#method.message(call, bytes, start, end);
     } catch (cause) {
-      repair.caught(cause);
+      boundary.caught(cause);
     }
     if (!call.ended) refuse(call, 'stopped');
   }

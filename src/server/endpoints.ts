@@ -19,9 +19,8 @@ import { etcdFamilies } from '../http/metrics/etcd-metrics.js';
 import { type ProcessStats, processFamilies } from '../http/metrics/process-metrics.js';
 import type { Gzip } from '../http/metrics/scrape.js';
 import { peerRoutes } from '../http/peer-port.js';
-import { repairFamilies, repairPeerRoute } from '../http/repair.js';
+import { repairFamilies, repairPeerRoute, revisionsRoute, withinBoundary } from '../http/repair.js';
 import { bodilessRoutes, portRouter, type Routes, wholeRoutes } from '../http/router.js';
-import { DataComparison } from '../http/ui-api/data-comparison.js';
 import { type Page, pageRoutes } from '../http/ui-api/page.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
 import { peerViewRoutes, viewRoutes } from '../http/ui-api/routes.js';
@@ -129,11 +128,11 @@ export function endpointsOf(
       'raft.status': raftStatus(assembled),
     }),
   };
-  const comparison = new DataComparison(assembled, hashing);
+  const comparison = parts.services.hashCheck;
   const vitalsReader = new VitalsReader(() => samplesAmong(port.families()));
   const settings = options.settings ?? [];
   const instruments = { recorder, comparison, slowRequests, settings, taskQueue, vitalsReader, localLogins };
-  const views = bodilessRoutes(viewRoutes(assembled, instruments, options.rules));
+  const views = bodilessRoutes(withinBoundary(assembled.boundary, viewRoutes(assembled, instruments, options.rules)));
   const page = options.page === undefined ? [] : pageRoutes(options.page);
   const old = assembled.options.servesV2 ? v2RoutesOf(assembled, keyRequests, parts) : [];
   return {
@@ -141,24 +140,27 @@ export function endpointsOf(
     metrics: metricsPort(port),
     peer: portRouter(
       'peer',
-      wholeRoutes([
-        versionRoute(port),
-        backupStatusRoute(counters.backup, assembled.wallMs),
-        repairPeerRoute(assembled.repair),
-        checkYourselfRoute(parts.services.hashCheck),
-        ...leasePeerRoutes({ lessor, catchUp: member, internal: internalLeases(assembled) }),
-        ...peerViewRoutes(assembled, instruments),
-        [hashKvPath, hashKvHandler({ clusterId: member.clusterId, hashing, log })] as const,
-        ...peerRoutes({
-          clusterId: member.clusterId,
-          log,
-          guard: assembled.guard,
-          members: () => members.list(),
-          promote: (id, token, waiter) => reconfiguration.promote(id, token, waiter),
-          readIndex: (waiter) => member.readIndex(waiter),
-          downgradeEnabled: () => members.downgrade.enabled,
-        }),
-      ]),
+      wholeRoutes(
+        withinBoundary(assembled.boundary, [
+          versionRoute(port),
+          backupStatusRoute(counters.backup, assembled.wallMs),
+          repairPeerRoute(assembled.repair),
+          revisionsRoute(assembled.repair),
+          checkYourselfRoute(parts.services.hashCheck),
+          ...leasePeerRoutes({ lessor, catchUp: member, internal: internalLeases(assembled) }),
+          ...peerViewRoutes(assembled, instruments),
+          [hashKvPath, hashKvHandler({ clusterId: member.clusterId, hashing, log })] as const,
+          ...peerRoutes({
+            clusterId: member.clusterId,
+            log,
+            guard: assembled.guard,
+            members: () => members.list(),
+            promote: (id, token, waiter) => reconfiguration.promote(id, token, waiter),
+            readIndex: (waiter) => member.readIndex(waiter),
+            downgradeEnabled: () => members.downgrade.enabled,
+          }),
+        ]),
+      ),
     ),
   };
 }

@@ -44,18 +44,18 @@ export class MemberProbe implements HealthProbe {
   }
 
   read(consistency: 'serializable' | 'linearizable', done: Done): void {
-    const { member, restoring, store, options } = this.#assembled;
+    const { member, restoring, store, options, boundary } = this.#assembled;
     // A member that replaces its state with a snapshot is alive. If it were restarted because of that, it would have to
     // begin again.
     if (consistency === 'serializable') {
-      if (!restoring.active) store.get(someKey);
+      if (!restoring.active) boundary.run(() => store.get(someKey));
       return done(undefined);
     }
     this.#waiting.set(done, member.nowMs() + options.electionMs);
     member.readIndex({
       confirmed: () => {
-        store.get(someKey);
-        this.#answer(done, undefined);
+        boundary.run(() => store.get(someKey));
+        this.#answer(done, boundary.isHalted ? errors.stopped.text : undefined);
       },
       failed: (error) => this.#answer(done, errors[error].text),
     });

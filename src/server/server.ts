@@ -27,6 +27,7 @@ import { storeMaintenance } from '../rpc/store-maintenance.js';
 import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from '../wire/grpc/server.js';
 import type { Method, Services } from '../wire/grpc/service.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
+import type { Message } from '../wire/raftpb/types.js';
 import { CompactionTask } from './compaction.js';
 import { type EndpointOptions, endpointsOf, type ProcessView } from './endpoints.js';
 import { type MemberServices, memberServices } from './services.js';
@@ -102,7 +103,11 @@ export class Server {
 
   /** Starts the member, which applies what is left in its log. */
   start(): void {
-    this.assembled.member.start();
+    this.assembled.boundary.run(() => this.assembled.member.start());
+  }
+
+  received(message: Message): void {
+    this.assembled.boundary.run(() => this.assembled.member.received(message));
   }
 
   /** Calls `listener` when there is work to do earlier than `work` last returned. */
@@ -112,11 +117,16 @@ export class Server {
 
   /** The next `batches` batches that were given to `World.persist` are durable now. */
   persisted(batches: number): void {
-    for (let i = 0; i < batches; i++) this.assembled.member.persisted();
+    const { boundary, member } = this.assembled;
+    for (let i = 0; i < batches; i++) boundary.run(() => member.persisted());
   }
 
   /** Called once per heartbeat interval. */
   tick(): void {
+    this.assembled.boundary.run(() => this.#tick());
+  }
+
+  #tick(): void {
     const { member, background, tokens } = this.assembled;
     const nowMs = member.nowMs();
     member.tick();
@@ -128,6 +138,10 @@ export class Server {
 
   /** Handles the events of this turn as one batch. Returns true if there is work for `work`. */
   endTurn(): boolean {
+    return this.assembled.boundary.run(() => this.#endTurn()) ?? false;
+  }
+
+  #endTurn(): boolean {
     const { member, hub, restoring } = this.assembled;
     member.endTurn();
     if (hub.isBehind) this.#taskQueue.wake(this.#catchUp);
@@ -140,6 +154,10 @@ export class Server {
    * milliseconds until there is more to do: 0 means in the next turn, and `Infinity` means that nothing is left.
    */
   work(): number {
+    return this.assembled.boundary.run(() => this.#work()) ?? Number.POSITIVE_INFINITY;
+  }
+
+  #work(): number {
     const { member, restoring } = this.assembled;
     // All writes wait for applying, so it does not queue with the other tasks.
     const isApplying = member.applyMore();
@@ -160,7 +178,7 @@ export class Server {
 
   /** Refuses all requests from now on, including those that are waiting. */
   stop(): void {
-    this.assembled.member.stop();
+    this.assembled.boundary.run(() => this.assembled.member.stop());
     this.assembled.store.values.space?.stopWaiting();
   }
 

@@ -115,9 +115,9 @@ export function memberServices(
   member.onTick((nowMs) => hashCheck.tick(nowMs));
   const leaders = new LeaderWatch(member, assembled.options.electionMs);
   member.onTick((nowMs) => leaders.tick(nowMs));
-  const { restoring, repair } = assembled;
+  const { restoring, boundary } = assembled;
   restoring.follow({ began: () => taskQueue.pause(), ended: () => taskQueue.resume() });
-  const whole = { restoring, repair, leaders, waiting: new Waiting(assembled.options.bufferScale), member };
+  const whole = { restoring, boundary, leaders, waiting: new Waiting(assembled.options.bufferScale), member };
   const served = [...services].map(([path, method]) => {
     const demand = methodDemands[path];
     check(demand !== undefined, `${path} has a row in auth/demands.ts`);

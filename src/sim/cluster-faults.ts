@@ -199,6 +199,14 @@ export const clusterViolations = {
   damagedLogCut: [entryLost, voteLost, /^the values are never ahead of the log/],
   entriesNotKept: [entryLost],
   voteNotCopied: [voteLost],
+  damageNotProven: [/^rule 1/],
+  majorityGivesUp: [/^rule 2/],
+  sourceNotVouched: [/^rule 3/],
+  copyIsWitness: [/^rule 3/],
+  conflictIgnored: [/^rule 4/, /^an append never conflicts with a committed entry/],
+  lastCopyDeleted: [/^rule 4/],
+  abstainerCounted: [/^rule 5/],
+  deletionAdvised: [/^rule 6/],
 } satisfies Record<Plant | Tampering, readonly RegExp[]> & Partial<Record<Fault, readonly RegExp[]>>;
 
 export type TestedFault = keyof typeof clusterViolations;

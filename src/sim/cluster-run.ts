@@ -6,7 +6,8 @@ import { type ClusterFault, clusterViolations, type TestedFault } from './cluste
 import { DamageInjector, noDamageCounts } from './damage-injector.js';
 import { firstSeedThatShows } from './detection.js';
 import { FaultInjector } from './fault-injector.js';
-import { repairFaults } from './faults.js';
+import { incidentFaults, repairFaults } from './faults.js';
+import { simulateIncident } from './incidents.js';
 import { seedsFrom } from './runs.js';
 import { usesV2 } from './v2/users.js';
 
@@ -77,18 +78,26 @@ export const noRepairTotals = () => ({
   ...noClusterTotals(),
   ...noDamageCounts(),
   repaired: 0,
-  refused: 0,
+  reloaded: 0,
+  incidents: 0,
   beyondRepair: 0,
 });
 export type RepairTotals = ReturnType<typeof noRepairTotals>;
 
-/** Like `simulateCluster`, but disks are damaged too. With too much damage, the cluster need not recover. */
+/**
+ * Runs one incident, and then a cluster as `simulateCluster` does, but with damage to its disks too. With too much
+ * damage, that cluster need not recover.
+ */
 export function simulateDamage(
   seed: number,
   totals: RepairTotals,
   fault: ClusterFault = 'none',
   ms = clusterRunMs,
 ): void {
+  const ofIncident = incidentFaults.find((each) => each === fault);
+  if (ofIncident !== undefined || fault === 'none') simulateIncident(seed, ofIncident);
+  if (ofIncident !== undefined) return;
+  totals.incidents++;
   const cluster = new SimCluster(seed, fault, true);
   new FaultInjector(cluster);
   const damages = new DamageInjector(cluster);
@@ -100,8 +109,10 @@ export function simulateDamage(
     totals.beyondRepair++;
   }
   add(cluster, totals);
-  totals.repaired += cluster.counts.repaired;
-  totals.refused += cluster.counts.refused;
+  for (const { world } of cluster.machines) {
+    totals.repaired += world.counts.rebuilds;
+    totals.reloaded += world.counts.reloads;
+  }
   let name: keyof typeof damages.counts;
   for (name in damages.counts) totals[name] += damages.counts[name];
 }

@@ -51,7 +51,7 @@ export class SimCluster {
   readonly checker: ClusterChecker;
   readonly clients: Clients;
   readonly machines: Machine[] = [];
-  readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0, repaired: 0, refused: 0 };
+  readonly counts = { starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0 };
   /** Members that do not repair themselves, and help a damaged peer only as much as a Go etcd does. */
   readonly likeEtcd = new Set<MemberId>();
   readonly operator: Operator;
@@ -177,6 +177,7 @@ export class SimCluster {
     for (const machine of this.machines) {
       machine.world.disk.fails = () => undefined;
       machine.world.disk.crashAtCall = Number.POSITIVE_INFINITY;
+      machine.world.values.failingReads = machine.world.values.readsFailUntilMs = 0;
       machine.diskMs = 0.3;
       machine.diskStallsToMs = 0;
       machine.wake();
@@ -190,7 +191,8 @@ export class SimCluster {
         return isLed();
       },
       'a leader',
-      leaderWithinMs,
+      // Damage is proven and repaired first, by one member after the other.
+      this.#options.repairs === true ? restWithinMs : leaderWithinMs,
     );
     this.until(() => this.operator.tidy(), 'a machine for each member');
     this.until(() => this.#atRest() && !clients.waiting, 'clients that have been answered, and members at rest');
@@ -220,8 +222,7 @@ export class SimCluster {
     return this.machines
       .map((machine) => {
         const { member } = machine.host?.assembled ?? {};
-        const state = machine.retired ? 'retired' : machine.asleep ? 'asleep' : machine.up ? 'up' : 'down';
-        const named = `${machine.world.site.own.name} ${state}${machine.world.isDamaged ? ' damaged' : ''}`;
+        const named = machine.describe();
         if (member === undefined) return named;
         const { raft } = member.node;
         const voters = raft.tracker.configuration.voters.map((id) => this.machine(id)?.world.site.own.name);
@@ -251,7 +252,8 @@ export class SimCluster {
 
   #atRest(): boolean {
     return this.#members().every(
-      ({ host, isStopping }) =>
+      ({ host, isStopping, world }) =>
+        !world.isDamaged &&
         host?.ready === true &&
         !isStopping &&
         host.quiet &&
@@ -313,8 +315,6 @@ export class SimCluster {
     else if (how === 'killed') counts.kills++;
     else if (how === 'disk failed') counts.diskFailures++;
     else if (how === 'removed') counts.removed++;
-    else if (how === 'repaired' || how === 'refused') counts[how]++;
-    if (how === 'repaired') machine.world.counts.rebuilds++;
     if (host !== undefined) {
       this.#serving.delete(host);
       for (const wire of this.#wires.get(host) ?? []) wire.cut(false);
@@ -322,9 +322,8 @@ export class SimCluster {
       this.clients.leave(host);
       this.v2?.leave(host);
     }
-    if (machine.retired) return;
-    const goesOn = how === 'halted' || how === 'repaired';
-    const downMs = goesOn ? 1 : this.healing ? 100 : 20 + random.below(random.pick([200, 2000, 8000]));
+    if (machine.retired || how === 'halted') return;
+    const downMs = this.healing ? 100 : 20 + random.below(random.pick([200, 2000, 8000]));
     schedule.after(downMs, () => {
       if (!machine.up && !machine.retired) machine.start();
     });

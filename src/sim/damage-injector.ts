@@ -4,6 +4,7 @@
  *
  * Limit: damage to a log that a start cannot tell from a torn write is taken back, because nothing can repair it.
  */
+
 import { noBytes } from '../base/bytes.js';
 import { crc32c } from '../base/crc32c.js';
 import type { MemberId } from '../base/ids.js';
@@ -11,8 +12,8 @@ import { silentLogger } from '../base/logger.js';
 import type { Random } from '../base/random.js';
 import { decodeIdentity, identityFileIn } from '../member/repair/identity-file.js';
 import { repairPath } from '../member/repair/survey.js';
+import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import { messageType } from '../wire/raftpb/types.js';
-import type { Disk, DiskFile } from '../wire/wal/disk.js';
 import { sectorBytes } from '../wire/wal/format.js';
 import { openWalAt } from '../wire/wal/open.js';
 import { lastWritten } from '../wire/wal/segment-reader.js';
@@ -21,9 +22,10 @@ import type { SimCluster } from './cluster.js';
 import type { SimDisk } from './disk.js';
 import type { SimHost } from './host.js';
 import type { Machine } from './machine.js';
-import { logFolder, memberFolder } from './repairs.js';
+import { logFolder, memberFolder, readingOnly } from './repairs.js';
+import { rowsOf, type ValuesImage } from './values.js';
 
-const kinds = ['catalog', 'block', 'hash', 'logBit', 'logBit', 'logSector', 'logRemoved'] as const;
+const kinds = ['catalog', 'flipped', 'flipped', 'lost', 'logBit', 'logBit', 'logSector', 'logRemoved'] as const;
 type Kind = (typeof kinds)[number] | 'identity' | 'marker';
 const aims = ['one', 'one', 'one', 'two', 'survivor', 'survivor'] as const;
 
@@ -33,6 +35,8 @@ export const noDamageCounts = () => ({
   damagedMarkers: 0,
   damagedDuringRepair: 0,
   damagedTwo: 0,
+  damagedAll: 0,
+  readErrors: 0,
   damagedSurvivor: 0,
 });
 
@@ -50,12 +54,17 @@ export class DamageInjector {
     this.#later(1500 + this.#random.below(1000));
   }
 
-  /** Whether the damage has left no quorum in a membership that a member may believe in. Nothing can heal that. */
+  /**
+   * Whether the cluster need not heal: no quorum has its logs, in a membership that a member may believe in, or damaged
+   * values have no copy that their member could take.
+   */
   get isTooMuch(): boolean {
     const { machines, store } = this.#cluster;
     const isIntact = (id: MemberId) => {
       const machine = this.#cluster.machine(id);
-      return machine !== undefined && !machine.retired && !machine.world.isDamaged;
+      if (machine === undefined || machine.retired || machine.world.hasLostLog) return false;
+      const { host, world } = machine;
+      return host === undefined ? !world.isDamaged || this.#hasCopy(machine) : !host.assembled.member.node.abstains;
     };
     const living = machines.filter(({ retired }) => !retired);
     const lists = [store?.list() ?? [], ...living.map(({ world }) => identityOn(world.disk)?.members ?? [])];
@@ -65,6 +74,26 @@ export class DamageInjector {
         voters.push([...host.assembled.member.node.raft.tracker.configuration.voters]);
     const lacksQuorum = (ids: readonly MemberId[]) => ids.length > 0 && 2 * ids.filter(isIntact).length <= ids.length;
     return machines.some(({ world }) => world.isDamaged) && voters.some(lacksQuorum);
+  }
+
+  /** A peer has the rows of each block whose checksum is left, or runs and has all that the member has applied. */
+  #hasCopy({ world: { values, disk } }: Machine): boolean {
+    const { machines, likeEtcd } = this.#cluster;
+    const known = identityOn(disk)?.members ?? [];
+    const peers = machines.filter(({ id, up }) => up && !likeEtcd.has(id) && known.some((each) => each.id === id));
+    const own = values.load();
+    const rowsAt = (image: ValuesImage, main: number) => rowsOf(image.load()).filter((row) => row.main === main).length;
+    const has = ({ world: { values: other } }: Machine, main: number) =>
+      !other.isDamaged && !other.badBlocks.has(main) && rowsAt(other, main) === rowsAt(values, main);
+    const blocks = [...values.badBlocks];
+    if (!disk.list(`${memberFolder}/snap/values`)?.length) return false;
+    if (!values.isDamaged && blocks.every(([main, how]) => how === 'flipped' && peers.some((peer) => has(peer, main))))
+      return true;
+    return peers.some((peer) => {
+      const { member } = peer.host?.assembled ?? {};
+      const isAhead = member?.node.abstains === false && member.applied >= readRecordedNumber(own, appliedKey);
+      return isAhead && rowsOf(own).some(({ main }) => !values.badBlocks.has(main) && has(peer, main));
+    });
   }
 
   #later(ms: number): void {
@@ -79,6 +108,8 @@ export class DamageInjector {
     const random = this.#random;
     const { machines, leader } = this.#cluster;
     const able = random.shuffle(machines.filter((machine) => this.#canRepair(machine)));
+    if (random.oneIn(4)) this.#failReads(able.slice(random.below(able.length + 1)));
+    if (random.oneIn(10) && able.every((machine) => this.#damage(machine, 'flipped'))) this.counts.damagedAll++;
     const unfinished = machines.filter(({ world, retired }) => world.isDamaged && !retired).length;
     // Otherwise most runs would end with too much damage.
     if (2 * (unfinished + 1) >= able.length && !random.oneIn(8)) return;
@@ -89,6 +120,15 @@ export class DamageInjector {
     this.#damage(first, random.pick(kinds));
     if (aim !== 'two' || second === undefined || second === first) return;
     if (this.#damage(second, random.pick(kinds))) this.counts.damagedTwo++;
+  }
+
+  #failReads(machines: readonly Machine[]): void {
+    const ms = this.#random.pick([0, 0, 300, 2000, 5000]);
+    for (const { world } of machines) {
+      world.values.failingReads = 1;
+      world.values.readsFailUntilMs = this.#cluster.nowMs + ms;
+      this.counts.readErrors++;
+    }
   }
 
   /** Lets only the leader and a bare quorum commit for a while. Then all of them fail but one, which is damaged. */
@@ -119,20 +159,21 @@ export class DamageInjector {
   }
 
   #damage(machine: Machine, kind: Kind): boolean {
-    const { world, host, asleep } = machine;
+    const { world } = machine;
     if (!this.#canRepair(machine)) return false;
     const isDuringRepair = world.isDamaged;
-    if (kind === 'block' || kind === 'hash') {
-      if (host === undefined || asleep || !host.assembled.repair.isPossible) return false;
-      world.isDamaged = world.values.isDamaged = true;
-      const damage = { cause: kind === 'hash' ? 'hash' : 'values', path: '', error: 'found while serving' } as const;
-      machine.enter(() => host.assembled.repair.report(damage));
+    if (kind === 'flipped' || kind === 'lost') {
+      const rows = rowsOf(world.values.load());
+      if (rows.length === 0) return false;
+      world.values.badBlocks.set(this.#random.pick(rows).main, kind);
+      world.isDamaged = true;
     } else {
       machine.powerFails('tear');
       // The process may have been killed before, and have left writes that are not durable.
       world.crash('keep');
       if (!this.#damageFile(machine, kind)) return false;
     }
+    world.hasLostLog ||= kind.startsWith('log');
     if (kind.startsWith('log')) this.counts.damagedLogs++;
     else if (kind === 'identity' || kind === 'marker') this.counts.damagedMarkers++;
     else this.counts.damagedValues++;
@@ -212,21 +253,4 @@ export function behaveLikeEtcd(host: SimHost): void {
 function identityOn(disk: SimDisk) {
   const bytes = disk.peek(identityFileIn(memberFolder));
   return bytes && decodeIdentity(bytes);
-}
-
-function readingOnly(disk: SimDisk): Disk {
-  const none = () => {};
-  const file: DiskFile = {
-    path: '',
-    sizeBytes: 0,
-    write: none,
-    truncate: none,
-    writeNow: none,
-    truncateNow: none,
-    syncNow: none,
-    close: none,
-  };
-  const changes = { makeDirectoryNow: none, renameNow: none, removeNow: none, syncDirectoryNow: none };
-  const later = { rename: none, remove: none, syncDirectory: none, soon: none };
-  return { list: (path) => disk.list(path), read: (path) => disk.read(path), open: () => file, ...changes, ...later };
 }

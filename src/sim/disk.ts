@@ -147,6 +147,23 @@ export class SimDisk implements Disk {
     }
   }
 
+  /** Copies everything as it is now. The result puts the copy in its place. */
+  snapshot(): () => void {
+    const copyOf = (directory: SimDirectory): SimDirectory => {
+      const copy = new SimDirectory();
+      for (const [name, node] of directory.now) {
+        if (node instanceof SimDirectory) copy.now.set(name, copyOf(node));
+        else copy.now.set(name, Object.assign(new SimInode(), { now: node.now.copy(), durable: node.now.copy() }));
+      }
+      copy.durable = new Map(copy.now);
+      return copy;
+    };
+    const root = copyOf(this.#root);
+    return () => {
+      this.#root = root;
+    };
+  }
+
   /** Returns the file's current content without counting a call, or undefined if it does not exist. */
   peek(path: string): Bytes | undefined {
     const node = this.#find(path);

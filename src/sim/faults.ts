@@ -54,6 +54,26 @@ export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> 
   clockTooFast: [/^lease \d+ ends at/],
 };
 
+/** Mistakes that break the six rules of repairs. They show in `incidents.ts`. */
+export const incidentFaults = [
+  /** One failed read begins a repair. */
+  'damageNotProven',
+  /** A damaged member does nothing while another one is damaged too. */
+  'majorityGivesUp',
+  /** The database of any follower is taken. */
+  'sourceNotVouched',
+  /** A member that has got its data from a peer counts as a witness of its own. */
+  'copyIsWitness',
+  /** A leader is followed whatever its history. */
+  'conflictIgnored',
+  /** A repair deletes whatever the last one has set aside. */
+  'lastCopyDeleted',
+  /** A membership change counts every connected member as healthy. */
+  'abstainerCounted',
+  /** A member that waits for help tells its operator to delete its data. */
+  'deletionAdvised',
+] as const;
+
 /** Mistakes of a repair. They show only if disks are damaged. */
 export const repairFaults = [
   /** A member that has lost its log votes before it has caught up. */
@@ -64,6 +84,7 @@ export const repairFaults = [
   'entriesNotKept',
   /** The second copy of term and vote is not kept up to date. */
   'voteNotCopied',
+  ...incidentFaults,
 ] as const;
 
 /** `voteForgotten`: a start does not recover the vote. A member without peers does not notice this fault. */

@@ -12,10 +12,10 @@ import { Histogram, HistogramsBy } from '../base/histogram.js';
 import type { MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
 import type { Assembled } from '../member/assembly.js';
+import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import { type MemberOptions, memberDefaults, requestDefaults } from '../member/options.js';
 import type { PeerAnswer, PeerRequest } from '../member/peers.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
-import type { RepairDirectory } from '../member/repair/directory.js';
 import type { World } from '../member/world.js';
 import type { ProcessView } from '../server/endpoints.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
@@ -45,8 +45,6 @@ export class SimHost implements PeerProcess {
   /** Undefined until the server has been assembled. */
   #alive: Assembled | undefined;
   #nextTickMs: number;
-  /** Whether the member was removed from the cluster and must stop for good. */
-  removed = false;
   #stalledToMs = 0;
   #stopped = false;
 
@@ -55,8 +53,10 @@ export class SimHost implements PeerProcess {
     world: SimWorld,
     witness: LogObserver,
     assembled: (host: SimHost) => void = () => {},
-    directory?: RepairDirectory,
+    link?: LifecycleLink,
   ) {
+    const directory = link?.directory;
+    const within = (done: () => void) => () => this.assembled.boundary.run(done);
     const { options, site } = world;
     this.#world = world;
     this.#startedMs = world.nowMs;
@@ -79,9 +79,9 @@ export class SimHost implements PeerProcess {
         witness.appended(batch);
         storage.append(batch);
       },
-      saveSnapshot: (snapshot, done) => storage.saveSnapshot(snapshot, done),
+      saveSnapshot: (snapshot, done) => storage.saveSnapshot(snapshot, within(done)),
       release: (index) => storage.release(index),
-      restore: (index, done) => storage.restore(index, done),
+      restore: (index, done) => storage.restore(index, within(done)),
       ...site.network.begin(this),
       values: storage.values,
       logFiles: storage.logFiles,
@@ -97,15 +97,13 @@ export class SimHost implements PeerProcess {
       around: noProcess,
       defragment: (done) => done(undefined),
       passwords: plainPasswords,
-      // The machine sees `hasHalted`.
-      repairHost: directory && { directory, damageOf: () => undefined, halted() {} },
+      link,
     });
     if (options.fault === 'votesTooEarly') this.assembled.member.node.abstains = false;
+    if (options.fault === 'conflictIgnored') this.assembled.member.historyGuard = undefined;
+    if (options.fault === 'abstainerCounted') this.assembled.repair.survey = (done) => done(new Map());
     this.#alive = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);
-    this.assembled.departure.whenLeaving(() => {
-      this.removed = true;
-    });
     assembled(this);
     this.server.start();
   }
@@ -147,7 +145,7 @@ export class SimHost implements PeerProcess {
 
   /** Whether the member serves, which it does once it has published itself. */
   get ready(): boolean {
-    return this.assembled.background.publication.done;
+    return this.assembled.background.publication.done && !this.assembled.boundary.isHalted;
   }
 
   /** Whether no work is in progress. */
@@ -213,6 +211,7 @@ export class SimHost implements PeerProcess {
   stop(): void {
     const { member, restoring, store } = this.assembled;
     this.server.stop();
+    if (this.assembled.boundary.isHalted) return;
     let finished = false;
     this.server.finish(() => {
       finished = true;
@@ -241,7 +240,7 @@ export class SimHost implements PeerProcess {
   }
 
   received(message: Message): void {
-    this.assembled.member.received(message);
+    this.server.received(message);
   }
 
   /** Handles a snapshot message and its database. Calls `done` when the database has been accepted. */

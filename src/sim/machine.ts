@@ -2,7 +2,8 @@
  * A machine in a simulated cluster: whether a process runs on it, and when that process does its work.
  *
  *     down -> [start] -> up -> [pause] -> asleep -> [wake] -> up -> [power fails, killed, disk fails, removed] -> down
- *     down -> [start finds damage] -> rebuilding -> [repaired, refused, or any of these] -> down
+ *
+ * Within a process, the member's lifecycle starts and halts servers, as in production.
  *
  * Input for a sleeping process is queued, like bytes in a socket. The process checks its timers only after it wakes,
  * when all of them are late.
@@ -10,8 +11,9 @@
 import { check } from '../base/check.js';
 import type { MemberId } from '../base/ids.js';
 import type { Random } from '../base/random.js';
+import type { Ending } from '../member/lifecycle/lifecycle.js';
+import { type SupervisedMachine, Supervisor } from '../member/lifecycle/supervisor.js';
 import { memberDefaults } from '../member/options.js';
-import type { RepairDirectory } from '../member/repair/directory.js';
 import { DiskFailure } from '../wire/wal/disk.js';
 import { rule } from './checker.js';
 import type { ClusterChecker } from './cluster-checker.js';
@@ -19,9 +21,11 @@ import { type CrashMode, SimCrash } from './disk.js';
 import { SimHost } from './host.js';
 import type { NetworkHost, SimNetwork } from './network.js';
 import type { PeerProcess } from './peer-process.js';
-import { logFolder, repairDirectoryOf, SimDamage, SimRebuild } from './repairs.js';
+import { HaltedProcess, logFolder, repairDirectoryOf, stoppedFilesOf } from './repairs.js';
 import type { Schedule } from './schedule.js';
-import type { SimWorld } from './world.js';
+import { rowsOf, SimDamage, valuesDamage } from './values.js';
+import { watchedDecisions, watchedLog } from './watched-lifecycle.js';
+import type { LogObserver, SimWorld } from './world.js';
 
 /** A sleeping process queues at most this much input. The rest is lost with its connections. */
 const heldMax = 2000;
@@ -32,7 +36,7 @@ export interface MachineParts {
   readonly schedule: Schedule;
   readonly random: Random;
   readonly network: SimNetwork;
-  readonly checker: ClusterChecker;
+  readonly checker: Pick<ClusterChecker, 'begins' | 'look' | 'follow'> & { viewOf(id: MemberId): LogObserver };
   /** Called when something has happened in the process, so that its output can be read. */
   readonly looked: (host: SimHost) => void;
   readonly begun: (host: SimHost) => void;
@@ -45,16 +49,8 @@ interface DeferredAction {
   readonly ofClient: boolean;
 }
 
-/** `halted` and `repaired` end only a step of a repair. A real process goes on, so the next one starts at once. */
-export type ExitReason =
-  | 'power failed'
-  | 'killed'
-  | 'disk failed'
-  | 'stopped'
-  | 'removed'
-  | 'halted'
-  | 'repaired'
-  | 'refused';
+/** `halted` ends only a server. The process goes on. */
+export type ExitReason = 'power failed' | 'killed' | 'disk failed' | 'stopped' | 'removed' | 'halted';
 
 export class Machine implements NetworkHost {
   host: SimHost | undefined;
@@ -66,7 +62,11 @@ export class Machine implements NetworkHost {
   diskMs = 0.3;
   diskStallsToMs = 0;
   readonly #parts: MachineParts;
-  #rebuild: SimRebuild | undefined;
+  #supervisor: Supervisor | undefined;
+  /** Set while the process runs no server. */
+  #halted: HaltedProcess | undefined;
+  /** What the lifecycle has asked for, to be done once the member's current call has returned. */
+  #pending: (() => void) | undefined;
   #lives = 0;
   #held: DeferredAction[] = [];
   #tickDue = false;
@@ -87,65 +87,144 @@ export class Machine implements NetworkHost {
   }
 
   get up(): boolean {
-    return this.host !== undefined || this.#rebuild !== undefined;
+    return this.#supervisor !== undefined;
+  }
+
+  get state() {
+    return this.#supervisor?.lifecycle.state;
+  }
+
+  get isServing(): boolean {
+    return this.state === 'serving';
+  }
+
+  describe(): string {
+    const { site, isDamaged } = this.world;
+    const state = this.retired ? 'retired' : this.asleep ? 'asleep' : (this.state ?? 'down');
+    const { cause = '', detail = '' } = this.#supervisor?.directory?.progress.status ?? {};
+    return `${site.own.name} ${state}${isDamaged ? ` damaged (${cause}: ${detail})` : ''}`;
   }
 
   /** Starts a process. A disk failure or a power failure may end it at once. */
   start(): void {
     check(!this.up && !this.retired, 'one process at a time');
     const { schedule, random } = this.#parts;
-    this.life = ++this.#lives;
-    this.#held = [];
-    this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = false;
-    this.#restedAtMs = Number.POSITIVE_INFINITY;
-    this.world.nowMs = schedule.nowMs;
+    const { world } = this;
+    const { heartbeatMs, electionMs } = memberDefaults;
+    this.#beginLife();
+    world.nowMs = schedule.nowMs;
     try {
-      this.#open(this.world.options.repairs === true ? repairDirectoryOf(this.world) : undefined);
+      const machine = this.#supervised();
+      const files = stoppedFilesOf(world, (act) => this.#after(random.below(50), () => this.deliver(act)));
+      const directory = world.options.repairs ? repairDirectoryOf(world, watchedLog, () => machine.nowMs()) : undefined;
+      const parts = { machine, stored: directory && { directory, files }, log: watchedLog, electionMs };
+      this.#supervisor = new Supervisor({ ...parts, decisions: watchedDecisions(world) });
+      this.#supervisor.start();
     } catch (error) {
       this.#failed(error);
       return;
     }
-    const periodMs = memberDefaults.heartbeatMs / this.world.clockRate;
-    this.#tickAfter(random.below(memberDefaults.heartbeatMs), periodMs, this.life);
+    this.#tickAfter(random.below(heartbeatMs), heartbeatMs / world.clockRate, this.#supervisor);
+    this.#runPending();
     this.enter(() => {});
   }
 
-  #open(directory: RepairDirectory | undefined): void {
+  /** Each server, and each time between two, has connections of its own. */
+  #beginLife(): void {
+    this.life = ++this.#lives;
+    this.#held = [];
+    this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = false;
+    this.#restedAtMs = Number.POSITIVE_INFINITY;
+  }
+
+  #supervised(): SupervisedMachine {
+    const host = () => this.host;
+    return {
+      get assembled() {
+        return host()?.assembled;
+      },
+      nowMs: () => this.#parts.schedule.nowMs * this.world.clockRate,
+      damageOf: (cause) => (cause instanceof SimDamage ? cause.damage : undefined),
+      open: (done) => done(this.#open()),
+      serveClients() {},
+      standBy() {},
+      connect: () => {
+        check(this.#halted !== undefined, 'the server was closed');
+        const { peers, send } = this.world.site.network.begin(this.#halted);
+        return Object.assign(peers, { send });
+      },
+      close: (done) => {
+        this.#pending = () => this.#close(done);
+      },
+      stop: (ending) => {
+        this.#pending = () => this.#exit(ending);
+      },
+    };
+  }
+
+  #open(): { readonly cause: unknown } | undefined {
     const { checker, begun } = this.#parts;
     const { world } = this;
     const assembled = (host: SimHost) => {
       this.host = host;
+      this.#halted = undefined;
       begun(host);
       checker.begins(host);
     };
     try {
-      const damage = directory?.damageAtStart();
-      if (damage !== undefined) throw new SimDamage(damage);
-      if (world.isDamaged && directory?.canRepair === false && world.disk.list(logFolder)?.some(isSegment) !== true)
+      if (world.hasLostLog && world.disk.list(logFolder)?.some(isSegment) !== true)
         throw new SimDamage({ cause: 'log', path: logFolder, error: 'there is no log' });
-      this.host = new SimHost(world, checker.viewOf(this.id), assembled, directory);
-    } catch (error) {
-      if (!(error instanceof SimDamage) || directory === undefined) throw error;
-      rule(world.isDamaged, () => `a member finds damage where there is none: ${error.message}`);
-      // The operator has to replace such a member.
-      if (!directory.canRepair) return this.lose();
-      directory.begin(error.damage);
-      this.#rebuild = new SimRebuild(world, directory);
+      new SimHost(world, checker.viewOf(this.id), assembled, this.#supervisor);
+      return undefined;
+    } catch (cause) {
+      if (cause instanceof SimDamage) return { cause };
+      throw cause;
     }
   }
 
+  #close(done: () => void): void {
+    const { host, world } = this;
+    check(this.#supervisor !== undefined, 'a process runs');
+    this.host = undefined;
+    this.#halted = new HaltedProcess(world, this.#supervisor);
+    const { crashAtCall } = world.disk;
+    world.kill();
+    world.disk.crashAtCall = crashAtCall;
+    this.#beginLife();
+    this.#parts.network.ended(this.id);
+    this.#parts.ended(this, host, 'halted');
+    this.deliver(done);
+    this.enter(() => {});
+  }
+
+  #exit(ending: Ending): void {
+    if (ending.why === 'failed') throw ending.cause;
+    if (ending.why === 'removed') return this.#end('removed', () => this.world.kill());
+    rule(ending.why !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
+    // The operator has to replace a member that does not know its peers.
+    if (this.world.isDamaged) this.lose();
+    else this.kill();
+  }
+
+  /** Returns false if there was nothing to do. */
+  #runPending(): boolean {
+    const pending = this.#pending;
+    this.#pending = undefined;
+    pending?.();
+    return pending !== undefined;
+  }
+
   deliver(act: (process: PeerProcess) => void): void {
-    const rebuild = this.#rebuild;
-    if (rebuild === undefined) return this.enter(act);
+    const halted = this.#halted;
+    if (halted === undefined) return this.enter(act);
     this.world.nowMs = this.#parts.schedule.nowMs;
     try {
-      act(rebuild);
-      while (rebuild.ending === undefined && this.world.disk.runSoon());
+      act(halted);
+      while (this.#halted === halted && this.#pending === undefined && this.world.disk.runSoon());
     } catch (error) {
       return this.#failed(error);
     }
-    if (rebuild.ending === undefined) this.#arrange(false);
-    else this.#end(rebuild.ending, () => this.world.kill());
+    if (!this.#runPending()) this.#arrange(false);
   }
 
   hasRemoved(id: MemberId): boolean {
@@ -249,7 +328,7 @@ export class Machine implements NetworkHost {
     if (this.life === 0) return;
     this.life = 0;
     this.host = undefined;
-    this.#rebuild = undefined;
+    this.#supervisor = this.#halted = this.#pending = undefined;
     this.asleep = false;
     then();
     this.#parts.network.ended(this.id);
@@ -273,15 +352,11 @@ export class Machine implements NetworkHost {
     this.#parts.checker.look(host);
     this.#parts.looked(host);
     if (this.life !== life) return;
-    if (host.removed) return this.#end('removed', () => this.world.kill());
-    if (host.assembled.repair.hasHalted) {
-      rule(
-        this.world.isDamaged,
-        () => `a member repairs itself without damage: ${host.assembled.repair.status?.error}`,
-      );
-      return this.#end('halted', () => this.world.kill());
+    if (this.#runPending()) return;
+    if (this.isServing) {
+      this.world.hasLostLog = false;
+      this.world.isDamaged = this.world.values.badBlocks.size > 0;
     }
-    if (host.ready) this.world.isDamaged = false;
     this.#arrange(more);
   }
 
@@ -331,17 +406,32 @@ export class Machine implements NetworkHost {
     });
   }
 
-  #tickAfter(ms: number, periodMs: number, life: number): void {
+  #tickAfter(ms: number, periodMs: number, supervisor: Supervisor): void {
     this.#parts.schedule.after(ms, () => {
-      if (this.life !== life) return;
-      this.#tickAfter(periodMs, periodMs, life);
+      if (this.#supervisor !== supervisor) return;
+      this.#tickAfter(periodMs, periodMs, supervisor);
       if (this.asleep) this.#tickDue = true;
       else this.#tick();
     });
   }
 
   #tick(): void {
-    this.deliver((running) => running.tick());
+    this.deliver((running) => {
+      running.tick();
+      this.#scrub();
+      this.#supervisor?.tick();
+    });
+  }
+
+  /** Finds damaged blocks now and then. One that a compaction has dropped is gone. */
+  #scrub(): void {
+    const { values } = this.world;
+    if (values.badBlocks.size === 0 || !this.isServing || !this.#parts.random.oneIn(10)) return;
+    const rows = rowsOf(values.load());
+    for (const main of values.badBlocks.keys()) {
+      if (!rows.some((row) => row.main === main)) values.badBlocks.delete(main);
+      else this.#supervisor?.report({ kind: 'scrubbed', damage: valuesDamage(`block ${main} is damaged`) });
+    }
   }
 
   #after(ms: number, act: () => void): void {

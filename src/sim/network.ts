@@ -59,6 +59,8 @@ export class SimNetwork {
   onSend: (from: MemberId, message: Message) => void = () => {};
   messages = 0;
   snapshots = 0;
+  /** For each request in flight, what fails it, and the member that is to answer it. */
+  readonly requests = new Map<() => void, MemberId>();
   readonly #stations = new Map<MemberId, NetworkHost>();
   readonly #links = new Map<string, Link>();
   readonly #blocked = new Set<string>();
@@ -96,6 +98,7 @@ export class SimNetwork {
 
   /** Breaks all connections of a machine whose process has ended. */
   ended(id: MemberId): void {
+    for (const [fail, to] of this.requests) if (to === id) this.schedule.after(1, fail);
     for (const link of this.#links.values()) if (link.from.id === id || link.to.id === id) link.cut();
   }
 
@@ -179,11 +182,14 @@ class SimPeers implements Peers {
     const { life } = own;
     let open = true;
     const answer = (found: PeerAnswer | undefined) => {
+      network.requests.delete(fail);
       if (!open || own.life !== life) return;
       open = false;
       own.deliver(() => answered(found));
     };
-    network.schedule.after(request.timeoutMs / this.host.rate, () => answer(undefined));
+    const fail = () => answer(undefined);
+    network.requests.set(fail, id);
+    network.schedule.after(request.timeoutMs / this.host.rate, fail);
     if (other === undefined || !this.#known.has(id)) {
       network.schedule.after(0, () => answer(undefined));
       return;

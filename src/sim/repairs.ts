@@ -1,94 +1,148 @@
-/** Repairs on a simulated machine: its directory, and the process while raft does not run. `host/` has the real ones. */
-import type { Bytes } from '../base/bytes.js';
+/** What the lifecycle needs of a simulated machine while no server runs: its files, and its peer port. */
+import { type Bytes, equalBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { crc32c } from '../base/crc32c.js';
-import { silentLogger } from '../base/logger.js';
-import type { Serve } from '../http/exchange.js';
+import type { Logger } from '../base/logger.js';
 import { stoppedPeerPort } from '../http/repair.js';
-import { memberDefaults } from '../member/options.js';
+import type { Supervisor } from '../member/lifecycle/supervisor.js';
 import type { PeerAnswer, PeerRequest } from '../member/peers.js';
 import { RepairDirectory } from '../member/repair/directory.js';
-import { Rebuild, stoppedReport } from '../member/repair/rebuild.js';
-import { snapFolderIn } from '../member/repair/replacement.js';
-import type { Damage } from '../member/repair/status.js';
+import type { DamagedBlock, ExaminedValues, StoppedFiles } from '../member/repair/examination.js';
+import { decodeRevisions, encodeRevisions, type Row } from '../member/repair/revisions.js';
+import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
 import type { Message } from '../wire/raftpb/types.js';
+import type { Disk, DiskFile } from '../wire/wal/disk.js';
+import type { SimDisk } from './disk.js';
 import { answerPeer, type PeerProcess } from './peer-process.js';
 import { ReceivedDatabases } from './received.js';
+import { readError, rowsOf, type ValuesImage, valuesDamage } from './values.js';
 import { dataDir, type SimWorld } from './world.js';
 
 export const memberFolder = `${dataDir}/member`;
 export const logFolder = `${memberFolder}/wal`;
+const snapFolder = `${memberFolder}/snap`;
 
-/** Thrown by a start that finds damage. */
-export class SimDamage extends Error {
-  override readonly name = 'SimDamage';
-
-  constructor(readonly damage: Damage) {
-    super(`${damage.path}: ${damage.error}`);
-  }
-}
-
-export function repairDirectoryOf(world: SimWorld): RepairDirectory {
+export function repairDirectoryOf(world: SimWorld, log: Logger, nowMs: () => number): RepairDirectory {
   const { disk, options } = world;
   const files = { disk, checksum: crc32c, memberFolder, logFolder, segmentBytes: options.segmentBytes, walDir: '' };
-  const clocks = { nowMs: () => world.nowMs * world.clockRate, wallMs: () => Math.floor(world.nowMs) };
-  const directory = new RepairDirectory({ ...files, ...clocks, isEnabled: true, log: silentLogger, keepEtcdOut() {} });
+  const clocks = { nowMs, wallMs: () => Math.floor(world.nowMs) };
+  const directory = new RepairDirectory({ ...files, ...clocks, isEnabled: true, log, keepEtcdOut() {} });
+  const { replace } = directory;
   if (options.fault === 'voteNotCopied') directory.recordVote = () => {};
-  if (options.fault === 'entriesNotKept') {
-    const { replace } = directory;
-    directory.replace = (log, losesEntries) => {
+  if (options.fault === 'copyIsWitness') directory.recordCopy = () => {};
+  if (options.fault === 'lastCopyDeleted')
+    directory.replace = (replacement) => replace.call(directory, { ...replacement, isRedundant: true });
+  if (options.fault === 'entriesNotKept')
+    directory.replace = ({ log, ...rest }) => {
       const commit = log?.snapshot?.metadata.index ?? 0;
-      replace.call(directory, log && { ...log, entries: [], hardState: { ...log.hardState, commit } }, losesEntries);
+      replace.call(directory, {
+        ...rest,
+        log: log && { ...log, entries: [], hardState: { ...log.hardState, commit } },
+      });
     };
-  }
   return directory;
 }
 
-export class SimRebuild implements PeerProcess {
-  /** Set when the process must end. */
-  ending: 'repaired' | 'refused' | 'removed' | undefined;
-  readonly #world: SimWorld;
-  readonly #rebuild: Rebuild;
-  readonly #databases: ReceivedDatabases;
-  readonly #port: Serve;
+/** `later` runs something in the same process after a moment. */
+export function stoppedFilesOf(world: SimWorld, later: (act: () => void) => void): StoppedFiles {
+  return {
+    uncachedDisk: readingOnly(world.disk),
+    freeBytes: () => Number.POSITIVE_INFINITY,
+    examineValues: (_reported, done) => later(() => done(examined(world))),
+  };
+}
 
-  constructor(world: SimWorld, directory: RepairDirectory) {
-    this.#world = world;
-    this.#databases = new ReceivedDatabases(world.disk, snapFolderIn(directory.options));
-    this.#port = stoppedPeerPort(() => stoppedReport(directory));
-    this.#rebuild = new Rebuild({
-      directory,
-      peers: world.site.network.begin(this).peers,
-      log: silentLogger,
-      electionMs: memberDefaults.electionMs,
-      done: (refusal) => {
-        this.ending ??= refusal === undefined ? 'repaired' : 'refused';
-      },
-    });
+function examined({ values: image, disk }: SimWorld): ExaminedValues {
+  const none = {
+    damagedBlocks: [],
+    applied: 0,
+    newest: undefined,
+    revisions: () => undefined,
+    pages: () => [].values(),
+  };
+  if (image.failsRead()) return { ...none, damage: readError };
+  if (!disk.list(`${snapFolder}/values`)?.length) return { ...none, damage: valuesDamage('the folder is missing') };
+  const stored = image.load();
+  const rows = rowsOf(stored);
+  const readable = rows.filter(({ main }) => !image.badBlocks.has(main));
+  const pages = () => [readable.slice(0, 20), readable.slice(20)].filter(({ length }) => length > 0).values();
+  const newest = readable.findLast(({ sub }) => sub === 0);
+  if (image.isDamaged) return { ...none, pages, newest, damage: valuesDamage('the catalog is damaged') };
+  const bad = [...image.badBlocks.keys()].filter((main) => rows.some((row) => row.main === main));
+  return {
+    damage: bad.length === 0 ? undefined : valuesDamage(`block ${bad[0]} is damaged`),
+    damagedBlocks: bad.map((main) =>
+      damagedBlock(
+        image,
+        main,
+        rows.filter((row) => row.main === main),
+      ),
+    ),
+    applied: readRecordedNumber(stored, appliedKey),
+    newest,
+    revisions: ({ from, to }) => page(readable.filter(({ main }) => main >= from.main && main < to.main)),
+    pages,
+  };
+}
+
+const page = (rows: readonly Row[]) => ({ rows, isComplete: true, revision: 0, compacted: 0 });
+
+function damagedBlock(image: ValuesImage, main: number, original: readonly Row[]): DamagedBlock {
+  return {
+    range: { from: { main, sub: 0 }, to: { main: main + 1, sub: 0 } },
+    candidateFrom({ rows }) {
+      const bytes = encodeRevisions(page(rows));
+      const isProven = image.badBlocks.get(main) === 'flipped' && equalBytes(bytes, encodeRevisions(page(original)));
+      return rows.length === original.length ? { bytes, isProven } : undefined;
+    },
+    rewrite(bytes) {
+      for (const { sub, value } of decodeRevisions(bytes)?.rows ?? []) image.overwrite(main, sub, value);
+      return image.badBlocks.delete(main);
+    },
+  };
+}
+
+export function readingOnly(disk: SimDisk): Disk {
+  const none = () => {};
+  const writes = { write: none, truncate: none, writeNow: none, truncateNow: none, syncNow: none };
+  const file: DiskFile = { path: '', sizeBytes: 0, ...writes, close: none };
+  const changes = { makeDirectoryNow: none, renameNow: none, removeNow: none, syncDirectoryNow: none };
+  const later = { rename: none, remove: none, syncDirectory: none, soon: none };
+  return { list: (path) => disk.list(path), read: (path) => disk.read(path), open: () => file, ...changes, ...later };
+}
+
+/** A process between two servers, as its peers see it. */
+export class HaltedProcess implements PeerProcess {
+  readonly #databases: ReceivedDatabases;
+
+  constructor(
+    private readonly world: SimWorld,
+    private readonly supervisor: Supervisor,
+  ) {
+    this.#databases = new ReceivedDatabases(world.disk, snapFolder);
   }
 
   get rate(): number {
-    return this.#world.clockRate;
+    return this.world.clockRate;
   }
 
   get clockMs(): number {
-    return this.#world.nowMs * this.rate;
+    return this.world.nowMs * this.rate;
   }
 
-  tick(): void {
-    this.#rebuild.tick();
-  }
+  tick(): void {}
 
   diskTurn(): boolean {
-    return this.#world.disk.turn();
+    return this.world.disk.turn();
   }
 
   received(message: Message): void {
-    this.#rebuild.received(message);
+    this.supervisor.received(message);
   }
 
   receivedSnapshot(message: Message, database: Bytes, done: () => void): void {
     check(message.snapshot !== undefined, 'a snapshot message carries one');
+    if (this.supervisor.directory?.progress.status?.phase !== 'receiving') return;
     this.#databases.keep(message.snapshot.metadata.index, database, () => {
       this.received(message);
       done();
@@ -96,7 +150,7 @@ export class SimRebuild implements PeerProcess {
   }
 
   serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void {
-    answerPeer(this.#port, request, answer);
+    answerPeer(stoppedPeerPort(this.supervisor), request, answer);
   }
 
   isRemoved(): boolean {
@@ -104,8 +158,7 @@ export class SimRebuild implements PeerProcess {
   }
 
   removedByPeer(): void {
-    this.ending ??= 'removed';
-    this.#rebuild.removedByPeer();
+    this.supervisor.report({ kind: 'end', ending: { why: 'removed' } });
   }
 
   unreachable(): void {}

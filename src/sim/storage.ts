@@ -25,8 +25,7 @@ import { Violation } from './checker.js';
 import type { SimDisk } from './disk.js';
 import type { Fault } from './faults.js';
 import { ReceivedDatabases } from './received.js';
-import { SimDamage } from './repairs.js';
-import { SimValues } from './values.js';
+import { SimDamage, SimValues } from './values.js';
 import { dataDir, type SimWorld } from './world.js';
 
 interface Identity {

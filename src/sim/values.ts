@@ -7,12 +7,16 @@
  * It keeps the rules of the real value store: commits run one at a time and in order, and each is one atomic unit of
  * values and records. The durable state is the list of all committed changes, which a start applies again.
  */
+
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { crc32c } from '../base/crc32c.js';
 import type { Random } from '../base/random.js';
+import type { Row } from '../member/repair/revisions.js';
+import type { Damage } from '../member/repair/status.js';
 import { buckets } from '../mvcc/buckets.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
+import type { ValuesView, ValueVisitor } from '../mvcc/value-store.js';
 import type { DiskFailure } from '../wire/wal/disk.js';
 import type { CrashMode, SimDisk } from './disk.js';
 import type { Fault } from './faults.js';
@@ -26,6 +30,26 @@ interface Made {
   readonly change: Change;
 }
 
+/** Thrown by a read that fails. */
+export class SimDamage extends Error {
+  override readonly name = 'SimDamage';
+
+  constructor(readonly damage: Damage) {
+    super(`${damage.path}: ${damage.error}`);
+  }
+}
+
+export const valuesDamage = (error: string): Damage => ({ cause: 'values', path: 'values', error });
+export const readError: Damage = { ...valuesDamage('EIO'), isReadError: true };
+
+export function rowsOf(values: MemoryValues): Row[] {
+  const rows: Row[] = [];
+  values.scan(0, 0, Number.POSITIVE_INFINITY, (main, sub, isTombstone, value) => {
+    return rows.push({ main, sub, isTombstone, isDropped: false, value }) > 0;
+  });
+  return rows;
+}
+
 /** The content of the disk, which outlives processes. */
 export class ValuesImage {
   durable: Change[] = [];
@@ -34,13 +58,40 @@ export class ValuesImage {
   readonly index = new SimSavedIndex();
   /** A start finds this. */
   isDamaged = false;
+  /** A block is the rows of one revision. A `flipped` one still has its checksum, and a `lost` one has not. */
+  readonly badBlocks = new Map<number, 'flipped' | 'lost'>();
+  /** Reads fail until then, and the next `failingReads` do. */
+  readsFailUntilMs = 0;
+  failingReads = 0;
 
-  constructor(readonly fault: Fault) {}
+  constructor(
+    readonly fault: Fault,
+    private readonly nowMs = () => 0,
+  ) {}
+
+  failsRead(): boolean {
+    if (this.failingReads === 0) return this.nowMs() < this.readsFailUntilMs;
+    this.failingReads--;
+    return true;
+  }
+
+  /** The committed values, as they were written. */
+  load(): MemoryValues {
+    const values = new MemoryValues();
+    for (const change of this.durable) change(values);
+    return values;
+  }
+
+  /** Changes a committed value, with its checksum. The length stays. */
+  overwrite(main: number, sub: number, value: Bytes): void {
+    this.durable.push((values) => MemoryValues.prototype.get.call(values, main, sub)?.set(value));
+  }
 
   /** The values were set aside. */
   clear(): void {
     this.durable = [];
     this.isDamaged = false;
+    this.badBlocks.clear();
     this.index.forget();
   }
 
@@ -49,6 +100,7 @@ export class ValuesImage {
     for (const { kind, change } of this.underWay) {
       if (kind === 'all') {
         this.durable = [];
+        this.badBlocks.clear();
         this.index.forget();
       }
       if (kind !== lost) this.durable.push(change);
@@ -98,8 +150,35 @@ export class SimValues extends MemoryValues {
   override append(main: number, sub: number, tombstone: boolean, value: Bytes): void {
     super.append(main, sub, tombstone, value);
     this.#changed?.(crc32c(value, 0, value.length, (main * 16 + sub) * 2 + Number(tombstone)));
-    const own = this.get(main, sub) as Bytes;
+    const own = super.get(main, sub) as Bytes;
     this.#note('value', (values) => MemoryValues.prototype.append.call(values, main, sub, tombstone, own));
+  }
+
+  override get(main: number, sub: number): Bytes | undefined {
+    const value = super.get(main, sub);
+    if (value !== undefined) this.#read(main);
+    return value;
+  }
+
+  override scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
+    super.scan(main, sub, endMain, this.#reading(visit));
+  }
+
+  override view(): ValuesView {
+    const view = super.view();
+    return { ...view, scan: (main, sub, endMain, visit) => view.scan(main, sub, endMain, this.#reading(visit)) };
+  }
+
+  #reading(visit: ValueVisitor): ValueVisitor {
+    return (main, sub, tombstone, value) => {
+      this.#read(main);
+      return visit(main, sub, tombstone, value);
+    };
+  }
+
+  #read(main: number): void {
+    if (this.#image.failsRead()) throw new SimDamage(readError);
+    if (this.#image.badBlocks.has(main)) throw new SimDamage(valuesDamage(`block ${main} is damaged`));
   }
 
   override drop(main: number, sub: number, tombstone: boolean): void {

@@ -50,6 +50,8 @@ export class Counts {
   repairs = 0;
   /** Repairs from a peer. `repairs` counts torn writes. */
   rebuilds = 0;
+  /** Halts that have ended on the same files. */
+  reloads = 0;
   entriesReplayed = 0;
 }
 
@@ -64,6 +66,11 @@ export class SimWorld {
   wallOffsetMs = 0;
   /** From any damage until the member serves again. */
   isDamaged = false;
+  /** Whether that damage has hit the log. */
+  hasLostLog = false;
+  /** An incident has given this member, or a peer, other data or another history. */
+  mayBeWrong = false;
+  mayDiverge = false;
 
   constructor(
     readonly random: Random,
@@ -71,9 +78,21 @@ export class SimWorld {
     readonly site = soloSite,
   ) {
     this.disk = new SimDisk(random.fork());
-    this.values = new ValuesImage(options.fault);
+    this.values = new ValuesImage(options.fault, () => this.nowMs);
     this.disk.makeDirectoryNow(dataDir);
     this.disk.syncDirectoryNow('/');
+  }
+
+  /** Takes a snapshot of the volume. The result goes back to it, once, while no process runs. */
+  snapshot(): () => void {
+    const restoreDisk = this.disk.snapshot();
+    const durable = [...this.values.durable];
+    return () => {
+      restoreDisk();
+      this.values.clear();
+      this.values.durable = durable;
+      this.isDamaged = true;
+    };
   }
 
   /** Simulates a power failure, or completes one that a call has reported. */

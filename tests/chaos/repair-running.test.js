@@ -114,35 +114,37 @@ test('a damaged page of the catalog is repaired in the same process, or after a 
     await etcd.put(key, key, { ttlSeconds: 3600 });
     keys.push(key);
   };
-  // A process that has repaired itself several times waits before the next repair, so the crashes come in between.
-  const cases = [['meta'], ['main'], ['free'], ['records', 'crash'], ['records'], ['segments'], ['meta', 'crash']];
-  for (const [page, crashes] of cases) {
-    const before = crashes ? 0 : repairsOf(victim);
-    await write();
-    await victim.connect().get('none');
-    // No commit is running afterwards, so the page stays in use.
-    await victim.connect().maintenance.defragment();
-    if (crashes) victim.pause();
-    damagePage(victim.dataDir, page, random);
-    if (crashes) {
-      await victim.stop('SIGKILL');
+  for (const crashes of [false, true]) {
+    for (const page of ['meta', 'main', 'free', 'records', 'segments']) {
       await write();
-      cluster.start(victim);
+      await victim.connect().get('none');
+      // No commit is running afterwards, so the page stays in use.
+      await victim.connect().maintenance.defragment();
+      if (crashes) victim.pause();
+      damagePage(victim.dataDir, page, random);
+      if (crashes) {
+        await victim.stop('SIGKILL');
+        await write();
+        cluster.start(victim);
+      }
+      await waitFor(`the repair of the page ${page}`, async () => {
+        ok(victim.process.isRunning, victim.process.tail);
+        await write();
+        return repairsOf(victim) > 0;
+      });
+      match(victim.process.stderr, /"repairing this member".*book\.lmdb/);
+      await victim.ready();
+      const own = victim.connect();
+      const { pairs } = await own.list({ prefix: 'key/' });
+      deepEqual(
+        pairs.map((pair) => pair.text()),
+        keys,
+      );
+      deepEqual(new Set(await own.leases.list()), new Set(await etcd.leases.list()));
+      // A process that has repaired itself several times waits before the next repair.
+      await victim.stop();
+      await cluster.start(victim).ready();
     }
-    await waitFor(`the repair of the page ${page}`, async () => {
-      ok(victim.process.isRunning, victim.process.tail);
-      await write();
-      return repairsOf(victim) > before;
-    });
-    match(victim.process.stderr, /"repairing this member".*book\.lmdb/);
-    await victim.ready();
-    const own = victim.connect();
-    const { pairs } = await own.list({ prefix: 'key/' });
-    deepEqual(
-      pairs.map((pair) => pair.text()),
-      keys,
-    );
-    deepEqual(new Set(await own.leases.list()), new Set(await etcd.leases.list()));
   }
 });
 

@@ -1,5 +1,5 @@
 // Proves: real members repair themselves, at the start and while they serve, also among Go members, and the history of
-// their clients stays correct. What cannot be repaired is left as it is, and refused by name.
+// their clients stays correct. What cannot be repaired is left as it is, and the member says why.
 import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { closeSync, cpSync, existsSync, openSync, readdirSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -207,7 +207,7 @@ test('a member that is killed during its repair still abstains, and no tool take
   ok(!existsSync(join(victim.dataDir, 'member', 'repair')));
 });
 
-test('damage on a majority is refused by name, and so is any with --auto-repair=false', async (t) => {
+test('damaged logs on a majority wait for a person, and any damage is refused with --auto-repair=false', async (t) => {
   const cluster = await filled(t);
   const [intact, ...victims] = cluster.members;
   for (const member of cluster.members) await member.stop();
@@ -216,9 +216,10 @@ test('damage on a majority is refused by name, and so is any with --auto-repair=
   const before = logsOf();
   for (const member of cluster.members) cluster.start(member);
   for (const victim of victims) {
-    equal(await victim.process.exited, 1);
-    match(victim.process.tail, /is damaged.*\.wal.*damage on a majority: 2 of 3/);
+    await waits(victim, /no leader can be elected without 2 of 3/);
+    match(logOf(victim), /repairing this member.*\.wal/);
   }
+  await victims[0].stop();
   victims[0].flags = ['--auto-repair=false'];
   equal(await cluster.start(victims[0]).process.exited, 1);
   match(victims[0].process.tail, /a file of the data directory is damaged/);

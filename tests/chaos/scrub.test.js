@@ -1,5 +1,8 @@
 // Proves: damage to the files of running members is found without a request, and so are members whose data differs.
 // They are repaired where a majority can help, and named by CORRUPT otherwise. Healthy members raise no alarm.
+import { requireRoot } from '../harness/root.js';
+import { call } from '../harness/stored-state.js';
+import { checkCatalog } from '../../dist/disk/values/stopped-catalog.js';
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -40,6 +43,16 @@ async function fill(members) {
   return etcd;
 }
 
+/** Waits until the cluster has made its own entries, and the member has committed them to its values. */
+async function untilCommitted(member) {
+  const etcd = member.connect();
+  await waitFor('the versions', async () => (await (await fetch(`${member.url}/version`)).json()).storage === '3.7.0');
+  await etcd.put('settled', '');
+  const { raftAppliedIndex } = await call(member.url, 'status');
+  await etcd.maintenance.defragment();
+  await waitFor('the commit', () => checkCatalog(join(member.dataDir, 'member/snap/values')) >= Number(raftAppliedIndex));
+}
+
 /** The catalog has old copies of its pages too. */
 function flipEach(path, text) {
   const bytes = readFileSync(path);
@@ -56,13 +69,14 @@ test('the scrub finds damaged and missing values and a damaged catalog, and the 
     () => rmSync(filesOf(victim, 'snap/values', '.values')[0]),
   ];
   for (const [i, damage] of damages.entries()) {
+    // A commit checks the catalog's pages too, so none may be left that could find the damage before the scrub.
+    await untilCommitted(victim);
     damage();
     await untilSaid(victim, '"repaired this member"', i + 1);
     await untilScrubbedClean(victim);
     equal(await ownValue(victim), right);
   }
-  // A commit checks the catalog's pages too, and may be the first to find that damage.
-  ok([2, 3].includes(await victim.metric('quorate_scrub_damaged_files_total')));
+  equal(await victim.metric('quorate_scrub_damaged_files_total'), 3);
   ok((await victim.metric('quorate_scrub_last_completed_timestamp_seconds')) > 0);
 
   const identity = join(victim.dataDir, 'member', 'identity');
@@ -98,7 +112,8 @@ test('with --auto-repair=false, damage is only reported', async (t) => {
   await etcd.put('still', 'serving');
 });
 
-test('damage below the page cache is found', { skip: process.getuid() !== 0 }, async (t) => {
+test('damage below the page cache is found', async (t) => {
+  requireRoot('to mount ext4');
   const disk = await SmallDisk.mount(t, { megabytes: 32, type: 'ext4' });
   const flags = [...scrubbing, `--data-dir=${join(disk.path, 'data')}`, `--wal-dir=${join(disk.image, '..', 'wal')}`];
   const member = await startMember(t, { flags });

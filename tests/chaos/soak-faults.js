@@ -2,11 +2,11 @@
  * The faults of `soak.test.js`. Each ends when its victim is whole again, so only one member is damaged at a time, and
  * resolves to the victim's name. The first member is paused and cut off like the others, but never restarted or damaged.
  */
-import { rmSync } from 'node:fs';
+import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { waitFor } from '../harness/wait.js';
-import { damageLog, damageValues, untilScrubbedClean } from './live-damage.js';
+import { damageLog, damageValues, filesOf, untilScrubbedClean } from './live-damage.js';
 
 const anyOf = ({ cluster, random }) => random.pick(cluster.members);
 const victimOf = ({ cluster, random }) => random.pick(cluster.members.slice(1));
@@ -71,6 +71,7 @@ export const faults = {
     return victim.name;
   },
   'values-stopped': (world) => whileStopped(world, damageValues),
+  'catalog-stopped': (world) => whileStopped(world, (victim) => truncateSync(filesOf(victim, 'snap/values', '.lmdb')[0], 100)),
 };
 
 async function whileRunning(world, damage) {

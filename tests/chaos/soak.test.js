@@ -2,9 +2,10 @@
 //
 //     SOAK_SECONDS=3600 SOAK_FAULT_SECONDS=30 node tests/chaos/soak.test.js
 //
-// Each fault is a round whose history is checked, compacted and dropped. No time is judged: a round that cannot be
-// finished is reported, and the next one checks its history too. SOAK_SEED changes the victims and the damage, and
+// Each fault is a round whose history is checked, compacted and dropped. A round that cannot be finished fails the test,
+// and so does a run that is too short to judge memory. SOAK_SEED changes the victims and the damage, and
 // SOAK_FAULTS names the only faults to use, separated by commas.
+import { requireRoot } from '../harness/root.js';
 import { deepEqual } from 'node:assert/strict';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,8 +19,8 @@ import { SmallDisk } from '../harness/small-disk.js';
 import { faults, heal } from './soak-faults.js';
 import { MemoryWatch } from './soak-memory.js';
 
-const totalMs = Number(process.env.SOAK_SECONDS ?? 120) * 1000;
-const roundMs = Number(process.env.SOAK_FAULT_SECONDS ?? 8) * 1000;
+const totalMs = Number(process.env.SOAK_SECONDS ?? 960) * 1000;
+const roundMs = Number(process.env.SOAK_FAULT_SECONDS ?? 15) * 1000;
 const names = process.env.SOAK_FAULTS?.split(',') ?? Object.keys(faults);
 const rates = { puts: 300, gets: 50 };
 /** A round ends with some hundred more writes, and its check. */
@@ -36,6 +37,8 @@ const events = {
   repairs: 'repaired this member',
   'found by the scrub': 'scrub found a damaged file',
   'logs renewed': 'replacing the damaged log by a snapshot',
+  'blocks rewritten': 'the damaged blocks are rewritten',
+  'databases received': 'receiving the database of',
   replacements: 'promoted this member',
   'snapshots applied': '"applied snapshot"',
   'hash mismatches': 'the data of members differs',
@@ -45,10 +48,11 @@ const isExpected = (problem) => problem.includes('rpc not supported for learner'
 
 /** The first member is never restarted, so it needs no small disk. */
 async function startOnDisks(t) {
+  requireRoot('to mount ext4');
   const dir = tempDir(t);
   const disks = new Map();
   for (const name of ['m2', 'm3']) {
-    const disk = await SmallDisk.mount(t, { megabytes: 160, type: process.getuid() === 0 ? 'ext4' : 'tmpfs' });
+    const disk = await SmallDisk.mount(t, { megabytes: 160, type: 'ext4' });
     mkdirSync(join(disk.path, 'data'), 0o700);
     symlinkSync(join(disk.path, 'data'), join(dir, `${name}.etcd`));
     disks.set(name, disk);
@@ -67,7 +71,6 @@ class Soak {
     this.world = world;
   }
 
-  /** Returns whether the round was checked. */
   async round(name, endsMs) {
     const { workload, cluster } = this.world;
     const beganMs = performance.now();
@@ -87,8 +90,7 @@ class Soak {
       outcome = `${what && `${what}, `}${result.counts.acknowledged} writes`;
     } catch (error) {
       this.#count('unfinished', 1);
-      if (/ended by itself|is not running/.test(error.message)) problems.push(error.message);
-      console.log(`${name}: NOT FINISHED: ${error.message}`);
+      problems.push(`the round was not finished: ${error.message}`);
       await heal(this.world).catch((cause) => console.log(`could not heal: ${cause.message}`));
     }
     this.#countEvents();
@@ -98,7 +100,6 @@ class Soak {
     for (const problem of problems.slice(0, 10)) console.log(`  PROBLEM: ${problem}`);
     if (this.problems.length < 100)
       this.problems.push(...problems.slice(0, 10).map((problem) => `${name}: ${problem}`));
-    return outcome !== undefined;
   }
 
   #count(key, count) {
@@ -140,10 +141,8 @@ test(`a fault every ${roundMs / 1000} s for ${totalMs / 1000} s`, async (t) => {
   // Late rounds are made up for. Each kind of fault comes at least once, however slow the machine is.
   for (let round = 0; round < names.length || performance.now() - beganMs < totalMs; round++)
     await soak.round(names[round % names.length], Math.min(beganMs + (round + 1) * roundMs, beganMs + totalMs));
-  const isChecked = (await soak.round('no fault', 0)) || (await soak.round('no fault', 0));
-  if (!isChecked) soak.problems.push('the cluster did not come to rest, so the last rounds are not checked');
+  await soak.round('no fault', 0);
   if (soak.totals['hash mismatches'] > 0) soak.problems.push('members have found their hashes to differ');
-  for (const name of names) if (soak.totals[name] === undefined) soak.problems.push(`no round of ${name} was finished`);
   console.log(soak.totals);
   const { lines, problems } = memory.verdict();
   console.log(lines.join('\n'));

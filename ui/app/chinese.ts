@@ -309,8 +309,8 @@ export const chinese = {
   Alarm: '警报',
   'Replace {name} with a new member': '用新成员替换 {name}',
   'Remove the member.': '移除它。',
-  'Delete its data directory, add it again, and start it as an existing member.':
-    '删除其数据目录，重新添加，并以现有集群成员的身份启动。',
+  'Move its data directory aside, add it again, and start it as an existing member.':
+    '移走其数据目录，重新添加，并以现有集群成员的身份启动。',
   'When it has caught up, disarm the alarm.': '待它追上后，解除告警。',
   'no leader': '无领导者',
   'No leader. Writes are blocked.': '没有领导者，写入正在等待。',
@@ -578,6 +578,11 @@ export const chinese = {
   '{name} raised an alarm because its disk was full.': '{name} 因磁盘已满触发了告警。',
   'The cluster rejects writes, although the database is below its quota.': '数据库未达到配额，但集群拒绝写入。',
   'Make sure that its disk has free space.': '请确保其磁盘有可用空间。',
+  'The history of {name} conflicts with that of another member.': '{name} 的历史与其他成员冲突。',
+  'It has stopped serving. Each side may have acknowledged writes that the other lacks.': '它已停止服务。双方都可能有对方缺少的已确认写入。',
+  'Keep the files of all members, and choose which history to keep: see docs/how-to/repair.md.': '请保留所有成员的文件，并选择要保留的历史：参见 docs/how-to/repair.md。',
+  'conflicting histories': '历史冲突',
+  'Choose which history to keep': '选择要保留的历史',
   '{name} does not have enough disk space to repair its data.': '{name} 的磁盘空间不足，无法修复数据。',
   'It needs about {neededBytes} and has {freeBytes} free. The repair resumes automatically when there is enough space.':
     '约需 {neededBytes}，剩余 {freeBytes}。有空间后，修复会自动继续。',

@@ -138,7 +138,7 @@ export class LiveSource implements MemberSource {
   }
 
   fingerprint() {
-    const { member, repair, store } = this.#assembled;
+    const { member, boundary, store } = this.#assembled;
     return this.#betweenEntries(async () => {
       const mark = { index: member.applied, revision: member.revision, timeMs: this.clock.latestMs };
       const { resets } = store;
@@ -147,7 +147,7 @@ export class LiveSource implements MemberSource {
         if (store.resets !== resets) throw new BackupError(receiving);
       }).catch((cause: unknown) => {
         // The hash reads all values, so it may be the first to find damage.
-        repair.caught(cause);
+        boundary.caught(cause);
         throw new BackupError(beingRepaired);
       });
       return { ...mark, fingerprint };
@@ -205,8 +205,8 @@ export class LiveSource implements MemberSource {
 
   /** Why the member's data must not be backed up now. */
   get #unsound(): string | undefined {
-    const { alarms, member, repair, restoring } = this.#assembled;
-    if (repair.hasHalted) return beingRepaired;
+    const { alarms, member, boundary, restoring } = this.#assembled;
+    if (boundary.isHalted) return beingRepaired;
     if (restoring.active) return receiving;
     const isCorrupt = alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId);
     return isCorrupt ? 'this member has the alarm CORRUPT, so its data is not backed up' : undefined;

@@ -1,4 +1,5 @@
 /** Starts the member described by the options, and ends the process as etcd does. `quorate.ts` lists the exit codes. */
+
 import { readdirSync } from 'node:fs';
 import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
@@ -15,6 +16,7 @@ import { type LogSettings, openLogger } from '../../host/logging/open-logger.js'
 import { endByFault, endOnFault } from '../../host/process/crash.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { stopOnSignals } from '../../host/process/signals.js';
+import { DiskFailure } from '../../wire/wal/disk.js';
 import type { Origins } from './config-text.js';
 import { fileAdvice } from './file-advice.js';
 import { defaultLogSettings } from './log-settings.js';
@@ -102,7 +104,8 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
     // The member was removed from its cluster, which is a normal end.
     process.exit(0);
   } catch (cause) {
-    if (cause instanceof Unservable) endUnserved(log, cause);
+    if (cause instanceof Unservable || cause instanceof DamagedFile) throw cause;
+    if (cause instanceof DiskFailure || isBug(cause)) endByFault(log, cause, 'repair');
     log.log('fatal', 'listener failed', { error: faultText(cause) });
     process.exit(1);
   }

@@ -65,8 +65,8 @@ function adviceFor(damages: readonly Finding[], dataDir: string): string[] {
   const isOfCatalog = damages.some(({ path }) => path.endsWith('.lmdb'));
   return [
     'What to do:',
-    '- If other members run, replace this one: quoratectl member remove, quoratectl member add, then start it with an',
-    '  empty data directory. No data is lost.',
+    '- In a cluster, keep its files and start it among the others: it repairs itself. Replace it with quoratectl member',
+    '  remove and member add only if the others have a quorum without it.',
     `- If it is alone, restore its last backup, or save ${rescued}:`,
     `    quorateutl snapshot save rescued.db --data-dir ${dataDir} --despite-damage`,
     ...(isOfCatalog

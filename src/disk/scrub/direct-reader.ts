@@ -5,7 +5,7 @@
  * That takes `O_DIRECT`. Where the platform or the file system lacks it, reads go through the cache. A file is open only
  * during one read, so it can be renamed or removed at any time.
  */
-import { closeSync, constants, openSync, read, readSync } from 'node:fs';
+import { closeSync, constants, openSync, read, readSync, statSync } from 'node:fs';
 import { promisify } from 'node:util';
 import type { Bytes } from '../../base/bytes.js';
 import { codeOf } from '../platform.js';
@@ -81,4 +81,42 @@ export class DirectReader {
       }
     }
   }
+}
+
+/** A file that does not change, read in windows of `windowBytes`. What `read` returns stays valid. */
+export class UncachedFile {
+  readonly sizeBytes: number;
+  readonly #reader = new DirectReader();
+  #window: Bytes = new Uint8Array(0);
+  #from = 0;
+  /** A window up to here had a bad sector, so only what is asked for is read. */
+  #failsUntil = 0;
+
+  constructor(
+    readonly path: string,
+    private readonly windowBytes: number,
+  ) {
+    this.sizeBytes = statSync(path).size;
+  }
+
+  read(offset: number, length: number): Bytes {
+    if (offset + length > this.sizeBytes) throw new Error(`the file ends before byte ${offset + length}`);
+    if (offset < this.#from || offset + length > this.#from + this.#window.length) {
+      this.#window = this.#readWindow(offset, length).slice();
+      this.#from = offset;
+    }
+    return this.#window.subarray(offset - this.#from, offset - this.#from + length);
+  }
+
+  #readWindow(offset: number, length: number): Bytes {
+    try {
+      if (offset >= this.#failsUntil)
+        return this.#reader.readNow(this.path, offset, Math.max(length, this.windowBytes));
+    } catch {
+      this.#failsUntil = offset + this.windowBytes;
+    }
+    return this.#reader.readNow(this.path, offset, length);
+  }
+
+  close(): void {}
 }

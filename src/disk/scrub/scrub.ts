@@ -2,7 +2,7 @@
  * Reads all files of a running member, slowly and again and again, to find damage while other members still have a
  * good copy.
  *
- * Rule: a file counts as damaged only if two checks in a row say so, and the member still uses it after them. So a file
+ * Rule: a file counts as damaged only if three checks in a row say so, and the member still uses it after them. So a file
  * that is replaced, purged or written during a check is never reported.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -101,8 +101,10 @@ export class Scrub {
   }
 
   async #confirmedFault(check: FileCheck): Promise<string | undefined> {
-    if ((await this.#fault(check)) === undefined) return undefined;
-    await this.#rest(this.#pace.recheckMs);
+    for (let rechecks = 2; rechecks > 0; rechecks--) {
+      if ((await this.#fault(check)) === undefined) return undefined;
+      await this.#rest(this.#pace.recheckMs);
+    }
     return this.#fault(check);
   }
 

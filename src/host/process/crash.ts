@@ -14,19 +14,9 @@ const panicExitCode = 2;
 
 const advice = 'if the next start ends so too, start with --plain-index; see docs/how-to/recovery.md';
 
-const handlers = new Set<(cause: unknown) => boolean>();
-
-/** The process goes on after an uncaught error if `handle` returns true for it. Returns a function that undoes this. */
-export function handleBeforeCrash(handle: (cause: unknown) => boolean): () => void {
-  handlers.add(handle);
-  return () => handlers.delete(handle);
-}
-
-/** From now on, every uncaught error or unhandled rejection ends the process, unless it starts a repair. */
+/** From now on, every uncaught error or unhandled rejection ends the process. */
 export function endOnFault(log: LineLogger): void {
-  process.on('uncaughtException', (cause: unknown, origin) => {
-    if (![...handlers].some((handle) => handle(cause))) endByFault(log, cause, origin);
-  });
+  process.on('uncaughtException', (cause: unknown, origin) => endByFault(log, cause, origin));
 }
 
 export function endByFault(log: LineLogger, cause: unknown, origin: string): never {

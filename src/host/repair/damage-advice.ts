@@ -1,20 +1,52 @@
 /** What an operator can do about damage that the process does not repair. */
+
 import { dirname } from 'node:path';
 import { shellWord } from '../../base/shell-word.js';
+import { Unservable } from '../../base/unservable.js';
+import { DamagedFile } from '../../disk/damage.js';
+import type { Ending } from '../../member/lifecycle/lifecycle.js';
+import { conflictAdvice } from '../../member/repair/conflict-alarm.js';
 import type { RepairDirectory } from '../../member/repair/directory.js';
 import { damageAdvice } from '../../wire/wal/open.js';
 
 /** `autoRepair` is the flag. `--force-new-cluster` turns repairs off too, but then the peers are lost. */
 export function adviceFor(directory: RepairDirectory, autoRepair: boolean): string {
   if (directory.canRepair) return 'start this member again; the next start repairs it from its peers';
-  const hasPeers = (directory.identity?.members.length ?? 0) > 1;
-  if (hasPeers && !autoRepair)
+  if (directory.knowsPeers && !autoRepair)
     return 'start without --auto-repair=false, and this member repairs itself from its peers; see docs/how-to/recovery.md';
   return adviceWithoutRepair(directory);
 }
 
-export function adviceWithoutRepair({ options: { memberFolder, walDir } }: RepairDirectory): string {
+function adviceWithoutRepair({ options: { memberFolder, walDir } }: RepairDirectory): string {
   const place = `--data-dir ${shellWord(dirname(memberFolder))}${walDir && ` --wal-dir ${shellWord(walDir)}`}`;
   const rescue = `quorateutl snapshot save rescued.db ${place} --despite-damage`;
   return `${damageAdvice}, or save what can still be read with \`${rescue}\`; see docs/how-to/recovery.md`;
+}
+
+interface Circumstances {
+  readonly directory: RepairDirectory | undefined;
+  readonly autoRepair: boolean;
+  readonly hasServer: boolean;
+}
+
+/** The error with which a member ends. Undefined for a normal end. */
+export function failureOf(ending: Ending, { directory, autoRepair, hasServer }: Circumstances): unknown {
+  switch (ending.why) {
+    case 'asked':
+      return undefined;
+    case 'removed': {
+      const why = 'the member has been permanently removed from the cluster while it was halted';
+      return hasServer ? undefined : new Unservable(why, 'its files are unchanged; see docs/how-to/repair.md');
+    }
+    case 'failed':
+      return ending.cause;
+    case 'diverged':
+      return new Unservable(ending.conflict.error, conflictAdvice);
+    case 'damaged':
+      return new DamagedFile(
+        ending.damage.path,
+        ending.damage.error,
+        directory && { advice: adviceFor(directory, autoRepair) },
+      );
+  }
 }

@@ -1,4 +1,8 @@
 /** Lets the status of a repair say why the database of a peer could not be stored. */
+import type { DiskCounters } from '../../base/counters.js';
+import { printBytes } from '../../base/go-text.js';
+import { makeDurableFolders } from '../../disk/make-folders.js';
+import { ReceivedDatabase } from '../../disk/received-database.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
 import { freeBytesOf } from '../../disk/values/held-files.js';
 import type { RepairDirectory } from '../../member/repair/directory.js';
@@ -31,6 +35,41 @@ export function reportingIntake(intake: DatabaseIntake, directory: RepairDirecto
         else note(failed);
         kept(failed);
       }),
+    abort: () => intake.abort(),
+  };
+}
+
+/** For a member whose server does not run. It takes no database that it has not asked for. */
+export function rebuildIntake(directory: RepairDirectory, index: number, counters: DiskCounters): DatabaseIntake {
+  if (directory.progress.status?.phase === 'receiving')
+    return reportingIntake(countedIntake(directory, index, counters), directory);
+  const refusal = 'this member has halted';
+  return {
+    write: (_piece, written) => setImmediate(written, refusal),
+    finish: (kept) => setImmediate(kept, refusal),
+    abort() {},
+  };
+}
+
+function countedIntake({ options, progress }: RepairDirectory, index: number, counters: DiskCounters): DatabaseIntake {
+  makeDurableFolders(snapFolderIn(options));
+  const intake = new ReceivedDatabase(snapFolderIn(options), index, counters);
+  let receivedBytes = 0;
+  return {
+    write(piece, written) {
+      receivedBytes += piece.length;
+      progress.update({ receivedBytes });
+      intake.write(piece, written);
+    },
+    finish(kept) {
+      // The damaged files stay in place unless the new values have room beside them.
+      const free = freeBytesOf(snapFolderIn(options));
+      if (free >= receivedBytes) return intake.finish(kept);
+      intake.abort();
+      kept(
+        `no space left on device: the new values need ${printBytes(receivedBytes)}, but ${printBytes(free)} are free`,
+      );
+    },
     abort: () => intake.abort(),
   };
 }

@@ -7,14 +7,17 @@ import type { RepairDirectory } from '../../member/repair/directory.js';
 import { decodeIdentity, identityFileIn } from '../../member/repair/identity-file.js';
 
 /** It ends when the storage is closed. */
-export function startScrub(storage: Storage, { options, repair }: Assembled): void {
+export function startScrub(storage: Storage, { options, repair, boundary }: Assembled): void {
   const { scrubIntervalMs: intervalMs, autoRepair } = options;
   const { directory } = repair;
   if (intervalMs <= 0) return;
   storage.scrub?.({
     intervalMs,
     autoRepair,
-    rebuild: (path, error) => repair.report({ cause: 'values', path, error }),
+    rebuild(path, error) {
+      boundary.report({ kind: 'scrubbed', damage: { cause: 'values', path, error } });
+      return repair.isPossible;
+    },
     otherFiles: directory === undefined ? [] : [identityCheck(directory)],
   });
 }
@@ -23,7 +26,7 @@ function identityCheck(directory: RepairDirectory): FileCheck {
   const path = identityFileIn(directory.options.memberFolder);
   return {
     path,
-    isInUse: () => (directory.identity?.members.length ?? 0) > 1,
+    isInUse: () => directory.knowsPeers,
     async run(read) {
       const identity = decodeIdentity(await read(0, statSync(path).size));
       return identity === undefined || identity.members.length === 0 ? 'it does not match its checksums' : undefined;

@@ -5,8 +5,8 @@ import { jsonText } from '../../base/json.js';
 import type { TaskQueue } from '../../base/task-queue.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Assembled } from '../../member/assembly.js';
+import type { HashCheck } from '../../member/background/hash-check.js';
 import { askAll, membersJson } from './all-members.js';
-import type { DataComparison } from './data-comparison.js';
 import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';
 import type { Recorder } from './recorder.js';
 import { RepairWatch } from './repair-watch.js';
@@ -18,7 +18,7 @@ export const memberPath = '/quorate/member';
 
 export interface ViewSources {
   readonly recorder: Recorder;
-  readonly comparison: DataComparison;
+  readonly comparison: Pick<HashCheck, 'refresh' | 'result'>;
   readonly slowRequests: SlowRequests;
   readonly vitalsReader: VitalsReader;
   readonly localLogins: LocalLogins;

@@ -9,6 +9,7 @@ import { TaskQueue } from '../../base/task-queue.js';
 import { samplesIn } from '../../diagnosis/vitals.js';
 import { Permission_Type as Type } from '../../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
+import { HashCheck } from '../../member/background/hash-check.js';
 import { kvHashing } from '../../member/background/kv-hashing.js';
 import { hashKvPath } from '../../member/background/peer-hashes.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
@@ -16,7 +17,6 @@ import { ask } from '../fixtures/value-exchange.js';
 import { hashKvHandler } from '../hash-kv-peers.js';
 import type { HttpRequest } from '../message.js';
 import { router, wholeRoutes } from '../router.js';
-import { DataComparison } from './data-comparison.js';
 import { Recorder } from './recorder.js';
 import { peerViewRoutes, viewRoutes } from './routes.js';
 import { SlowRequests } from './slow-requests.js';
@@ -34,7 +34,7 @@ function served(count: number) {
     servers.members.map(({ id, parts }) => {
       const recorder = new Recorder(parts, () => 1_700_000_000_000 + servers.nowMs);
       const hashing = kvHashing(parts.store, taskQueue, () => servers.nowMs);
-      const comparison = new DataComparison(parts, hashing);
+      const comparison = new HashCheck({ ...parts, hashing }, 0);
       const hashes = hashKvHandler({ clusterId: parts.member.clusterId, hashing, log: parts.log });
       const slowRequests = new SlowRequests(() => servers.nowMs);
       slowRequests.add({ operation: 'put', details: [['key', 'a']], tookMs: 120, steps: [] });

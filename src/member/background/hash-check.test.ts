@@ -21,6 +21,7 @@ class Other {
   /** The hash that its last compaction has left. */
   kept: KvHash | undefined;
   isLearner = false;
+  isCopy = false;
   isConnected = true;
   /** Its answer when it is told to check itself. */
   status = 200;
@@ -87,7 +88,12 @@ function clusterOf(...hashes: number[]) {
       get isPossible() {
         return state.canRepair;
       },
-      report: () => state.canRepair && ++state.repairs > 0,
+      isCopy: false,
+      hasDiffered: false,
+      survey: (done) =>
+        done(new Map(ids.map((id) => [id, { state: { kind: 'etcd' }, isCopy: otherOf(id)?.isCopy === true }]))),
+      hashMatched() {},
+      hashDiffers: () => void state.repairs++,
     },
     wallMs: () => 5000,
   };
@@ -188,4 +194,14 @@ test('a member with a million keys does not hash in every interval while nobody 
   for (const other of others) other.compactRevision = 50;
   pass(3600);
   equal(state.hashed, 5);
+});
+
+test('a majority that includes a copy outvotes nobody', () => {
+  const { others, pass } = clusterOf(8, 8);
+  others[0].isCopy = true;
+  deepEqual(pass(70), { repairs: 0, alarms: [0n] });
+});
+
+test('a member that promises to check itself, and goes on differing, is named', () => {
+  deepEqual(clusterOf(7, 8).pass(280), { repairs: 0, alarms: [3n] });
 });

@@ -4,7 +4,7 @@
  *
  *     this member differs from a majority      it rebuilds itself; if it cannot, CORRUPT names it
  *     another one does                         it is asked to check itself; if it does not do that, CORRUPT names it
- *     there is no majority                     CORRUPT names member 0, as in etcd
+ *     no majority, or only one with copies     CORRUPT names member 0, as in etcd
  *
  * The hash that a compaction leaves costs nothing, so each one is compared. But some versions of etcd remember a wrong
  * one after an interrupted compaction. So a difference only starts a full comparison, in which everybody hashes anew.
@@ -12,6 +12,7 @@
  *
  * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
  */
+
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { noBytes } from '../../base/bytes.js';
@@ -25,6 +26,7 @@ import {
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { Store } from '../../mvcc/store.js';
 import { type MemberApi, requestField } from '../member-api.js';
+import type { Repair } from '../repair/repair.js';
 import { compareHash, type HashRound, type HashRoundParts } from './hash-round.js';
 import { compareHashes, type HashVerdict } from './hash-verdict.js';
 import { proposeOwn } from './own-requests.js';
@@ -48,6 +50,10 @@ const confirmationsOfOpenSplit = 5;
 /** The requests of others to check this member may start this many comparisons per interval. */
 const requestsPerInterval = 4;
 const requestTimeoutMs = 10_000;
+/** A member that still differs after it was told so often, and so long ago, is not going to repair itself. */
+const ignored = { times: 3, ms: 60_000 };
+/** While somebody looks at the result, it is renewed this often. */
+const refreshMs = 60_000;
 
 export interface HashCheckParts extends HashRoundParts {
   readonly member: HashRoundParts['member'] & Pick<MemberApi, 'propose' | 'nowMs'>;
@@ -60,14 +66,15 @@ export interface HashCheckParts extends HashRoundParts {
   readonly alarms: Pick<AlarmStore, 'list'>;
   readonly restoring: { readonly active: boolean };
   readonly log: Logger;
-  readonly repair: {
-    readonly isPossible: boolean;
-    report(finding: { readonly cause: 'hash'; readonly path: string; readonly error: string }): boolean;
-  };
+  readonly repair: Pick<Repair, 'isPossible' | 'isCopy' | 'hasDiffered' | 'survey' | 'hashMatched' | 'hashDiffers'>;
   wallMs(): number;
 }
 
 export class HashCheck {
+  /** The last comparison, for the dashboard: the hash of each member that gave one, by its id in hex. */
+  result: { readonly revision: number; readonly hashes: Readonly<Record<string, number>> } | undefined;
+  #refreshAtMs = 0;
+  readonly #told = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
   readonly #parts: HashCheckParts;
   readonly #intervalMs: number;
   readonly #settleMs: number;
@@ -94,7 +101,45 @@ export class HashCheck {
     this.#parts = parts;
     this.#intervalMs = intervalMs > 0 ? intervalMs : Number.POSITIVE_INFINITY;
     this.#settleMs = Math.min(intervalMs, settleMsMax);
-    this.#nextMs = parts.member.nowMs() + this.#intervalMs;
+    this.#nextMs = parts.member.nowMs() + (this.#isUrgent ? 0 : this.#intervalMs);
+  }
+
+  /** Clients wait until a member that differed before its restart has been compared again. */
+  get #isUrgent(): boolean {
+    return this.#parts.repair.hasDiffered && this.#intervalMs < Number.POSITIVE_INFINITY;
+  }
+
+  /** Renews `result` soon, unless it is recent. A large database has only the hash of its last compaction compared. */
+  refresh(): void {
+    const { member, store, restoring, hashing } = this.#parts;
+    if (member.nowMs() < this.#refreshAtMs || restoring.active) return;
+    this.#refreshAtMs = member.nowMs() + refreshMs;
+    const revision = this.#costBytes() <= bytesPerInterval ? store.revision : store.hashes.all.at(-1)?.revision;
+    if (revision !== undefined)
+      hashing.hashKv(revision, (own) => own.ok && own.ofNothing !== true && this.#compare(own, revision, () => {}));
+  }
+
+  #costBytes(): number {
+    const { values, index } = this.#parts.store;
+    return values.sizeInUseBytes() + index.liveKeys * keyBytes;
+  }
+
+  #compare(own: KvHash, asked: number, done: (round: HashRound) => void): void {
+    const { member, repair } = this.#parts;
+    compareHash(this.#parts, own, asked, (round) => {
+      const given = round.hashes.flatMap(({ id, hash }) => (hash === undefined ? [] : [[idToHex(id), hash] as const]));
+      this.result = { revision: round.revision, hashes: Object.fromEntries(given) };
+      if (!repair.isCopy && suspicionOf(compareHashes(round.hashes)) === '') return done(round);
+      // Now it matters who is a witness of its own. A member that does not say has no voice.
+      repair.survey((survey) => {
+        const hashes = round.hashes.map((each) => {
+          if (each.id === member.memberId) return { ...each, isCopy: repair.isCopy };
+          const { state, isCopy = false } = survey.get(each.id) ?? {};
+          return { ...each, isCopy, hash: state?.kind === 'silent' ? undefined : each.hash };
+        });
+        done({ ...round, hashes });
+      });
+    });
   }
 
   tick(nowMs: number): void {
@@ -123,6 +168,7 @@ export class HashCheck {
 
   #rest(): void {
     this.#isResting = true;
+    this.#isFullWanted ||= this.#isUrgent;
     this.#after(this.#isFullWanted ? this.#settleMs : this.#intervalMs, () => this.#begin());
   }
 
@@ -137,8 +183,8 @@ export class HashCheck {
   }
 
   #isFullDue(): boolean {
-    const { store, members, member } = this.#parts;
-    const cost = (store.values.sizeInUseBytes() + store.index.liveKeys * keyBytes) * members.list().length;
+    const { members, member } = this.#parts;
+    const cost = this.#costBytes() * members.list().length;
     const restMs = Math.ceil(cost / bytesPerInterval) * this.#intervalMs;
     const isIdle = this.#situation() === this.#fullSituation;
     const nowMs = member.nowMs();
@@ -154,7 +200,7 @@ export class HashCheck {
   #compareKept(own: KvHash): void {
     this.#comparedCompaction = own.revision;
     if (own.ofNothing === true) return this.#rest();
-    compareHash(this.#parts, own, own.revision, ({ hashes }) => {
+    this.#compare(own, own.revision, ({ hashes }) => {
       const verdict = compareHashes(hashes);
       if (suspicionOf(verdict) !== '') this.#isFullWanted = true;
       else if (verdict.kind === 'majority') this.#matched();
@@ -174,7 +220,7 @@ export class HashCheck {
     hashing.hashKv(asked, (own) => {
       if (!own.ok || own.ofNothing === true) return this.#rest();
       this.#after(this.#settleMs, () =>
-        compareHash(this.#parts, own, asked, (round) => {
+        this.#compare(own, asked, (round) => {
           // A snapshot has replaced the data that was hashed.
           if (store.resets !== resets || this.#parts.restoring.active) this.#suspicion = '';
           else this.#compared(round, situation);
@@ -186,8 +232,14 @@ export class HashCheck {
 
   #compared(round: HashRound, situation: string): void {
     const verdict = compareHashes(round.hashes);
+    const isWhole = this.#lag === 0;
     this.#lag = round.wasEarly && verdict.kind === 'unknown' ? 8 * this.#lag + 1 : 0;
     if (verdict.kind === 'unknown') return;
+    if (verdict.kind === 'majority') {
+      const { member, repair } = this.#parts;
+      for (const id of this.#told.keys()) if (!verdict.differing.includes(id)) this.#told.delete(id);
+      if (!verdict.differing.includes(member.memberId)) repair.hashMatched(verdict.isVouched && isWhole);
+    }
     const suspicion = suspicionOf(verdict);
     this.#suspected = suspicion === this.#suspicion ? this.#suspected + 1 : 1;
     this.#suspicion = suspicion;
@@ -220,11 +272,16 @@ export class HashCheck {
     log.error('the data of members differs from the majority', { members: verdict.differing.map(idToHex), ...fields });
     const error = `its hash at revision ${revision} differs from that of a majority`;
     if (!verdict.differing.includes(member.memberId)) for (const id of verdict.differing) this.#tell(id);
-    else if (!repair.report({ cause: 'hash', path: '', error })) this.#raise(member.memberId);
+    else if (repair.isPossible) repair.hashDiffers(error);
+    else this.#raise(member.memberId);
   }
 
   /** A member that does not answer may have stopped to repair itself. If not, the next comparison finds it again. */
   #tell(id: MemberId): void {
+    const nowMs = this.#parts.member.nowMs();
+    const { times = 0, sinceMs = nowMs } = this.#told.get(id) ?? {};
+    this.#told.set(id, { times: times + 1, sinceMs });
+    if (times >= ignored.times && nowMs - sinceMs >= ignored.ms) this.#raise(id);
     const headers = { 'Content-Length': '0' };
     const request = {
       method: 'POST',

@@ -1,28 +1,44 @@
-/** Decides from the hashes of members who differs. Only voters count towards a majority. */
+/**
+ * Decides from the hashes of members who differs. Only voters count towards a majority, and a copy is no second witness
+ * for its source.
+ */
 import type { MemberId } from '../../base/ids.js';
+import { groupedBy, majorityOf } from '../../diagnosis/groups.js';
 
 export interface MemberHash {
   readonly id: MemberId;
   readonly isLearner: boolean;
+  /** Its data came from a peer, and has not been confirmed since. */
+  readonly isCopy?: boolean;
   /** Undefined if the member gave no hash that can be compared. */
   readonly hash: number | undefined;
 }
 
 export type HashVerdict =
-  /** A majority agrees, and `differing` does not. It may be empty. */
-  | { readonly kind: 'majority'; readonly differing: readonly MemberId[] }
-  /** Voters differ, and none of their hashes has a majority. `isFinal` is false if some have not answered. */
+  /** A majority has `hash`, and `differing`, which may be empty, does not. `isVouched`: it is one without its copies too. */
+  | {
+      readonly kind: 'majority';
+      readonly hash: number;
+      readonly differing: readonly MemberId[];
+      readonly isVouched: boolean;
+    }
+  /** Members differ, and nobody can tell who is right. `isFinal` is false if some voters have not answered. */
   | { readonly kind: 'split'; readonly isFinal: boolean }
   /** Too few voters have answered. */
   | { readonly kind: 'unknown' };
 
 /** `members` are all members of the cluster. */
 export function compareHashes(members: readonly MemberHash[]): HashVerdict {
-  const votes = members.filter(({ isLearner }) => !isLearner).map(({ hash }) => hash);
-  const hashes = new Set(votes.filter((hash) => hash !== undefined));
-  const majority = [...hashes].find((hash) => 2 * votes.filter((vote) => vote === hash).length > votes.length);
-  if (majority === undefined)
-    return hashes.size > 1 ? { kind: 'split', isFinal: !votes.includes(undefined) } : { kind: 'unknown' };
-  const differing = members.filter(({ hash }) => hash !== undefined && hash !== majority);
-  return { kind: 'majority', differing: differing.map(({ id }) => id) };
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const groups = groupedBy(voters, ({ hash }) => hash);
+  const split = { kind: 'split', isFinal: voters.every(({ hash }) => hash !== undefined) } as const;
+  const majority = majorityOf(groups, members) ?? [];
+  const hash = majority[0]?.hash;
+  if (hash === undefined) return groups.length > 1 ? split : { kind: 'unknown' };
+  const differing = members.filter((member) => member.hash !== undefined && member.hash !== hash).map(({ id }) => id);
+  const witnesses = majority.filter(({ isCopy }) => isCopy !== true);
+  // If all voters agree and nobody objects, no other data is left that could be the right one.
+  const isUnanimous = majority.length === voters.length && differing.length === 0;
+  const isVouched = isUnanimous || majorityOf([witnesses], members) !== undefined;
+  return isVouched || differing.length === 0 ? { kind: 'majority', hash, differing, isVouched } : split;
 }

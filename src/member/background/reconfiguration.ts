@@ -21,6 +21,7 @@ import { membershipTexts } from '../../cluster/texts.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
 import type { PeerAnswer } from '../peers.js';
+import type { Survey } from '../repair/survey.js';
 import type { Replica } from '../replica.js';
 import type { World } from '../world.js';
 import { askLearnerIndex } from './learner-progress.js';
@@ -45,6 +46,7 @@ export interface ReconfigurationParts {
   readonly log: Logger;
   readonly members: MembershipStore;
   readonly counters: ServerCounters;
+  survey(done: (survey: Survey) => void): void;
 }
 
 /** A promotion that the leader must decide on. */
@@ -85,13 +87,13 @@ export class Reconfiguration {
     if (refusal !== undefined) return waiter.failed(refusal);
     const type = added.isLearner ? confChangeType.addLearnerNode : confChangeType.addNode;
     const context = encodeContext({ member: added, isPromote: false });
-    this.#propose({ type, nodeId: added.id, context }, waiter);
+    this.#proposeIfHealthy({ type, nodeId: added.id, context }, waiter);
   }
 
   remove(id: MemberId, waiter: ChangeWaiter): void {
     const refusal = this.#strict || this.#isLastVoter(id) ? this.#refusalToRemove(id) : undefined;
     if (refusal !== undefined) return waiter.failed(refusal);
-    this.#propose({ type: confChangeType.removeNode, nodeId: id, context: undefined }, waiter);
+    this.#proposeIfHealthy({ type: confChangeType.removeNode, nodeId: id, context: undefined }, waiter);
   }
 
   update(id: MemberId, peerUrls: readonly string[], waiter: ChangeWaiter): void {
@@ -122,7 +124,7 @@ export class Reconfiguration {
     if (refusal !== undefined) return counted.failed(refusal);
     const promoted = { id, peerUrls: [], isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member: promoted, isPromote: true });
-    this.#propose({ type: confChangeType.addNode, nodeId: id, context }, counted);
+    this.#proposeIfHealthy({ type: confChangeType.addNode, nodeId: id, context }, counted);
   }
 
   /** Wraps a waiter to count the outcome. Only the member that decides on a promotion counts it. */
@@ -205,6 +207,25 @@ export class Reconfiguration {
 
   #forget(forwarded: Forwarded): void {
     this.#forwarded = this.#forwarded.filter((other) => other !== forwarded);
+  }
+
+  /** etcd's checks count connections. A member under repair is connected too, but may be unable to vote. */
+  #proposeIfHealthy(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {
+    const { member, members, world } = this.#parts;
+    const { type, nodeId } = change;
+    const addsVoter = type === confChangeType.addNode;
+    if (!this.#strict || !(addsVoter || members.member(nodeId)?.isLearner === false))
+      return this.#propose(change, waiter);
+    this.#parts.survey((survey) => {
+      const staying = members.list().flatMap(({ id, isLearner }) => (isLearner || id === nodeId ? [] : [id]));
+      const voters = addsVoter ? [...staying, nodeId] : staying;
+      const connected = voters.filter((id) => id === member.memberId || world.peers.activeSinceMs(id) !== undefined);
+      const unhealthy = connected.filter((id) => survey.has(id) && survey.get(id)?.isHealthy !== true);
+      if (unhealthy.length === 0 || connected.length - unhealthy.length >= quorumOf(voters.length))
+        return this.#propose(change, waiter);
+      const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unhealthy.map(idToHex).join() };
+      waiter.failed(this.#reject('rejecting membership change; not enough healthy members', asked, 'unhealthy'));
+    });
   }
 
   #propose(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {

@@ -23,14 +23,14 @@ export function decodeLine(bytes: Bytes): unknown {
 }
 
 /** Returns undefined if the file does not exist, and no bytes if the disk cannot read it. */
-export function readSmallFile(disk: Disk, path: string): Bytes | undefined {
+export function readSmallFile(disk: Disk, path: string, attempts = 3): Bytes | undefined {
   try {
     const { bytes, length } = disk.read(path);
     return bytes.subarray(0, length);
   } catch (cause) {
     if (!(cause instanceof DiskFailure)) throw cause;
     if (cause.code === 'ENOENT') return undefined;
-    if (cause.code === 'EIO') return new Uint8Array(0);
+    if (cause.code === 'EIO') return attempts > 1 ? readSmallFile(disk, path, attempts - 1) : new Uint8Array(0);
     throw cause;
   }
 }

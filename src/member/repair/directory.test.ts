@@ -66,10 +66,10 @@ function usedDisk(seed = 1): SimDisk {
   return disk;
 }
 
-function startOver(disk: SimDisk): void {
+function startOver(disk: SimDisk, isRedundant = true): void {
   const directory = directoryOn(disk);
   directory.begin(damage);
-  directory.replace(emptied, true);
+  directory.replace({ log: emptied, losesEntries: true, isRedundant });
 }
 
 test('a power failure at any step leaves the entries or an abstention, and always the vote', () => {
@@ -121,6 +121,22 @@ test('the first files of a repair are kept until the next repair', () => {
   deepEqual(aside(), repaired);
 });
 
+test('what a repair has set aside is deleted only if a quorum had it then, and has the data now', () => {
+  for (const [first, second, kept] of [
+    [true, true, false],
+    [false, true, true],
+    [true, false, true],
+  ]) {
+    const disk = usedDisk();
+    const original = disk.list('/member/wal');
+    for (const isRedundant of [first, second]) {
+      startOver(disk, isRedundant);
+      start(disk).directory.finish();
+    }
+    deepEqual(disk.list('/member/damaged/earlier-1/member/wal'), kept ? original : undefined);
+  }
+});
+
 test('a vote that cannot be copied leaves no stale copy', () => {
   const disk = usedDisk();
   const { directory } = start(disk);
@@ -135,8 +151,8 @@ test('a vote that cannot be copied leaves no stale copy', () => {
 test('a missing log is damage, unless --wal-dir has changed', () => {
   const disk = usedDisk();
   disk.removeNow('/member/wal');
-  equal(directoryOn(disk).damageAtStart()?.cause, 'log');
-  equal(directoryOn(disk, '/elsewhere').damageAtStart(), undefined);
+  equal(directoryOn(disk).missingLog()?.cause, 'log');
+  equal(directoryOn(disk, '/elsewhere').missingLog(), undefined);
 });
 
 test('repairs slow down while the member is damaged again at once', () => {

@@ -3,7 +3,7 @@
  * object lasts for the whole process, while the member is stopped and started again. `docs/internals/decisions/repair.md` has the
  * argument for the rules.
  *
- * Rule: a term or a vote is in `member/identity` before it is given to the log.
+ * Rule: a term or a vote is in `member/identity` before a message promises it.
  * Rule: that the member abstains is durable before its log is replaced with one that lacks entries.
  */
 import { check } from '../../base/check.js';
@@ -16,10 +16,19 @@ import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
 import { walExists } from '../../wire/wal/open.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
 import { isFromBackup, type RecoveredLog } from '../recovered-log.js';
+import type { Conflict } from './history.js';
 import { readIdentity, removeIdentity, type StoredIdentity, writeIdentity } from './identity-file.js';
-import { type Marker, readMarker, removeMarker, writeMarker } from './marker.js';
+import { type Marker, readConflict, readMarker, removeMarker, writeConflict, writeMarker } from './marker.js';
 import { type Clocks, RepairProgress } from './progress.js';
-import { asideFolderIn, clearAside, type MemberFiles, type NewLog, replaceFiles } from './replacement.js';
+import {
+  asideFolderIn,
+  blocksFolderIn,
+  clearAside,
+  type MemberFiles,
+  markRedundant,
+  type NewLog,
+  replaceFiles,
+} from './replacement.js';
 import type { Damage } from './status.js';
 
 export interface RepairDirectoryOptions extends MemberFiles, Clocks {
@@ -32,6 +41,15 @@ export interface RepairDirectoryOptions extends MemberFiles, Clocks {
   keepEtcdOut(): void;
 }
 
+export interface Replacement {
+  /** Without it, only the values are replaced. */
+  readonly log: NewLog | undefined;
+  /** The new log may lack entries that were acknowledged. */
+  readonly losesEntries: boolean;
+  /** A quorum has everything that the old files have. */
+  readonly isRedundant: boolean;
+}
+
 type Vote = Pick<HardState, 'term' | 'vote'>;
 
 export class RepairDirectory {
@@ -41,6 +59,7 @@ export class RepairDirectory {
   /** Whether the file exists. It is created when the member first has a peer. */
   #isStored: boolean;
   #marker: Marker | undefined;
+  #conflict: Conflict | undefined;
 
   constructor(options: RepairDirectoryOptions) {
     const { disk, memberFolder, log } = options;
@@ -49,6 +68,7 @@ export class RepairDirectory {
     this.#identity = readIdentity(disk, memberFolder);
     this.#isStored = this.#identity !== undefined;
     this.#marker = unfinishedRepair(disk, memberFolder, this.#identity);
+    this.#conflict = readConflict(disk, memberFolder);
   }
 
   /** Undefined until the member has run. */
@@ -58,21 +78,36 @@ export class RepairDirectory {
 
   /** Whether repairs are on, and the member knows another one to ask. */
   get canRepair(): boolean {
-    return this.options.isEnabled && (this.#identity?.members.length ?? 0) > 1;
+    return this.options.isEnabled && this.knowsPeers;
+  }
+
+  get knowsPeers(): boolean {
+    return (this.#identity?.members.length ?? 0) > 1;
+  }
+
+  get conflict(): Conflict | undefined {
+    return this.#conflict;
   }
 
   get abstains(): boolean {
     return this.#marker?.abstains === true;
   }
 
-  /** The damage that must be repaired before the files are opened, if any. */
-  damageAtStart(): Damage | undefined {
+  /** The damage of a repair that has not replaced the files yet. */
+  get pendingDamage(): Damage | undefined {
+    return this.#marker?.isPending === true && !this.#isLogElsewhere ? this.#marker : undefined;
+  }
+
+  /** With another `--wal-dir` than before, the log is not lost. */
+  get #isLogElsewhere(): boolean {
     const { disk, logFolder, walDir } = this.options;
-    if (!this.canRepair) return undefined;
-    // With another `--wal-dir` than before, the log is not lost but elsewhere.
-    if (walDir !== this.#identity?.walDir && !walExists(disk, logFolder)) return undefined;
-    if (this.#marker?.isPending === true) return this.#marker;
-    return walExists(disk, logFolder) ? undefined : { cause: 'log', path: logFolder, error: 'there is no log' };
+    return walDir !== this.#identity?.walDir && !walExists(disk, logFolder);
+  }
+
+  missingLog(): Damage | undefined {
+    const { disk, logFolder } = this.options;
+    const isMissing = this.canRepair && !this.#isLogElsewhere && !walExists(disk, logFolder);
+    return isMissing ? { cause: 'log', path: logFolder, error: 'there is no log' } : undefined;
   }
 
   /** Called when the log has been read. Returns it with the latest term and vote that the member is known to have had. */
@@ -84,9 +119,12 @@ export class RepairDirectory {
     const logged = recovered.hardState ?? { term: this.abstains ? 1 : 0, vote: noMember, commit: 0 };
     const hardState = { ...logged, ...later(logged, this.#identity) };
     const { term, vote } = hardState;
-    this.#store({ members: [], ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
+    this.#store({ members: [], isCopy: false, ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
     const marker = this.#marker;
-    if (marker !== undefined && !this.progress.isActive) this.progress.begin(marker, marker.beganAtMs, !this.abstains);
+    // A verdict that the files have not borne out is no repair.
+    const continues = marker !== undefined && (!isUnchanged(marker) || marker.cause === 'hash');
+    if (continues && !this.progress.isActive) this.progress.begin(marker, marker.beganAtMs, !this.abstains);
+    this.progress.update({ votes: !this.abstains });
     if (marker !== undefined && marker.aside !== 'none') this.progress.update({ setAside: this.#aside });
     return term === 0 ? recovered : { ...recovered, hardState };
   }
@@ -94,6 +132,7 @@ export class RepairDirectory {
   /** `--force-new-cluster`: the member goes on with what it has, unless that is only what it has caught up with so far. */
   forceAlone(): void {
     refuseIncomplete(this.options.disk, this.options.memberFolder);
+    this.forgetConflict();
     this.#end();
   }
 
@@ -107,15 +146,31 @@ export class RepairDirectory {
     if (this.#identity !== undefined) this.#store({ ...this.#identity, members });
   }
 
+  recordCopy(isCopy: boolean): void {
+    if (this.#identity !== undefined && this.#identity.isCopy !== isCopy) this.#store({ ...this.#identity, isCopy });
+  }
+
+  recordConflict(conflict: Conflict): void {
+    if (conflict === this.#conflict) return;
+    this.#conflict = conflict;
+    this.#recordIfPossible(() => writeConflict(this.options.disk, this.options.memberFolder, conflict));
+  }
+
+  forgetConflict(): void {
+    if (this.#conflict !== undefined) writeConflict(this.options.disk, this.options.memberFolder, undefined);
+    this.#conflict = undefined;
+  }
+
   /** Writes `member/identity` again, for example because it is damaged. */
   rewriteIdentity(): void {
     if (this.#identity !== undefined && this.#identity.members.length > 1) this.#write(this.#identity);
   }
 
-  /** Begins a repair. Nothing is written, because the next start would find the same damage. */
-  begin({ cause, path, error }: Damage): void {
-    const { abstains = false, aside = 'none', beganAtMs = 0 } = this.#marker ?? {};
-    this.#marker = {
+  /** Begins a repair of proven damage. Returns false if it has begun before. */
+  begin({ cause, path, error }: Damage): boolean {
+    const { abstains = false, aside = 'none', beganAtMs = 0, isPending = false } = this.#marker ?? {};
+    if (isPending && this.progress.isActive && this.progress.status?.cause === cause) return false;
+    const marker = {
       cause,
       path,
       error,
@@ -124,46 +179,66 @@ export class RepairDirectory {
       abstains,
       aside,
     };
-    this.progress.begin(this.#marker, this.#marker.beganAtMs, !abstains && cause !== 'log');
+    this.#marker = marker;
+    this.progress.begin(marker, marker.beganAtMs, !abstains && cause !== 'log');
+    this.#recordIfPossible(() => this.#mark({}));
+    return true;
   }
 
-  /** Begins a repair of damage that a start may not notice. */
-  beginDurably(damage: Damage): void {
+  /** The log is intact, but lacks entries. It stays, and a leader fills it up. */
+  abstain(damage: Damage): void {
     this.begin(damage);
-    try {
-      this.#mark({ abstains: this.abstains || damage.cause === 'log' });
-    } catch (cause) {
-      if (!(cause instanceof DiskFailure)) throw cause;
-      this.options.log.warn('failed to record the repair; a restart would have to find the damage again', {
-        error: cause.message,
-      });
-    }
+    this.#mark({ isPending: false, abstains: true });
+    this.progress.update({ votes: false });
   }
 
-  /** Frees the space of an earlier repair. Called once a peer can help. */
-  makeRoom(): void {
-    if (this.#marker?.aside === 'none') clearAside(this.options);
+  /** All damaged blocks have their bytes again. */
+  rewritten(): void {
+    this.#recordIfPossible(() => this.#mark({ isPending: false }));
+    this.progress.update({ setAside: blocksFolderIn(this.options.memberFolder) });
   }
 
-  /** Replaces the values, and the log too if one is given. `losesEntries`: it may lack entries that were acknowledged. */
-  replace(log: NewLog | undefined, losesEntries: boolean): void {
+  /** Frees the space of an earlier repair, if a quorum had its data then and has this member's now. */
+  makeRoom(isRedundant: boolean): void {
+    if (isRedundant && this.#marker?.aside === 'none') clearAside(this.options, true);
+  }
+
+  replace({ log, losesEntries, isRedundant }: Replacement): void {
     const identity = this.#identity;
     check(identity !== undefined && this.#marker !== undefined, 'files are replaced only during a repair');
-    // Only the first files of a repair are worth keeping. Later ones have nothing but what the peers have sent.
-    const keepsOld = this.#marker.aside !== 'done';
-    this.makeRoom();
+    const { aside } = this.#marker;
+    // The later files of a repair have nothing but what the peers have sent.
+    const keepsOld = aside !== 'done' || !isRedundant;
+    if (keepsOld && (aside !== 'begun' || !isRedundant)) clearAside(this.options, isRedundant);
     this.#mark({ abstains: this.abstains || losesEntries, aside: keepsOld ? 'begun' : 'done' });
+    if (log?.snapshot !== undefined) this.recordCopy(true);
     this.options.keepEtcdOut();
     const hardState = log && { ...log.hardState, ...later(log.hardState, identity) };
     replaceFiles(this.options, identity, log && hardState && { ...log, hardState }, keepsOld);
+    if (log?.snapshot === undefined) this.recordCopy(false);
+    // After an interruption, nobody knows what the first attempt has moved.
+    if (aside === 'none' && isRedundant) markRedundant(this.options);
     this.#mark({ isPending: false, aside: 'done' });
     this.progress.update({ setAside: this.#aside, votes: !this.abstains });
   }
 
   /** The member has caught up with a leader. */
   finish(): void {
+    const isCancelled = this.#marker !== undefined && isUnchanged(this.#marker);
     this.#end();
-    this.progress.end();
+    if (isCancelled) this.progress.cancel();
+    else this.progress.end();
+  }
+
+  #recordIfPossible(record: () => void): void {
+    try {
+      record();
+    } catch (cause) {
+      if (!(cause instanceof DiskFailure)) throw cause;
+      this.options.log.warn('failed to record the repair; a restart would have to find the damage again', {
+        error: cause.message,
+      });
+    }
   }
 
   get #aside(): string {
@@ -196,7 +271,11 @@ export class RepairDirectory {
     const before = this.#identity;
     const identity = { ...given, abstains: this.abstains };
     this.#identity = identity;
-    if (this.#isStored ? before === undefined || differs(before, identity) : identity.members.length > 1)
+    if (
+      this.#isStored
+        ? before === undefined || differs(before, identity)
+        : identity.members.length > 1 || identity.isCopy
+    )
       this.#write(identity);
   }
 
@@ -225,8 +304,10 @@ function unfinishedRepair(disk: Disk, memberFolder: string, identity: StoredIden
   if (typeof marker === 'object') return { ...marker, abstains: marker.abstains || abstains };
   if (marker === undefined && !abstains) return undefined;
   const damage = { cause: 'values', path: `${memberFolder}/repair`, error: 'the record of a repair is lost' } as const;
-  return { ...damage, beganAtMs: 0, isPending: true, abstains: abstains || identity === undefined, aside: 'done' };
+  return { ...damage, beganAtMs: 0, isPending: true, abstains: abstains || identity === undefined, aside: 'begun' };
 }
+
+const isUnchanged = ({ isPending, abstains, aside }: Marker): boolean => isPending && !abstains && aside === 'none';
 
 function later(one: Vote, other: Vote | undefined): Vote {
   const isOther = other !== undefined && (other.term > one.term || (other.term === one.term && one.vote === noMember));
@@ -237,5 +318,5 @@ function later(one: Vote, other: Vote | undefined): Vote {
 function differs(one: StoredIdentity, other: StoredIdentity): boolean {
   if (one.term !== other.term || one.vote !== other.vote || one.abstains !== other.abstains) return true;
   const listed = ({ members }: StoredIdentity) => members.map(encodeMember).join();
-  return one.walDir !== other.walDir || listed(one) !== listed(other);
+  return one.isCopy !== other.isCopy || one.walDir !== other.walDir || listed(one) !== listed(other);
 }

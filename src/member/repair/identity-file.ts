@@ -2,7 +2,7 @@
  * `member/identity`: what a member must still know when its log or its values are damaged. A member that was always
  * alone has no such file.
  *
- *     first sector    member, cluster, term, vote, and whether the member abstains
+ *     first sector    member, cluster, term, vote, whether the member abstains, and whether its data is a copy
  *     the rest        the members of the cluster, and `--wal-dir`
  *
  * Both parts are overwritten in place. A disk writes a sector completely or not at all, so the first part is never
@@ -24,6 +24,8 @@ export interface StoredIdentity {
   readonly term: number;
   readonly vote: MemberId;
   readonly abstains: boolean;
+  /** Its values came from a peer's database, and no comparison with independent witnesses has confirmed them since. */
+  readonly isCopy: boolean;
   /** Empty if that part of the file is damaged. */
   readonly members: readonly Member[];
   readonly walDir: string;
@@ -50,15 +52,18 @@ export function decodeIdentity(bytes: Bytes): StoredIdentity | undefined {
     term: countOf(head, 'term'),
     vote: vote as MemberId,
     abstains: fieldOf(head, 'abstains') === true,
+    isCopy: fieldOf(head, 'isCopy') === true,
     members: membersOfJson(fieldOf(rest, 'members')) ?? [],
     walDir: textOf(rest, 'walDir'),
   };
 }
 
 export function encodeIdentity(identity: StoredIdentity): Bytes {
-  const { memberId, clusterId, term, vote, abstains, members, walDir } = identity;
+  const { memberId, clusterId, term, vote, abstains, isCopy, members, walDir } = identity;
   const head = new Uint8Array(sectorBytes).fill(0x0a);
-  head.set(encodeLine({ member: idToHex(memberId), cluster: idToHex(clusterId), term, vote: idToHex(vote), abstains }));
+  head.set(
+    encodeLine({ member: idToHex(memberId), cluster: idToHex(clusterId), term, vote: idToHex(vote), abstains, isCopy }),
+  );
   return concatBytes([head, encodeLine({ members: members.map(memberJson), walDir })]);
 }
 

@@ -1,7 +1,12 @@
-/** `member/repair`: exists while a repair is unfinished, so that a start after a crash continues it. */
+/**
+ * What a start must know of an earlier process. `member/repair` exists while a repair is unfinished, and
+ * `member/conflict` while the member's history conflicts with a peer's.
+ */
+
 import type { Disk } from '../../wire/wal/disk.js';
 import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
-import { countOf, type Damage, damageOf, fieldOf } from './status.js';
+import { type Conflict, markIn } from './history.js';
+import { countOf, type Damage, damageOf, fieldOf, textOf } from './status.js';
 
 const asideStages = ['none', 'begun', 'done'] as const;
 
@@ -42,6 +47,23 @@ export function writeMarker(disk: Disk, memberFolder: string, marker: Marker): v
 
 export function removeMarker(disk: Disk, memberFolder: string): void {
   disk.removeNow(nameIn(memberFolder));
+  disk.syncDirectoryNow(memberFolder);
+}
+
+const conflictIn = (memberFolder: string): string => `${memberFolder}/conflict`;
+
+/** A damaged record counts as none, because the member finds the conflict again when it meets the leader. */
+export function readConflict(disk: Disk, memberFolder: string): Conflict | undefined {
+  const bytes = readSmallFile(disk, conflictIn(memberFolder));
+  const json = bytes && decodeLine(bytes);
+  return json === undefined ? undefined : { error: textOf(json, 'error'), mark: markIn(fieldOf(json, 'mark')) };
+}
+
+/** Without a conflict, the record is removed. */
+export function writeConflict(disk: Disk, memberFolder: string, conflict: Conflict | undefined): void {
+  const path = conflictIn(memberFolder);
+  if (conflict === undefined) disk.removeNow(path);
+  else writeFileNow(disk, { path, unfinished: `${path}.tmp` }, encodeLine(conflict));
   disk.syncDirectoryNow(memberFolder);
 }
 

@@ -1,60 +1,97 @@
-// Proves: a damaged member touches its files only when a peer can replace them, and refuses what it cannot repair.
+// Proves: a damaged member takes only data that is vouched for, and otherwise keeps its files.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
-import { planRepair } from './plan.js';
+import { type Agreement, chooseBlock, isSpared, planRepair, type Situation } from './plan.js';
 import { logAfter } from './rebuild.js';
-import type { PeerState } from './survey.js';
+import type { Surveyed } from './survey.js';
 
 const idOf = (number: number) => BigInt(number) as MemberId;
-const intact: PeerState = { kind: 'intact', applied: 100, isLeader: false };
-const silent: PeerState = { kind: 'silent' };
-const etcd: PeerState = { kind: 'etcd' };
-const withoutLog: PeerState = { kind: 'damaged', hasLog: false };
+type Peer = Surveyed & { hash?: number; agreement?: Agreement; isLearner?: boolean };
+const position = { kind: 'intact', applied: 100, revision: 9, isLeader: false } as const;
+const intact: Peer = { state: position, offersRevisions: true, isHealthy: true, hash: 7, agreement: 'agrees' };
+const leader: Peer = { ...intact, state: { ...position, isLeader: true } };
+const wrong: Peer = { ...intact, hash: 8, agreement: 'differs' };
+const unrelated: Peer = { ...intact, agreement: 'disjoint' };
+const silent: Peer = { state: { kind: 'silent' } };
+const etcd: Peer = { state: { kind: 'etcd' }, hash: 7 };
+const withoutLog: Peer = { state: { kind: 'repairing', hasLog: false } };
 
 /** This member is 1, and the others are 2, 3 and so on. */
-function planOf(logStart: number | undefined, others: readonly PeerState[], mayReplay = true) {
-  const members = Array.from({ length: others.length + 1 }, (_, at) => ({
-    id: idOf(at + 1),
-    name: '',
-    peerUrls: [],
-    clientUrls: [],
-    isLearner: false,
-  }));
-  const states = new Map(others.map((state, at) => [idOf(at + 2), state]));
-  return planRepair({ own: idOf(1), members, states, logStart, mayReplay });
+function clusterOf(others: readonly Peer[]) {
+  const blank = { name: '', peerUrls: [], clientUrls: [] };
+  const members = [silent, ...others].map(({ isLearner = false }, at) => ({ ...blank, id: idOf(at + 1), isLearner }));
+  return { own: idOf(1), members, survey: new Map(others.map((peer, at) => [idOf(at + 2), peer])) };
 }
 
-test('values come from any one peer that reaches the log, and rather not from the leader', () => {
-  deepEqual(planOf(50, [silent, intact]), { kind: 'fetch', sources: [3n] });
-  deepEqual(planOf(50, [{ ...intact, isLeader: true }, intact]), { kind: 'fetch', sources: [3n, 2n] });
-  equal(planOf(101, [intact, intact]).kind, 'wait');
-  equal(planOf(0, [silent, silent]).kind, 'wait');
+/** Supplies the evidence that the plan asks for. Returns the sources of a database, or the kind of the plan. */
+function planOf(logStart: number | undefined, others: readonly Peer[], more: Partial<Situation> = {}): string {
+  const cluster = clusterOf(others);
+  const plan = planRepair({ ...cluster, logStart, applied: 60, hasDamagedBlocks: false, differs: false, ...more });
+  const peers = 'peers' in plan ? plan.peers : [];
+  const hashes = new Map(peers.map((id) => [id, cluster.survey.get(id)?.hash ?? 0]));
+  const agreements = new Map(peers.map((id) => [id, cluster.survey.get(id)?.agreement ?? 'unanswered']));
+  if (plan.kind === 'compareHashes') return planOf(logStart, others, { ...more, hashes });
+  if (plan.kind === 'compareRevisions') return planOf(logStart, others, { ...more, agreements });
+  return plan.kind === 'fetch' ? plan.sources.join() : plan.kind;
+}
+
+test('values come from a peer that reaches the log, and rather not from the leader', () => {
+  equal(planOf(50, [leader, intact]), '3,2');
+  equal(planOf(101, [intact, intact]), 'wait');
+  equal(planOf(50, [silent, silent]), 'wait');
+  equal(planOf(0, [silent, silent]), 'replay');
+  equal(planOf(50, [intact, intact], { hasDamagedBlocks: true }), 'rewriteBlocks');
+});
+
+test('without a quorum of witnesses, a source must agree with what the member can read', () => {
+  equal(planOf(50, [silent, intact]), '3');
+  equal(planOf(50, [leader, wrong]), '2');
+  equal(planOf(50, [silent, wrong]), 'wait');
+  equal(planOf(50, [intact, { ...intact, hash: 8 }]), 'wait');
+  equal(planOf(50, [wrong, { ...wrong, isCopy: true }]), 'wait');
+  equal(planOf(50, [wrong, silent, { ...wrong, isLearner: true }]), 'wait');
+  equal(planOf(50, [silent, silent, { ...intact, isLearner: true }]), '4');
+  equal(planOf(50, [silent, unrelated]), 'wait');
+  equal(planOf(50, [withoutLog, unrelated]), '3');
+  equal(planOf(50, [silent, intact], { differs: true }), 'wait');
 });
 
 test('among Go members, values come from the own log or from the leader', () => {
-  equal(planOf(0, [etcd, silent]).kind, 'replay');
-  equal(planOf(0, [etcd, etcd], false).kind, 'startOver');
-  equal(planOf(50, [etcd, etcd]).kind, 'startOver');
-  equal(planOf(50, [etcd, silent]).kind, 'wait');
+  equal(planOf(0, [etcd, silent]), 'replay');
+  equal(planOf(0, [etcd, etcd], { differs: true }), 'startOver');
+  equal(planOf(50, [etcd, etcd]), 'startOver');
+  equal(planOf(50, [etcd, { ...etcd, hash: 8 }]), 'wait');
+  equal(planOf(50, [etcd, silent]), 'wait');
 });
 
-test('a log is given up only when the others have a quorum', () => {
-  equal(planOf(undefined, [intact, etcd]).kind, 'startOver');
-  equal(planOf(undefined, [intact, silent]).kind, 'wait');
-  equal(planOf(undefined, [intact, { kind: 'repairing' }]).kind, 'wait');
-  equal(planOf(undefined, [intact, intact, intact, withoutLog]).kind, 'startOver');
+test('a log is given up only when the others have a quorum, the same history, and a leader that is vouched for', () => {
+  equal(planOf(undefined, [intact, etcd]), 'startOver');
+  equal(planOf(undefined, [intact, intact, intact, withoutLog]), 'startOver');
+  const behind: Peer = { ...intact, history: 'behind' };
+  for (const others of [[intact], [intact, silent], [intact, withoutLog], [behind, behind]])
+    equal(planOf(undefined, others), 'wait');
+  equal(planOf(undefined, [intact, { ...wrong, state: leader.state }]), 'wait');
+  equal(planOf(undefined, [intact, { ...leader, history: 'conflict' }]), 'conflict');
 });
 
-test('damage on a majority is refused, and so is a log without which nobody can be elected', () => {
-  equal(planOf(50, [intact, { kind: 'damaged', hasLog: true }]).kind, 'refuse');
-  equal(planOf(undefined, [intact, withoutLog]).kind, 'refuse');
-  equal(planOf(undefined, [intact, { kind: 'abstaining' }]).kind, 'refuse');
-  equal(planOf(undefined, [intact]).kind, 'refuse');
-  // With this member's vote, the one that abstains gets a leader.
-  equal(planOf(50, [intact, { kind: 'abstaining' }]).kind, 'fetch');
+test('a block needs its own checksum, or a quorum of witnesses', () => {
+  const [one, other] = [1, 2].map((byte) => ({ bytes: Uint8Array.of(byte), isProven: false }));
+  const chosen = (others: Peer[], ...candidates: (typeof one)[]) =>
+    chooseBlock(clusterOf(others), new Map(candidates.map((each, at) => [idOf(at + 2), each])))?.[0];
+  equal(chosen([intact, intact], one, one), 1);
+  equal(chosen([intact, intact], one, other), undefined);
+  equal(chosen([intact, { ...intact, isCopy: true }], one, one), undefined);
+  equal(chosen([intact, intact], one, other && { ...other, isProven: true }), 2);
+});
+
+test('a member that can serve halts for its repair only if the others keep their quorum', () => {
+  deepEqual(
+    [[intact, intact], [intact], [intact, silent], [intact, withoutLog]].map((others) => isSpared(clusterOf(others))),
+    [true, true, false, false],
+  );
 });
 
 test("the log continues a peer's snapshot by raft's rule", () => {

@@ -1,72 +1,185 @@
 /**
- * Decides what a damaged member does, from what its peers have answered.
+ * Decides what a member with proven damage does next, from the evidence that it has gathered so far. It prefers what
+ * keeps most of its own data, because only that makes it a witness of its own.
  *
- * No choice here can make the cluster unsafe; abstaining takes care of that. The choices protect the files: none is
- * touched before somebody is there who can replace it. A silent peer never counts as an answer.
+ * Rule: data is taken only if a quorum of independent voters has it, or if it agrees with all that the member can still
+ * prove. A silent peer never counts as an answer.
  */
-import type { MemberId } from '../../base/ids.js';
+import { type Bytes, equalBytes } from '../../base/bytes.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
-import type { PeerState } from './survey.js';
+import { quorumOf } from '../../cluster/readiness.js';
+import { compareHashes } from '../background/hash-verdict.js';
+import type { Candidate } from './examination.js';
+import type { Survey, Surveyed } from './survey.js';
 
-export interface Situation {
+/** How a peer's revisions compare with those that the member can read. `disjoint`: they have none in common. */
+export type Agreement = 'agrees' | 'differs' | 'disjoint' | 'unanswered';
+
+/** Each field is missing until the plan has asked for it. */
+export interface Evidence {
+  readonly hasTriedBlocks?: boolean;
+  /** The hashes of the running peers, as far as they can be compared. */
+  readonly hashes?: ReadonlyMap<MemberId, number>;
+  readonly agreements?: ReadonlyMap<MemberId, Agreement>;
+}
+
+export interface Situation extends Evidence {
   readonly own: MemberId;
   readonly members: readonly Member[];
-  readonly states: ReadonlyMap<MemberId, PeerState>;
+  readonly survey: Survey;
   /** The index of the snapshot at which the member's log begins. Undefined if the log is damaged. */
   readonly logStart: number | undefined;
-  /** False if applying the same entries again may give the same wrong result. */
-  readonly mayReplay: boolean;
+  /** The index of the last commit of its values. 0 if that is unknown. */
+  readonly applied: number;
+  /** Nothing but some blocks of the values is damaged. */
+  readonly hasDamagedBlocks: boolean;
+  /** The member's data differs from a quorum's, so it proves nothing, and the same entries may give it again. */
+  readonly differs: boolean;
 }
 
 export type Plan =
-  /** Gets the database of one of these peers, and keeps the log. */
-  | { readonly kind: 'fetch'; readonly sources: readonly MemberId[] }
+  /** Rewrites each damaged block for which `chooseBlock` finds bytes among these peers. */
+  | { readonly kind: 'rewriteBlocks'; readonly peers: readonly MemberId[] }
+  | { readonly kind: 'compareHashes' | 'compareRevisions'; readonly peers: readonly MemberId[] }
+  /** Gets the database of one of these peers, and keeps the log. `isRedundant`: a quorum has all that the old files have. */
+  | { readonly kind: 'fetch'; readonly sources: readonly MemberId[]; readonly isRedundant: boolean }
   /** Applies its log again from the first entry. */
   | { readonly kind: 'replay' }
   /** Begins with an empty log, and abstains until a leader has filled it. */
-  | { readonly kind: 'startOver' }
-  | { readonly kind: 'wait'; readonly why: string }
-  | { readonly kind: 'refuse'; readonly why: string };
+  | { readonly kind: 'startOver'; readonly isRedundant: boolean }
+  | { readonly kind: 'wait' | 'conflict'; readonly why: string };
 
-export function planRepair({ own, members, states, logStart, mayReplay }: Situation): Plan {
-  const others = members.filter(({ id }) => id !== own);
-  const voters = members.filter(({ isLearner }) => !isLearner);
-  const quorum = Math.floor(voters.length / 2) + 1;
-  const stateOf = (id: MemberId): PeerState =>
-    id === own ? { kind: 'damaged', hasLog: logStart !== undefined } : (states.get(id) ?? { kind: 'silent' });
-  const countVoters = (holds: (state: PeerState, id: MemberId) => boolean) =>
-    voters.filter(({ id }) => holds(stateOf(id), id)).length;
-  const anyOther = (...kinds: PeerState['kind'][]) => others.some(({ id }) => kinds.includes(stateOf(id).kind));
-  const ofVoters = (count: number) => `${count} of ${voters.length} voting members`;
+type Peer = Member & Surveyed;
+type Vouched = { readonly kind: 'vouched'; readonly peers: readonly Peer[]; readonly isRedundant: boolean };
 
-  // Damage on most members at once suggests a common cause, which may have reached the rest too.
-  const damaged = countVoters(({ kind }) => kind === 'damaged');
-  if (damaged >= quorum) return { kind: 'refuse', why: `damage on a majority: ${ofVoters(damaged)}` };
+const idsOf = (peers: readonly Peer[]) => peers.map(({ id }) => id);
+const votersIn = (members: readonly Member[]) => members.filter(({ isLearner }) => !isLearner).length;
+const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind === 'etcd';
+const leads = ({ state }: Peer) => state.kind === 'intact' && state.isLeader;
+const wait = (why: string): Plan => ({ kind: 'wait', why });
 
-  if (logStart !== undefined) {
-    const sources = sourcesAmong(others, stateOf, Math.max(logStart, 1));
-    if (sources.length > 0) return { kind: 'fetch', sources };
-    if (anyOther('intact', 'repairing')) return { kind: 'wait', why: 'waiting for another member to catch up' };
-    if (!anyOther('etcd')) return { kind: 'wait', why: 'waiting for another member to answer' };
-    if (logStart === 0 && mayReplay) return { kind: 'replay' };
-  }
-
-  const lost = countVoters((state, id) => id === own || lacksEntries(state));
-  if (voters.length - lost < quorum)
-    return { kind: 'refuse', why: `no leader can be elected without ${ofVoters(lost)}, whose data is damaged` };
-  const running = countVoters(({ kind }) => kind === 'intact' || kind === 'etcd');
-  if (running >= quorum) return { kind: 'startOver' };
-  return { kind: 'wait', why: `waiting for ${quorum} other voting members to answer, and has heard from ${running}` };
+function peersOf({ own, members, survey }: Situation): Peer[] {
+  return members
+    .filter(({ id }) => id !== own)
+    .map((member) => ({ ...member, ...(survey.get(member.id) ?? { state: { kind: 'silent' } }) }));
 }
 
-const lacksEntries = (state: PeerState): boolean =>
-  state.kind === 'abstaining' || (state.kind === 'damaged' && !state.hasLog);
+export function planRepair(situation: Situation): Plan {
+  const { logStart, differs, hasDamagedBlocks, hasTriedBlocks } = situation;
+  const peers = peersOf(situation);
+  const other = peers.find(({ history }) => history === 'conflict');
+  if (other !== undefined)
+    return { kind: 'conflict', why: `member ${idToHex(other.id)} lacks what this member has committed` };
+  if (logStart === undefined) return planStartOver(situation, peers);
+  const offering = peers.filter(({ offersRevisions }) => offersRevisions);
+  if (hasDamagedBlocks && !differs && hasTriedBlocks !== true && offering.length > 0)
+    return { kind: 'rewriteBlocks', peers: idsOf(offering) };
+  const mayReplay = logStart === 0 && !differs;
+  const reachesLog = ({ state }: Peer) => state.kind === 'intact' && state.applied >= Math.max(logStart, 1);
+  if (!peers.some(reachesLog)) {
+    if (mayReplay) return { kind: 'replay' };
+    if (peers.some(({ state }) => state.kind === 'intact')) return wait('waiting for another member to catch up');
+    return peers.some(isRunning) ? planStartOver(situation, peers) : wait('waiting for a member with intact data');
+  }
+  const vouched = vouch(situation, peers);
+  const isByQuorum = vouched.kind === 'vouched' || vouched.kind === 'compareHashes';
+  if (mayReplay && !isByQuorum) return { kind: 'replay' };
+  if (vouched.kind !== 'vouched') return vouched;
+  // The leader is spared if a follower can do it.
+  const costOf = (peer: Peer) => 2 * Number(peer.hasLatentDamage === true) + Number(leads(peer));
+  const sources = idsOf(vouched.peers.filter(reachesLog).sort((a, b) => costOf(a) - costOf(b)));
+  if (sources.length === 0) return wait('waiting for another member to catch up');
+  return { kind: 'fetch', sources, isRedundant: vouched.isRedundant };
+}
 
-/** The leader is spared if a follower can do it. */
-function sourcesAmong(others: readonly Member[], stateOf: (id: MemberId) => PeerState, applied: number): MemberId[] {
-  const able = others.flatMap(({ id }) => {
-    const state = stateOf(id);
-    return state.kind === 'intact' && state.applied >= applied ? [{ id, ...state }] : [];
+function planStartOver(situation: Situation, peers: readonly Peer[]): Plan {
+  const voters = votersIn(situation.members);
+  const quorum = quorumOf(voters);
+  const withLogs = votersIn(peers.filter(({ state }) => state.kind !== 'repairing' || state.hasLog));
+  if (withLogs < quorum)
+    return wait(
+      `no leader can be elected without ${voters - withLogs} of ${voters} voting members, whose data is damaged`,
+    );
+  const running = peers.filter((peer) => isRunning(peer) && !peer.isLearner);
+  if (running.length < quorum)
+    return wait(`waiting for ${quorum} other voting members to answer, and has heard from ${running.length}`);
+  if (running.every(({ history }) => history === 'behind'))
+    return wait('waiting for a member that has all that this one has committed');
+  const vouched = vouch(situation, peers);
+  if (vouched.kind !== 'vouched') return vouched;
+  if (running.some((peer) => leads(peer) && !vouched.peers.includes(peer)))
+    return wait('the data would come from the leader, and nothing vouches for it');
+  return { kind: 'startOver', isRedundant: vouched.isRedundant };
+}
+
+/** Returns the peers whose data may be taken, or what to do before that is known. */
+function vouch(situation: Situation, peers: readonly Peer[]): Vouched | Plan {
+  const { members, hashes, agreements, differs, applied } = situation;
+  const running = peers.filter(isRunning);
+  if (hashes === undefined && running.length > 1) return { kind: 'compareHashes', peers: idsOf(running) };
+  const hashOf = (peer: Peer) => (running.length === 1 ? 0 : hashes?.get(peer.id));
+  // A hash covers only what its member has applied.
+  const current = running.filter(
+    ({ state, history }) => history !== 'behind' && (state.kind !== 'intact' || state.applied >= applied),
+  );
+  const verdict = compareHashes(
+    members.map(({ id, isLearner }) => {
+      const peer = current.find((each) => each.id === id);
+      return { id, isLearner, isCopy: peer?.isCopy === true, hash: peer && hashOf(peer) };
+    }),
+  );
+  const isRedundant = !differs && current.some(({ history }) => history === 'same');
+  if (verdict.kind === 'majority' && verdict.isVouched)
+    return { kind: 'vouched', peers: current.filter((peer) => hashOf(peer) === verdict.hash), isRedundant };
+  const offering = running.filter(({ offersRevisions }) => offersRevisions);
+  if (differs || offering.length === 0) return wait('waiting for a quorum of members whose data agrees');
+  if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
+  const unrefuted = running.filter(({ id }) => agreements.get(id) !== 'differs');
+  if (unrefuted.length === 0) return wait('the data of the other members differs from what this one can still read');
+  if (new Set(unrefuted.flatMap((peer) => hashOf(peer) ?? [])).size > 1)
+    return wait('the data of the other members differs, and this one cannot tell which is right');
+  const hasQuorum = verdict.kind === 'majority' && unrefuted.length === running.length;
+  const those = (agreement: Agreement) => unrefuted.filter(({ id }) => agreements.get(id) === agreement);
+  const isProven = those('agrees').length > 0;
+  // A member that can prove nothing takes the only data there is, but not while a silent voter may have other data.
+  const isOnlyData = hasQuorum || peers.every(({ state, isLearner }) => isLearner || state.kind !== 'silent');
+  const accepted = those(isProven || !isOnlyData ? 'agrees' : 'disjoint');
+  if (accepted.length === 0) return wait('waiting for a quorum of members whose data agrees');
+  const isLike = (peer: Peer) => hashOf(peer) !== undefined && accepted.some((each) => hashOf(each) === hashOf(peer));
+  const vouched = unrefuted.filter((peer) => accepted.includes(peer) || isLike(peer));
+  return { kind: 'vouched', peers: vouched, isRedundant: hasQuorum && isProven };
+}
+
+/** Returns the bytes for a damaged block: those that its remains prove, or those of a quorum of independent voters. */
+export function chooseBlock(
+  { members, survey }: Pick<Situation, 'members' | 'survey'>,
+  candidates: ReadonlyMap<MemberId, Candidate | undefined>,
+): Bytes | undefined {
+  const all = [...candidates.values()].filter((candidate) => candidate !== undefined);
+  const proven = all.find(({ isProven }) => isProven);
+  if (proven !== undefined) return proven.bytes;
+  const verdict = compareHashes(
+    members.map(({ id, isLearner }) => {
+      const own = candidates.get(id);
+      const hash = own && all.findIndex(({ bytes }) => equalBytes(bytes, own.bytes));
+      return { id, isLearner, isCopy: survey.get(id)?.isCopy === true, hash };
+    }),
+  );
+  return verdict.kind === 'majority' && verdict.isVouched ? all[verdict.hash]?.bytes : undefined;
+}
+
+/** Whether a member with latent damage may halt for its repair. Of several such members, the lowest id goes first. */
+export function isSpared({ own, members, survey }: Pick<Situation, 'own' | 'members' | 'survey'>): boolean {
+  const others = members.filter(({ id, isLearner }) => id !== own && !isLearner);
+  const staying = others.filter(({ id }) => {
+    const { isHealthy = false, hasLatentDamage = false } = survey.get(id) ?? {};
+    return isHealthy && !(hasLatentDamage && id < own);
   });
-  return able.sort((a, b) => Number(a.isLeader) - Number(b.isLeader)).map(({ id }) => id);
+  // With one or two voters, no later moment would be better.
+  if (others.length < quorumOf(votersIn(members)))
+    return (
+      staying.length === others.length && [...survey.values()].some((peer) => peer.isHealthy && peer.offersRevisions)
+    );
+  return staying.length >= quorumOf(votersIn(members));
 }

@@ -1,12 +1,20 @@
 /** The repairs of one process, for its log, its metrics and whoever asks. It also slows down repairs on a bad disk. */
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
-import { type Damage, noSpaceFailure, type RepairCause, type RepairPhase, type RepairStatus } from './status.js';
+import {
+  type Damage,
+  noSpaceFailure,
+  type RepairCause,
+  type RepairPhase,
+  type RepairStatus,
+  waitingStatus,
+} from './status.js';
 
 /** A repair counts as repeated if the member has served for less than this since the last one. */
 const repeatWindowMs = 60_000;
 /** After this many repeats in a row, each repair waits twice as long as the one before. */
 const undelayedRepeats = 3;
+const reminderMs = 30_000;
 const delayMsMax = 600_000;
 const spaceAdvice =
   'make room on the disk, or delete keys and compact through the other members; the repair then goes on; see docs/how-to/repair.md';
@@ -25,6 +33,7 @@ export class RepairProgress {
   readonly #log: Logger;
   readonly #clocks: Clocks;
   #repeats = 0;
+  #remindedMs = 0;
   #endedMs = Number.NEGATIVE_INFINITY;
 
   constructor(log: Logger, clocks: Clocks) {
@@ -40,8 +49,8 @@ export class RepairProgress {
     const nowMs = this.#clocks.nowMs();
     this.#repeats = this.isActive || nowMs - this.#endedMs < repeatWindowMs ? this.#repeats + 1 : 0;
     this.counts[cause]++;
-    const rest = { detail: '', failure: '', freeBytes: 0, receivedBytes: 0, endedAtMs: 0, setAside: '' };
-    this.status = { cause, path, error, phase: 'waiting', votes, beganAtMs, ...rest };
+    this.#remindedMs = nowMs;
+    this.status = { ...waitingStatus({ cause, path, error }, votes), beganAtMs };
     this.#log.warn('repairing this member', { cause, path, error });
     if (this.#repeats < undelayedRepeats) return;
     const delayMs = Math.min(1000 * 2 ** (this.#repeats - undelayedRepeats), delayMsMax);
@@ -58,6 +67,25 @@ export class RepairProgress {
     if (this.status === undefined || (this.status.phase === phase && this.status.detail === detail)) return;
     this.update({ phase, detail });
     this.#log.info('repair in progress', { phase, detail });
+  }
+
+  wait(detail: string): void {
+    this.advance('waiting', detail);
+    const nowMs = this.#clocks.nowMs();
+    if (nowMs - this.#remindedMs < reminderMs) return;
+    this.#remindedMs = nowMs;
+    const { path, error } = this.status ?? {};
+    const advice =
+      'keep its files, and start the other members; if they are lost or damaged, see docs/how-to/recovery.md';
+    const fields = { path, error, detail, 'what-to-do': advice };
+    this.#log.warn('this member is damaged, and no peer can repair it yet', fields);
+  }
+
+  /** The member serves on the files that it had. */
+  cancel(): void {
+    if (!this.isActive) return;
+    this.status = undefined;
+    this.#log.info('the repair has ended without a change to the files');
   }
 
   /** An attempt has failed. Lack of space is logged once, because only an operator can end it. */

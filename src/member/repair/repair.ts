@@ -1,16 +1,19 @@
 /**
- * Repairs as a running member sees them. It stops the member when damage is found, sends its database to a damaged
- * peer, and ends its own repair once it has caught up.
+ * A running server's part in repairs. It tells the lifecycle what it finds, helps damaged peers, and catches up after
+ * its own repair.
  *
  * Rule: a repair ends when the member has applied its own publication. That entry was proposed after the damage, so
  * every committed entry that the member acknowledged before lies before it.
  */
+import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
+import type { Store } from '../../mvcc/store.js';
 import { newMessage } from '../../raft/message.js';
 import { messageType } from '../../wire/raftpb/types.js';
+import { Boundary, type LifecycleLink } from '../lifecycle/boundary.js';
 import type { MemberOptions } from '../options.js';
 import type { Replica } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
@@ -18,23 +21,24 @@ import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 import type { StateCommitter } from '../snapshot/state-committer.js';
 import type { World } from '../world.js';
 import type { RepairDirectory } from './directory.js';
-import type { Damage, RepairStatus } from './status.js';
-import type { RepairReport } from './survey.js';
+import { type HistoryMark, judgeHistory } from './history.js';
+import { HistoryGuard, ownHistory } from './history-guard.js';
+import { isSpared } from './plan.js';
+import { type RevisionRange, type Revisions, readRevisions } from './revisions.js';
+import type { RepairStatus } from './status.js';
+import { askPeers, type RepairReport, type Survey } from './survey.js';
 
-/** What the process around a member does for its repairs. A member in memory has none. */
-export interface RepairHost {
-  readonly directory: RepairDirectory;
-  /** Returns the damage that an exception reports, or undefined if it is about something else. */
-  damageOf(cause: unknown): Damage | undefined;
-  /** The member has stopped, and must not be driven any more. The host runs a `Rebuild`, and assembles a new member. */
-  halted(): void;
-}
+const surveyTimeoutMs = 2000;
+/** A single stray heartbeat proves nothing. After many more, the leader may have lost its quorum. */
+const lostTicks = 3;
 
 export interface RepairParts {
-  readonly host: RepairHost | undefined;
+  readonly link: LifecycleLink | undefined;
   readonly world: Pick<World, 'send' | 'peers'>;
   readonly log: Logger;
   readonly member: Replica;
+  readonly store: Store;
+  readonly alarms: AlarmStore;
   readonly members: MembershipStore;
   readonly committer: StateCommitter;
   readonly restoring: Restoring;
@@ -42,34 +46,33 @@ export interface RepairParts {
 }
 
 export class Repair {
-  /** Once this is set, no request may be answered from the member's data. */
-  hasHalted = false;
+  readonly boundary: Boundary;
+  readonly directory: RepairDirectory | undefined;
   readonly #parts: RepairParts;
-  readonly #electionTicks: number;
+  readonly #options: MemberOptions;
   #isPublished = false;
   #recorded: readonly Member[] | undefined;
   /** For how many ticks the leader has counted on entries that this member does not have. */
   #missingTicks = 0;
   #transfers = 0;
+  #nextSurveyMs = 0;
 
-  constructor({ electionMs, heartbeatMs }: MemberOptions, parts: RepairParts) {
+  constructor(options: MemberOptions, parts: RepairParts) {
+    const { link, member, world } = parts;
+    const directory = link?.directory;
     this.#parts = parts;
-    this.#electionTicks = Math.floor(electionMs / heartbeatMs);
-    const directory = parts.host?.directory;
-    if (directory === undefined) return;
-    parts.member.node.abstains = directory.abstains;
-    parts.member.onTick(() => this.#tick(directory));
-    const detail = directory.abstains ? 'catching up with the leader, without voting' : 'catching up with the leader';
-    if (directory.progress.isActive) directory.progress.advance('catching-up', detail);
+    this.#options = options;
+    this.directory = directory;
+    this.boundary = new Boundary(link, () => this.#abandon());
+    if (link !== undefined)
+      member.historyGuard = new HistoryGuard({ ...parts, peers: world.peers, boundary: this.boundary, directory });
+    if (directory !== undefined) member.onTick(() => this.#tick(directory));
+    this.catchUp();
   }
 
   /** The current repair, or the last one of this process. */
   get status(): RepairStatus | undefined {
-    return this.#parts.host?.directory.progress.status;
-  }
-
-  get directory(): RepairDirectory | undefined {
-    return this.#parts.host?.directory;
+    return this.directory?.progress.status;
   }
 
   /** False if repairs are off, and for a member that is alone or in memory. */
@@ -77,61 +80,118 @@ export class Repair {
     return this.directory?.canRepair === true;
   }
 
-  /** Stops this member, so that it is rebuilt from a peer. Returns false, and does nothing, unless `isPossible`. */
-  report(damage: Damage): boolean {
-    const { host, member, committer } = this.#parts;
-    if (this.hasHalted) return true;
-    if (host === undefined || !this.isPossible) return false;
-    this.hasHalted = true;
-    // An exception may have left half of an entry in the values.
-    committer.pause(() => {});
-    if (member.isLeader) this.#nameSuccessor();
-    member.abandon();
-    host.directory.beginDurably(damage);
-    host.halted();
-    return true;
+  get isCopy(): boolean {
+    return this.directory?.identity?.isCopy === true;
   }
 
-  /** Starts a repair if an exception reports damage. Throws it again otherwise, or if no repair is possible. */
-  caught(cause: unknown): void {
-    const damage = this.#parts.host?.damageOf(cause);
-    if (damage === undefined || !this.report(damage)) throw cause;
+  /** Whether an earlier process has found this member's hash to differ. */
+  get hasDiffered(): boolean {
+    return this.directory?.pendingDamage?.cause === 'hash';
+  }
+
+  /** Follows the leader, without a vote if the directory says so. */
+  catchUp(): void {
+    const { abstains = false, progress } = this.directory ?? {};
+    this.#parts.member.node.abstains = abstains;
+    const detail = abstains ? 'catching up with the leader, without voting' : 'catching up with the leader';
+    if (progress?.isActive === true) progress.advance('catching-up', detail);
   }
 
   /** Called when the member has applied the publication of this start. */
-  published(): void {
+  finish(): void {
     const { directory } = this;
     this.#isPublished = true;
-    if (directory === undefined || this.hasHalted) return;
+    if (directory === undefined) return;
     this.#recordMembers(directory);
     directory.finish();
     this.#parts.member.node.abstains = false;
   }
 
-  describe(): RepairReport {
+  /** This member's hash is that of a majority. `isConfirmed`: independent witnesses have all of its data. */
+  hashMatched(isConfirmed: boolean): void {
+    const isReplaced = this.#parts.member.node.raft.log.unstable.snapshot !== undefined;
+    if (isConfirmed && !isReplaced && !this.boundary.isHalted) this.directory?.recordCopy(false);
+    this.boundary.report({ kind: 'hashMatched' });
+  }
+
+  hashDiffers(error: string): void {
+    this.boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
+  }
+
+  /** Asks the other members for their state. One that is not connected is silent. A member in memory asks nobody. */
+  survey(done: (survey: Survey) => void): void {
+    const { member, members, world } = this.#parts;
+    const { peers } = world;
+    const ask: typeof peers.ask = (id, request, answered) =>
+      peers.activeSinceMs(id) === undefined ? answered(undefined) : peers.ask(id, request, answered);
+    const asked = this.directory === undefined ? [] : members.list();
+    askPeers({ peers: { ask }, own: member, timeoutMs: surveyTimeoutMs }, asked, done);
+  }
+
+  askToBeSpared(): void {
     const { member, members } = this.#parts;
+    if (member.nowMs() < this.#nextSurveyMs) return;
+    this.#nextSurveyMs = Number.POSITIVE_INFINITY;
+    this.survey((survey) => {
+      this.#nextSurveyMs = member.nowMs() + this.#options.electionMs;
+      if (isSpared({ own: member.memberId, members: members.list(), survey })) this.boundary.report({ kind: 'spared' });
+    });
+  }
+
+  describe(mark?: HistoryMark): RepairReport {
+    const { member, members, store, alarms, restoring, link } = this.#parts;
     const { memberId, clusterId, applied, isLeader } = member;
-    const raft = { applied, hasLeader: member.leader !== noMember, isLeader, members: members.list() };
-    return { memberId, clusterId, enabled: this.isPossible, ...raft, repair: this.status };
+    const revision = restoring.active || store.isChanging ? 0 : store.revision;
+    const raft = { applied, revision, hasLeader: member.leader !== noMember, isLeader, members: members.list() };
+    return {
+      memberId,
+      clusterId,
+      enabled: this.isPossible,
+      ...raft,
+      repair: this.status,
+      isCopy: this.isCopy,
+      hasLatentDamage: link?.lifecycle.state === 'serving' && link.lifecycle.latent !== undefined,
+      isCorrupt: alarms.corrupt,
+      ...(mark && { history: judgeHistory(mark, ownHistory(this.#parts)) }),
+    };
+  }
+
+  revisions(range: RevisionRange): Revisions | undefined {
+    const { store, restoring } = this.#parts;
+    return restoring.active || this.hasDiffered ? undefined : readRevisions(store, range);
   }
 
   /** Sends this member's database to a damaged one. Returns false if that is not possible now. */
   sendDatabase(to: MemberId): boolean {
     const { member, members, restoring, snapshotSends } = this.#parts;
-    if (this.hasHalted || restoring.active || to === member.memberId || members.member(to) === undefined) return false;
+    if (restoring.active || to === member.memberId || members.member(to) === undefined) return false;
     // Without a term, the message cannot pass for one of a leader.
     if (!snapshotSends.isSending(to))
       snapshotSends.send({ ...newMessage(messageType.snap, to), from: member.memberId });
     return snapshotSends.isSending(to);
   }
 
+  #abandon(): void {
+    const { member, committer } = this.#parts;
+    // An exception may have left half of an entry in the values.
+    committer.pause(() => {});
+    if (member.isLeader) this.#nameSuccessor();
+    member.abandon();
+  }
+
   #tick(directory: RepairDirectory): void {
     const { member } = this.#parts;
-    if (this.hasHalted) return;
+    const { electionMs, heartbeatMs } = this.#options;
     this.#recordMembers(directory);
     if (!member.node.missesAcknowledged) this.#missingTicks = 0;
-    // A single stray heartbeat proves nothing.
-    else if (member.silentTicks <= 1 && ++this.#missingTicks >= this.#electionTicks) this.#leaderIsAhead(directory);
+    else if (member.silentTicks <= 1) this.#missingTicks++;
+    if (!directory.abstains && this.#missingTicks >= lostTicks) {
+      const error = 'the leader counts on entries that this member has acknowledged, but the log does not have them';
+      this.boundary.report({ kind: 'entriesLost', damage: { cause: 'log', path: directory.options.logFolder, error } });
+    } else if (this.#missingTicks * heartbeatMs >= electionMs) {
+      this.#missingTicks = -this.#missingTicks;
+      this.#askToHandOver(directory);
+    }
   }
 
   /** While the member catches up, its store may be that of long ago. */
@@ -144,15 +204,9 @@ export class Repair {
     directory.recordMembers(list);
   }
 
-  #leaderIsAhead(directory: RepairDirectory): void {
+  /** A leader of etcd forgets what a follower has acknowledged only when its term ends. */
+  #askToHandOver(directory: RepairDirectory): void {
     const { member, members, world, log } = this.#parts;
-    this.#missingTicks = -this.#electionTicks;
-    if (!directory.abstains) {
-      const error = 'the leader counts on entries that this member has acknowledged, but the log does not have them';
-      this.report({ cause: 'log', path: directory.options.logFolder, error });
-      return;
-    }
-    // A leader of etcd forgets what a follower has acknowledged only when its term ends.
     const others = (directory.identity?.members ?? members.list()).filter(
       ({ id, isLearner }) => !isLearner && id !== member.leader && world.peers.activeSinceMs(id) !== undefined,
     );

@@ -2,6 +2,9 @@
  * Sets a member's damaged files aside, and writes the log with which it starts again.
  *
  *     member/damaged/member/{snap,wal}    a data directory of its own, which `quorateutl` can read
+ *     member/damaged/redundant            exists if a quorum had all of it, so that the next repair may delete it
+ *     member/damaged/earlier-N            what earlier repairs have set aside without that mark; only a person deletes it
+ *     member/damaged/blocks               what was in the place of each rewritten block
  *
  * Rule: the old log counts until the new one is complete. The new segment skips a sequence number, and a start reads
  * only the segments after the last gap. So one rename replaces the log, and the old segments are moved afterwards.
@@ -35,18 +38,44 @@ export interface NewLog {
 }
 
 const asideName = 'damaged';
+const redundantName = 'redundant';
+const blocksName = 'blocks';
+const earlierPrefix = 'earlier-';
 /** The text that keeps etcd out, and what a file system keeps at its root. */
 const staying = [asideName, 'db', 'lost+found'];
 
 export const snapFolderIn = ({ memberFolder }: MemberFiles): string => `${memberFolder}/snap`;
 export const asideFolderIn = (memberFolder: string): string => `${memberFolder}/${asideName}`;
 
-/** Deletes what an earlier repair has set aside. */
-export function clearAside(files: MemberFiles): void {
-  for (const folder of [files.memberFolder, snapFolderIn(files), files.logFolder]) {
-    if (files.disk.list(folder)?.includes(asideName) !== true) continue;
-    files.disk.removeNow(`${folder}/${asideName}`);
-    files.disk.syncDirectoryNow(folder);
+export const blocksFolderIn = (memberFolder: string): string => `${asideFolderIn(memberFolder)}/${blocksName}`;
+
+export function markRedundant({ disk, memberFolder }: MemberFiles): void {
+  const folder = asideFolderIn(memberFolder);
+  disk.makeDirectoryNow(folder);
+  disk.open(`${folder}/${redundantName}`).close();
+  disk.syncDirectoryNow(folder);
+}
+
+/** Makes way for the files of a new repair. Those of the last one are deleted only if they are marked, and `mayDelete`. */
+export function clearAside(files: MemberFiles, mayDelete: boolean): void {
+  const { disk, memberFolder, logFolder } = files;
+  const folders = [logFolder, snapFolderIn(files), memberFolder].map(asideFolderIn);
+  const deletes = mayDelete && disk.list(asideFolderIn(memberFolder))?.includes(redundantName) === true;
+  const taken = folders.flatMap((folder) => disk.list(folder) ?? []);
+  let number = 1;
+  while (taken.includes(`${earlierPrefix}${number}`)) number++;
+  for (const folder of folders) {
+    const names = disk.list(folder)?.filter((name) => name !== blocksName && !name.startsWith(earlierPrefix)) ?? [];
+    if (names.length === 0) continue;
+    const earlier = `${folder}/${earlierPrefix}${number}`;
+    if (deletes) for (const name of names) disk.removeNow(`${folder}/${name}`);
+    else {
+      disk.makeDirectoryNow(earlier);
+      disk.syncDirectoryNow(folder);
+      for (const name of names) disk.renameNow(`${folder}/${name}`, `${earlier}/${name}`);
+      disk.syncDirectoryNow(earlier);
+    }
+    disk.syncDirectoryNow(folder);
   }
 }
 
@@ -79,6 +108,9 @@ export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: New
 function moveAside({ disk, memberFolder }: MemberFiles, folder: string, name: string, kind: string): void {
   const moveTo = (aside: string) => {
     disk.makeDirectoryNow(aside);
+    // A power failure must not take the new folders, and the files with them.
+    for (let made = aside; made !== memberFolder && made !== folder; made = parentOf(made))
+      disk.syncDirectoryNow(parentOf(made));
     // A repair that was interrupted has already moved the original.
     if (disk.list(aside)?.includes(name) === true) return disk.removeNow(`${folder}/${name}`);
     disk.renameNow(`${folder}/${name}`, `${aside}/${name}`);

@@ -13,6 +13,8 @@ export type Damage = {
   readonly path: string;
   /** What is wrong and where, in one line. */
   readonly error: string;
+  /** A read has failed, so the bytes may still be right. */
+  readonly isReadError?: boolean;
 };
 
 export const repairPhases = ['waiting', 'receiving', 'loading', 'catching-up', 'done'] as const;
@@ -37,7 +39,14 @@ export type RepairStatus = Damage & {
   readonly endedAtMs: number;
   /** The folder with the damaged files. Empty while they are still in place. */
   readonly setAside: string;
+  /** The member waits for a person, because its history conflicts with a peer's. */
+  readonly isDiverged?: boolean;
 };
+
+export function waitingStatus({ cause, path, error }: Damage, votes: boolean): RepairStatus {
+  const none = { detail: '', failure: '', freeBytes: 0, receivedBytes: 0, beganAtMs: 0, endedAtMs: 0, setAside: '' };
+  return { cause, path, error, phase: 'waiting', votes, ...none };
+}
 
 export const fieldOf = (json: unknown, name: string): unknown =>
   typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;

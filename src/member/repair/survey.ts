@@ -1,50 +1,75 @@
-/** How members tell each other about their repairs, at `/quorate/repair` on the peer port. */
+/** How members tell each other about their state, at `/quorate/repair` on the peer port. */
 import { text } from '../../base/bytes.js';
-import { idToHex, type MemberId } from '../../base/ids.js';
-import { type JsonOut, parseJson } from '../../base/json.js';
+import { type ClusterId, idToHex, type MemberId, noMember } from '../../base/ids.js';
+import { type JsonOut, jsonText, parseJson } from '../../base/json.js';
 import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
+import { isHealthy } from '../../diagnosis/membership.js';
+import { repairIn } from '../../diagnosis/repair.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
 import { getRequest, type PeerAnswer, type Peers } from '../peers.js';
+import { type HistoryMark, type HistoryVerdict, historyVerdicts } from './history.js';
+import type { StoredIdentity } from './identity-file.js';
 import { countOf, fieldOf, type RepairStatus, repairOf } from './status.js';
 
 export const repairPath = '/quorate/repair';
+/** Has a `HistoryMark` in JSON. The report then says whether the member has that history. */
+export const historyHeader = 'x-quorate-history';
 
 /** What a member says about itself. */
 export interface RepairReport extends WalMetadata {
   readonly enabled: boolean;
-  /** 0 while raft does not run. */
+  /** Both are 0 while raft does not run. */
   readonly applied: number;
+  readonly revision: number;
   readonly hasLeader: boolean;
   readonly isLeader: boolean;
   readonly members: readonly Member[];
   readonly repair: RepairStatus | undefined;
+  /** See `StoredIdentity`. */
+  readonly isCopy: boolean;
+  /** It serves, but knows of damage in its values. */
+  readonly hasLatentDamage: boolean;
+  /** Whether a CORRUPT alarm is active. */
+  readonly isCorrupt: boolean;
+  readonly history?: HistoryVerdict;
+}
+
+export function stoppedReport(identity: StoredIdentity | undefined): RepairReport {
+  const { memberId = noMember, clusterId = 0n as ClusterId, isCopy = false } = identity ?? {};
+  const raft = { applied: 0, revision: 0, hasLeader: false, isLeader: false, members: [], isCorrupt: false };
+  return { memberId, clusterId, enabled: true, ...raft, isCopy, hasLatentDamage: false, repair: undefined };
 }
 
 export function reportJson(report: RepairReport): JsonOut {
   const { memberId, clusterId, members, repair } = report;
   const ids = { memberId: idToHex(memberId), clusterId: idToHex(clusterId) };
-  return { ...report, ...ids, members: members.map(memberJson), repair: repair ?? null };
+  return { ...report, ...ids, members: members.map(memberJson), repair: repair ?? null, offersRevisions: true };
 }
 
 /** What a peer can do for a damaged member. */
 export type PeerState =
   | { readonly kind: 'silent' }
-  /** It votes, and sends its database on request. */
-  | { readonly kind: 'intact'; readonly applied: number; readonly isLeader: boolean }
+  /** It votes, and sends its database on request. `revision` is 0 if it does not say. */
+  | { readonly kind: 'intact'; readonly applied: number; readonly revision: number; readonly isLeader: boolean }
   /** It votes, but only sends its data as a leader: etcd, or an older Quorate. */
   | { readonly kind: 'etcd' }
-  /** Its own repair is under way. */
-  | { readonly kind: 'repairing' }
-  /** It abstains, and has no leader to catch up with. */
-  | { readonly kind: 'abstaining' }
-  /** It waits for help itself. */
-  | { readonly kind: 'damaged'; readonly hasLog: boolean };
+  /** It does not vote: its server does not run, or it abstains. */
+  | { readonly kind: 'repairing'; readonly hasLog: boolean };
 
 export interface Surveyed {
   readonly state: PeerState;
   /** The members as the peer knows them. Undefined if it may be far behind. */
   readonly members?: readonly Member[] | undefined;
+  readonly history?: HistoryVerdict | undefined;
+  readonly isHealthy?: boolean;
+  readonly isCopy?: boolean;
+  readonly hasLatentDamage?: boolean;
+  readonly isCorrupt?: boolean;
+  /** It has announced `revisionsPath`. */
+  readonly offersRevisions?: boolean;
 }
+
+export type Survey = ReadonlyMap<MemberId, Surveyed>;
 
 const silent: Surveyed = { state: { kind: 'silent' } };
 
@@ -52,16 +77,35 @@ export interface SurveyParts {
   readonly peers: Pick<Peers, 'ask'>;
   readonly own: WalMetadata;
   readonly timeoutMs: number;
+  readonly mark?: HistoryMark;
 }
 
-export function askPeer({ peers, own, timeoutMs }: SurveyParts, id: MemberId, done: (found: Surveyed) => void): void {
-  peers.ask(id, getRequest(repairPath, timeoutMs), (answer) => {
-    if (answer?.status !== 404) return done(surveyedOf(jsonOf(answer), { ...own, memberId: id }));
+/** Asks all at once, and calls `done` when each has answered. */
+export function askEach<Answer>(
+  ids: readonly MemberId[],
+  ask: (id: MemberId, answered: (answer: Answer) => void) => void,
+  done: (answers: ReadonlyMap<MemberId, Answer>) => void,
+): void {
+  const answers = new Map<MemberId, Answer>();
+  if (ids.length === 0) done(answers);
+  for (const id of ids) ask(id, (answer) => answers.set(id, answer).size === ids.length && done(answers));
+}
+
+export function askPeers(parts: SurveyParts, members: readonly Member[], done: (survey: Survey) => void): void {
+  const others = members.map(({ id }) => id).filter((id) => id !== parts.own.memberId);
+  askEach<Surveyed>(others, (id, answered) => askPeer(parts, id, answered), done);
+}
+
+export function askPeer(parts: SurveyParts, id: MemberId, done: (found: Surveyed) => void): void {
+  const { peers, own, timeoutMs, mark } = parts;
+  const headers = mark === undefined ? {} : { [historyHeader]: jsonText(mark) };
+  peers.ask(id, { ...getRequest(repairPath, timeoutMs), headers }, (answer) => {
+    if (answer?.status !== 404) return done(surveyedOf(jsonOf(answer), { clusterId: own.clusterId, memberId: id }));
     peers.ask(id, getRequest('/members', timeoutMs), (listed) => {
       const members = membersOfJson(jsonOf(listed));
       // Another cluster may have taken over the address.
       const isOurs = [id, own.memberId].every((wanted) => members?.some((member) => member.id === wanted));
-      done(isOurs ? { state: { kind: 'etcd' }, members } : silent);
+      done(isOurs ? { state: { kind: 'etcd' }, members, isHealthy: true } : silent);
     });
   });
 }
@@ -72,12 +116,20 @@ const jsonOf = (answer: PeerAnswer | undefined): unknown =>
 function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Surveyed {
   if (fieldOf(json, 'memberId') !== idToHex(memberId) || fieldOf(json, 'clusterId') !== idToHex(clusterId))
     return silent;
+  const says = (name: string) => fieldOf(json, name) === true;
   const { phase = 'done', votes = true } = repairOf(json) ?? {};
-  if (phase === 'waiting') return { state: { kind: 'damaged', hasLog: votes } };
-  if (phase === 'receiving' || phase === 'loading') return { state: { kind: 'repairing' } };
-  if (!votes) return { state: { kind: fieldOf(json, 'hasLeader') === true ? 'repairing' : 'abstaining' } };
+  const position = { applied: countOf(json, 'applied'), revision: countOf(json, 'revision') };
+  const isIntact = votes && (phase === 'done' || phase === 'catching-up');
   return {
-    state: { kind: 'intact', applied: countOf(json, 'applied'), isLeader: fieldOf(json, 'isLeader') === true },
+    state: isIntact
+      ? { kind: 'intact', ...position, isLeader: says('isLeader') }
+      : { kind: 'repairing', hasLog: votes },
     members: phase === 'done' ? membersOfJson(fieldOf(json, 'members')) : undefined,
+    history: historyVerdicts.find((each) => each === fieldOf(json, 'history')),
+    isHealthy: isHealthy({ answers: true, repair: repairIn(json) }),
+    isCopy: says('isCopy'),
+    hasLatentDamage: says('hasLatentDamage'),
+    isCorrupt: says('isCorrupt'),
+    offersRevisions: says('offersRevisions'),
   };
 }

@@ -64,6 +64,7 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
     keyMetric: ['Valid for', 'leftSeconds'],
   },
   repairNoSpace: { short: 'disk full', todo: freeDisk.todo, keyMetric: ['Free disk', 'freeBytes'] },
+  diverged: { short: 'conflicting histories', todo: 'Choose which history to keep', keyMetric: ['Alarm', 'alarm'] },
   repairWaiting: { ...repair, keyMetric: ['Received', 'receivedBytes'] },
   repairReceiving: { ...repair, keyMetric: ['Received', 'receivedBytes', 'of about {totalBytes}'] },
   repairLoading: { ...repair, keyMetric: ['Received', 'receivedBytes'] },

@@ -59,7 +59,7 @@ function replaceRemedy(member: MemberState | undefined): Remedy {
       { text: t('Confirm the mismatch:'), command: compareCommand },
       { text: t('Remove the member.'), command: `quoratectl member remove ${member.id}` },
       {
-        text: t('Delete its data directory, add it again, and start it as an existing member.'),
+        text: t('Move its data directory aside, add it again, and start it as an existing member.'),
         command: `quoratectl member add ${quoted(name)} --peer-urls=${quoted(member.peerUrls.join(','))}`,
       },
       { text: t('When it has caught up, disarm the alarm.'), command: 'quoratectl alarm disarm' },

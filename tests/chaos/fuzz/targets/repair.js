@@ -51,6 +51,7 @@ const identity = encodeIdentity({
   term: 7,
   vote: id,
   abstains: true,
+  isCopy: false,
   members,
   walDir: 'w',
 });

@@ -1,20 +1,18 @@
 /** A dump reads all values, and so may find damage. Its reader must then fail, and not take what it has for the whole. */
 import { noBytes } from '../../base/bytes.js';
 import type { DatabaseDump } from '../snapshot/database-dump.js';
+import type { Boundary } from './boundary.js';
 
-/** `caught` throws unless it has started a repair. */
-export function guardedDump(dump: DatabaseDump, caught: (cause: unknown) => void): DatabaseDump {
+export function guardedDump(dump: DatabaseDump, boundary: Boundary): DatabaseDump {
   let lost = () => {};
   let isLost = false;
   const guarded = <T>(read: () => T, otherwise: T): T => {
-    try {
-      return isLost ? otherwise : read();
-    } catch (cause) {
-      caught(cause);
-      isLost = true;
-      lost();
-      return otherwise;
-    }
+    const result = boundary.run(() => ({ value: read() }));
+    if (result !== undefined) return result.value;
+    const isFirst = !isLost;
+    isLost = true;
+    if (isFirst) lost();
+    return otherwise;
   };
   const { index, term, revision, confState } = dump;
   return {

@@ -1,0 +1,79 @@
+/** Makes a damaged block of a value file again, from a peer's revisions. The catalog says what must fit into it. */
+import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
+import type { Candidate } from '../../member/repair/examination.js';
+import {
+  compareRevisions,
+  endOfRevisions,
+  type RevisionRange,
+  type Revisions,
+  type Row,
+  successorOf,
+} from '../../member/repair/revisions.js';
+import { BlockWriter, blockHeaderBytes, rowHeaderBytes } from '../values/block.js';
+
+const checksumBytes = 4;
+
+export interface BlockShape {
+  /** From its first revision to that of the next block. */
+  readonly range: RevisionRange;
+  readonly sizeBytes: number;
+  readonly isDense: boolean;
+  /** For each row, whether a compaction has dropped it. */
+  readonly dropped: readonly boolean[];
+  /** What the file has in its place. Empty if that cannot be read. */
+  readonly remains: Bytes;
+}
+
+export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate | undefined {
+  const { range, dropped, remains } = shape;
+  const exact = blockOf(shape, revisions.rows.slice(0, dropped.length));
+  if (exact !== undefined) {
+    // Either the checksum or the rows may have survived.
+    const matches = (from: number, to?: number) => equalBytes(exact.subarray(from, to), remains.subarray(from, to));
+    if (matches(0, checksumBytes) || matches(blockHeaderBytes)) return { bytes: exact, isProven: true };
+  }
+  const { rows, isComplete } = revisions;
+  if (compareRevisions(range.to, endOfRevisions) === 0) {
+    // No later block limits the range, so a row that the peer has compacted could be replaced with a later one.
+    const follows = (row: Row, at: number) => {
+      const before = rows[at - 1];
+      return !before || compareRevisions(row, successorOf(before)) === 0 || (row.main === before.main + 1 && !row.sub);
+    };
+    return exact && rows.slice(0, dropped.length).every(follows) ? { bytes: exact, isProven: false } : undefined;
+  }
+  if (exact !== undefined && rows.length === dropped.length) return { bytes: exact, isProven: false };
+  // All members drop the same rows in the same order, so equally many live rows are the same rows.
+  const live = rows.filter(({ isDropped }) => !isDropped);
+  const hasRange = isComplete && (revisions.revision === 0 || revisions.revision >= range.to.main);
+  const fits = hasRange && live.length === dropped.filter((isDropped) => !isDropped).length;
+  const padded = fits ? blockOf(shape, withPadding(shape, live)) : undefined;
+  return padded && { bytes: padded, isProven: false };
+}
+
+/** Dropped rows are never read, but they keep the others in their places. */
+function withPadding({ range, sizeBytes, isDense, dropped }: BlockShape, live: readonly Row[]): Row[] {
+  const rows: Row[] = [];
+  const left = [...live];
+  const spareBytes = sizeBytes - sizeOf(live) - (dropped.length - live.length) * rowHeaderBytes;
+  for (const [at, isDropped] of dropped.entries()) {
+    const last = rows.at(-1);
+    const position = last === undefined ? range.from : isDense ? { main: last.main + 1, sub: 0 } : successorOf(last);
+    const value = at === dropped.indexOf(true) ? new Uint8Array(Math.max(0, spareBytes)) : noBytes;
+    rows.push((isDropped ? undefined : left.shift()) ?? { ...position, isTombstone: false, isDropped, value });
+  }
+  return rows;
+}
+
+const sizeOf = (rows: readonly Row[]): number =>
+  rows.reduce((bytes, { value }) => bytes + rowHeaderBytes + value.length, blockHeaderBytes);
+
+function blockOf({ range, sizeBytes, isDense, dropped }: BlockShape, rows: readonly Row[]): Bytes | undefined {
+  const ascends = rows.every((row, at) => compareRevisions(row, rows[at + 1] ?? range.to) < 0);
+  const begins = rows[0] !== undefined && compareRevisions(rows[0], range.from) === 0;
+  if (rows.length !== dropped.length || sizeOf(rows) !== sizeBytes || !begins || !ascends) return undefined;
+  const writer = new BlockWriter(sizeBytes);
+  for (const { main, sub, isTombstone, value } of rows) writer.add(main, sub, isTombstone, value);
+  if (isDense && !writer.isDense) return undefined;
+  writer.finish();
+  return writer.slab;
+}

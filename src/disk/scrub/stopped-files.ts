@@ -1,0 +1,51 @@
+/** The files of a halted member on this machine. */
+import { statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import type { Bytes } from '../../base/bytes.js';
+import { faultText } from '../../base/fault.js';
+import type { StoppedFiles } from '../../member/repair/examination.js';
+import { blocksFolderIn, type MemberFiles } from '../../member/repair/replacement.js';
+import type { Damage } from '../../member/repair/status.js';
+import { DiskFailure } from '../../wire/wal/disk.js';
+import { valuesFolderOf } from '../member-folders.js';
+import { UnchangedDisk } from '../offline/unchanged-disk.js';
+import { codeOf } from '../platform.js';
+import { freeBytesOf } from '../values/held-files.js';
+import { folderInUse } from '../values/replacement.js';
+import { DirectReader } from './direct-reader.js';
+import { StoppedValues } from './stopped-values.js';
+
+class UncachedDisk extends UnchangedDisk {
+  readonly #reader = new DirectReader();
+
+  override readInto(path: string, into: Bytes, offset: number): number {
+    try {
+      into.set(this.#reader.readNow(path, offset, into.length));
+      return statSync(path).size;
+    } catch (cause) {
+      throw new DiskFailure(codeOf(cause), path, faultText(cause));
+    }
+  }
+}
+
+/** `failed` gets errors that say nothing about the files, such as a lack of descriptors. */
+export function stoppedFiles({ memberFolder, logFolder }: MemberFiles, failed: (cause: unknown) => void): StoppedFiles {
+  /** While the same report is being proven, files that were intact once are not read again. */
+  const intactFiles = new WeakMap<Damage, Set<string>>();
+  return {
+    uncachedDisk: new UncachedDisk(),
+    freeBytes: () => Math.min(freeBytesOf(memberFolder), freeBytesOf(logFolder)),
+    examineValues(reported, done) {
+      const intact = intactFiles.get(reported) ?? new Set();
+      intactFiles.set(reported, intact);
+      const values = new StoppedValues(
+        folderInUse(valuesFolderOf(dirname(memberFolder))),
+        blocksFolderIn(memberFolder),
+      );
+      values
+        .examine(reported, intact)
+        .then(() => done(values))
+        .catch(failed);
+    },
+  };
+}

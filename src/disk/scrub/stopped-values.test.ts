@@ -1,0 +1,88 @@
+// Proves: a damaged block is made again from a peer's revisions, wherever the peer's own blocks end, and only its own
+// remains prove it.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { utf8 } from '../../base/bytes.js';
+import { decodeRevisions, encodeRevisions, readRevisions } from '../../member/repair/revisions.js';
+import { MemoryValues } from '../../mvcc/memory-values.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import { catalogIn } from '../values/catalog-entries.js';
+import { committed, openStoredValues } from '../values/stored-values.js';
+import { StoppedValues } from './stopped-values.js';
+
+const last = 60;
+const options = { onFatal: (cause: unknown) => ok(false, String(cause)) };
+const everything = { from: { main: 0, sub: 0 }, to: { main: last + 1, sub: 0 } };
+const pageOf = (values: ValueStore, range = everything) => readRevisions({ values, revision: last, compactedRevision: 0 }, range);
+
+function fill<Values extends ValueStore>(values: Values, dropped: readonly number[], word = 'right'): Values {
+  for (let main = 2; main <= last; main++) values.append(main, 0, main % 7 === 0, utf8(`${word} ${main}`.repeat(20)));
+  for (const main of dropped) values.drop(main, 0, main % 7 === 0);
+  return values;
+}
+
+async function stored(t: TestContext, dropped: readonly number[], harm: (bytes: Buffer) => void) {
+  const folder = mkdtempSync(join(tmpdir(), 'stopped-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const values = fill(openStoredValues(folder, options), dropped);
+  await committed(values);
+  await values.close();
+  const path = join(folder, readdirSync(folder).find((name) => name.endsWith('.values')) ?? '');
+  const bytes = readFileSync(path);
+  harm(bytes);
+  writeFileSync(path, bytes);
+  const examine = async () => {
+    const stopped = new StoppedValues(folder, join(folder, 'copies'));
+    await stopped.examine({ cause: 'values', path, error: '' }, new Set());
+    return stopped;
+  };
+  return { folder, examine };
+}
+
+const cases: [string, number[], (bytes: Buffer) => void, boolean][] = [
+  ['a changed value', [], (bytes) => bytes.write('#', 100), true],
+  ['a changed header', [], (bytes) => bytes.fill(1, 0, 8), true],
+  ['a changed last block', [], (bytes) => bytes.write('#', bytes.length - 1), true],
+  ['a lost sector', [], (bytes) => bytes.fill(0, 0, 512), false],
+  ['a block with compacted rows', [2, 5, 6], (bytes) => bytes.write('#', 300), false],
+];
+
+for (const [name, dropped, harm, isProven] of cases) {
+  test(`${name} is rewritten`, async (t) => {
+    const { folder, examine } = await stored(t, dropped, harm);
+    const [block, ...others] = (await examine()).damagedBlocks;
+    ok(block !== undefined && others.length === 0);
+    const from = (values: ValueStore) => {
+      const sent = decodeRevisions(encodeRevisions(pageOf(values, block.range)));
+      return sent && block.candidateFrom(sent);
+    };
+    equal(from(fill(new MemoryValues(), dropped, 'wrong'))?.isProven, false);
+    equal(from(fill(new MemoryValues(), [...dropped, 3, last - 1])), undefined);
+    const peer = fill(new MemoryValues(), dropped);
+    const candidate = from(peer);
+    equal(candidate?.isProven, isProven);
+    ok(block.rewrite(candidate.bytes));
+    equal((await examine()).damage, undefined);
+    const values = openStoredValues(folder, options);
+    deepEqual(pageOf(values), pageOf(peer));
+    deepEqual(values.get(4, 0), peer.get(4, 0));
+    await values.close();
+  });
+}
+
+test('a damaged member supplies its other blocks, and can read them without its catalog', async (t) => {
+  const one = await stored(t, [2, 50], (bytes) => bytes.write('#', 100));
+  const other = await stored(t, [2, 50], (bytes) => bytes.write('#', bytes.length - 1));
+  const [first, second] = [await one.examine(), await other.examine()];
+  for (const [{ damagedBlocks: [block] }, peer] of [[first, second], [second, first]] as const) {
+    const revisions = block && peer.revisions(block.range);
+    equal(revisions && block.candidateFrom(revisions)?.isProven, true);
+  }
+  rmSync(catalogIn(one.folder));
+  const bare = await one.examine();
+  deepEqual([bare.damagedBlocks, bare.newest?.main], [[], last]);
+  equal([...bare.pages()].flat()[0]?.main, first.damagedBlocks[0]?.range.to.main);
+});

@@ -1,0 +1,298 @@
+/** The value files of a halted member, read past the cache and without LMDB. */
+import { closeSync, fsyncSync, openSync, readdirSync, statSync, writeFileSync, writeSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type Bytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
+import { isBug } from '../../base/check.js';
+import { faultText } from '../../base/fault.js';
+import type { DamagedBlock, ExaminedValues } from '../../member/repair/examination.js';
+import {
+  compareRevisions,
+  endOfRevisions,
+  type Position,
+  pageBytes,
+  type RevisionRange,
+  type Revisions,
+  type Row,
+} from '../../member/repair/revisions.js';
+import type { Damage } from '../../member/repair/status.js';
+import { appliedKey, buckets } from '../../mvcc/buckets.js';
+import { DamagedFile } from '../damage.js';
+import { makeDurableFolders } from '../make-folders.js';
+import { codeOf } from '../platform.js';
+import { Block, blockHeaderBytes } from '../values/block.js';
+import { catalogIn } from '../values/catalog-entries.js';
+import { type ListedFile, StoppedCatalog } from '../values/stopped-catalog.js';
+import { valueFileName } from '../values/value-file.js';
+import { candidateFor } from './damaged-block.js';
+import { UncachedFile } from './direct-reader.js';
+import { damageCodes } from './file-check.js';
+
+/** Each block costs a request and a sync. With more damage, a whole database is the faster way. */
+const damagedBlocksMax = 1024;
+const windowBytes = 1 << 20;
+/** No request is that large, so a longer block has a damaged header. */
+const blockBytesLimit = 64 << 20;
+
+interface Place {
+  readonly file: ListedFile;
+  readonly number: number;
+  readonly path: string;
+  readonly offset: number;
+  readonly end: number;
+  readonly range: RevisionRange;
+}
+
+export class StoppedValues implements ExaminedValues {
+  damage: Damage | undefined;
+  damagedBlocks: DamagedBlock[] = [];
+  applied = 0;
+  newest: Row | undefined;
+  readonly #folder: string;
+  readonly #copiesFolder: string;
+  /** In the order of their revisions. Undefined without a catalog. */
+  #files: readonly ListedFile[] | undefined;
+  #open: UncachedFile | undefined;
+
+  /** Blocks are copied to `copiesFolder` before they are overwritten. */
+  constructor(folder: string, copiesFolder: string) {
+    this.#folder = folder;
+    this.#copiesFolder = copiesFolder;
+  }
+
+  /** Reads everything but the files in `intact`, and adds those that are. */
+  async examine(reported: Damage, intact: Set<string>): Promise<void> {
+    this.#readCatalog(reported);
+    let isBlockwise = true;
+    for (const file of this.#files ?? []) {
+      const path = this.#pathOf(file);
+      try {
+        const { size } = statSync(path);
+        if (size < file.length) throw new DamagedFile(path, `bytes ${size} to ${file.length} are missing`);
+        if (!intact.has(path) && (await this.#examineFile(file))) intact.add(path);
+      } catch (cause) {
+        this.#found(path, cause);
+        isBlockwise = false;
+      }
+    }
+    if (!isBlockwise || this.damagedBlocks.length > damagedBlocksMax) this.damagedBlocks = [];
+    await this.#findNewest();
+  }
+
+  async #findNewest(): Promise<void> {
+    const last = this.#files?.at(-1);
+    // The very last block may be the damaged one.
+    const rows = last ? this.#listedRows(firstOf(last, Math.max(0, last.index.count - 4))) : [];
+    let bytes = 0;
+    for (const row of this.#files === undefined ? this.#unlistedRows() : rows) {
+      if (row.sub === 0 && row.main > (this.newest?.main ?? 0)) this.newest = row;
+      bytes = bytes < windowBytes ? bytes + row.value.length : await nextTurn(0);
+    }
+  }
+
+  revisions({ from, to }: RevisionRange): Revisions | undefined {
+    const rows: Row[] = [];
+    const answer = (isComplete: boolean) => ({ rows, isComplete, revision: 0, compacted: 0 });
+    let bytes = 0;
+    for (const place of this.#places(from)) {
+      if (compareRevisions(place.range.from, to) >= 0) return answer(true);
+      const found = bytes < pageBytes ? this.#rowsAt(place) : undefined;
+      if (found === undefined) break;
+      for (const row of found) {
+        if (compareRevisions(row, to) >= 0) return answer(true);
+        if (compareRevisions(row, from) >= 0) rows.push(row);
+      }
+      bytes += place.end - place.offset;
+    }
+    return answer(false);
+  }
+
+  *pages(): Generator<readonly Row[]> {
+    let page: Row[] = [];
+    let bytes = 0;
+    for (const row of this.#files === undefined ? this.#unlistedRows() : this.#listedRows()) {
+      const last = page.at(-1);
+      if (last !== undefined && (bytes >= pageBytes / 2 || compareRevisions(last, row) >= 0)) {
+        yield page;
+        [page, bytes] = [[], 0];
+      }
+      page.push(row);
+      bytes += row.value.length;
+    }
+    if (page.length > 0) yield page;
+  }
+
+  *#listedRows(from: Position = { main: 0, sub: 0 }): Generator<Row> {
+    for (const place of this.#places(from))
+      yield* this.#rowsAt(place)?.filter(({ isDropped }) => !isDropped) ?? [];
+  }
+
+  /** Each block says how long it is, so a file can be followed up to its first damaged header. */
+  *#unlistedRows(): Generator<Row> {
+    for (const name of attempt(() => readdirSync(this.#folder)) ?? []) {
+      const path = join(this.#folder, name);
+      for (let offset = 0; name.endsWith('.values'); ) {
+        const head = attempt(() => this.#read({ path, offset, end: offset + blockHeaderBytes }));
+        const length = head === undefined ? 0 : new DataView(head.buffer, head.byteOffset).getUint32(4, true);
+        if (length === 0 || length > blockBytesLimit) break;
+        const end = offset + blockHeaderBytes + length;
+        yield* rowsIn(attempt(() => this.#read({ path, offset, end })) ?? noBytes, []) ?? [];
+        offset = end;
+      }
+    }
+  }
+
+  #readCatalog(reported: Damage): void {
+    const path = catalogIn(this.#folder);
+    try {
+      // A first start may have failed before it made the catalog.
+      if (reported.isReadError === true && !statSync(path, { throwIfNoEntry: false })?.size) return;
+      let applied = 0;
+      const files = new StoppedCatalog(path, new UncachedFile(path, 64 << 10)).verify((bucket, key, value) => {
+        if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
+      });
+      this.applied = applied;
+      this.#files = files
+        .filter(({ index }) => index.count > 0)
+        .sort((a, b) => compareRevisions(firstOf(a, 0), firstOf(b, 0)));
+    } catch (cause) {
+      this.#found(path, cause);
+    }
+  }
+
+  async #examineFile(file: ListedFile): Promise<boolean> {
+    const before = this.damagedBlocks.length;
+    for (let number = 0, restAt = 0; number < file.index.count; number++) {
+      if (this.damagedBlocks.length > damagedBlocksMax) return false;
+      const place = this.#place(file, number);
+      const { path, offset, end } = place;
+      if (offset >= restAt) restAt = await nextTurn(offset + windowBytes);
+      let remains = noBytes;
+      try {
+        remains = this.#read(place);
+        if (blockIn(remains) === undefined) throw new DamagedFile(path, `bytes ${offset} to ${end} are damaged`);
+      } catch (cause) {
+        this.#found(path, cause);
+        this.damagedBlocks.push(this.#damagedBlock(place, remains.slice()));
+      }
+    }
+    return this.damagedBlocks.length === before;
+  }
+
+  #found(path: string, cause: unknown): void {
+    const code = cause instanceof Error && 'syscall' in cause ? codeOf(cause) : undefined;
+    if (code !== undefined && !damageCodes.includes(code)) throw cause;
+    const error = cause instanceof DamagedFile ? cause.what : faultText(cause);
+    this.damage ??= { cause: 'values', path, error, isReadError: code !== undefined && code !== 'ENOENT' };
+  }
+
+  #damagedBlock(place: Place, remains: Bytes): DamagedBlock {
+    const { file, number, path, offset, end, range } = place;
+    const shape = {
+      range,
+      sizeBytes: end - offset,
+      isDense: file.index.isDense(number),
+      dropped: droppedIn(place),
+      remains,
+    };
+    const rewrite = (bytes: Bytes) => {
+      this.#open = undefined;
+      makeDurableFolders(this.#copiesFolder);
+      writeFileSync(join(this.#copiesFolder, `${basename(path)}.${offset}`), remains, { mode: 0o600, flush: true });
+      const descriptor = openSync(path, 'r+');
+      try {
+        writeSync(descriptor, bytes, 0, bytes.length, offset);
+        fsyncSync(descriptor);
+      } finally {
+        closeSync(descriptor);
+      }
+      return equalBytes(this.#read(place), bytes);
+    };
+    // A write that has failed is not tried again. The files are then replaced as a whole.
+    let isWritable = true;
+    return {
+      range,
+      candidateFrom: (revisions) => candidateFor(shape, revisions),
+      rewrite(bytes) {
+        isWritable &&= attempt(() => rewrite(bytes)) === true;
+        return isWritable;
+      },
+    };
+  }
+
+  /** The blocks from the one that may have `from`. */
+  *#places(from: Position): Generator<Place> {
+    const files = this.#files ?? [];
+    const first = files.findLastIndex((file) => compareRevisions(firstOf(file, 0), from) <= 0);
+    for (const file of files.slice(Math.max(0, first))) {
+      const begin = file === files[first] ? file.index.find(from.main, from.sub) : 0;
+      for (let number = begin; number < file.index.count; number++) yield this.#place(file, number);
+    }
+  }
+
+  #place(file: ListedFile, number: number): Place {
+    const { index, length } = file;
+    const isLast = number + 1 === index.count;
+    const next = isLast ? this.#files?.[this.#files.indexOf(file) + 1] : file;
+    const range = { from: firstOf(file, number), to: next ? firstOf(next, isLast ? 0 : number + 1) : endOfRevisions };
+    const end = isLast ? length : index.offsetOf(number + 1);
+    return { file, number, path: this.#pathOf(file), offset: index.offsetOf(number), end, range };
+  }
+
+  #pathOf({ number }: ListedFile): string {
+    return join(this.#folder, valueFileName(number));
+  }
+
+  #rowsAt(place: Place): Row[] | undefined {
+    return rowsIn(attempt(() => this.#read(place)) ?? noBytes, droppedIn(place));
+  }
+
+  #read({ path, offset, end }: Pick<Place, 'path' | 'offset' | 'end'>): Bytes {
+    if (this.#open?.path !== path) this.#open = new UncachedFile(path, windowBytes);
+    return this.#open.read(offset, end - offset);
+  }
+}
+
+const firstOf = ({ index }: ListedFile, number: number): Position => ({
+  main: index.mainOf(number),
+  sub: index.subOf(number),
+});
+
+/** For each file that was asked about, 1 for each dropped row. */
+const droppedRows = new WeakMap<ListedFile, Uint8Array>();
+
+function droppedIn({ file, number }: Place): boolean[] {
+  const { index, rows } = file;
+  const marks = droppedRows.get(file) ?? new Uint8Array(rows);
+  if (!droppedRows.has(file)) for (const row of file.dropped) marks[row] = 1;
+  droppedRows.set(file, marks);
+  const end = number + 1 < index.count ? index.rowsBefore(number + 1) : rows;
+  return Array.from(marks.subarray(index.rowsBefore(number), end), Boolean);
+}
+
+function blockIn(bytes: Bytes): Block | undefined {
+  const block = new Block();
+  block.open(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length);
+  return block.isWhole() ? block : undefined;
+}
+
+function rowsIn(bytes: Bytes, dropped: readonly boolean[]): Row[] | undefined {
+  const block = blockIn(bytes);
+  if (block === undefined) return undefined;
+  const rows: Row[] = [];
+  for (; block.hasRow; block.next()) {
+    const { main, sub, isTombstone, position } = block;
+    rows.push({ main, sub, isTombstone, isDropped: dropped[position] === true, value: block.value().slice() });
+  }
+  return rows;
+}
+
+/** Returns undefined if the disk fails. */
+function attempt<T>(act: () => T): T | undefined {
+  try {
+    return act();
+  } catch (cause) {
+    if (isBug(cause)) throw cause;
+    return undefined;
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Where a failed read ends. Every event that can make a server read its values enters through `run`. Storage throws,
+ * the stack unwinds to here, and the lifecycle is told once.
+ *
+ * Invariant: a halted server runs no more code, because its memory may hold half of an entry.
+ */
+import type { RepairDirectory } from '../repair/directory.js';
+import type { Damage } from '../repair/status.js';
+import type { Lifecycle, LifecycleEvent } from './lifecycle.js';
+
+/** The lifecycle as a server sees it. */
+export interface LifecycleLink {
+  readonly lifecycle: Lifecycle;
+  /** Undefined for a member in memory. */
+  readonly directory: RepairDirectory | undefined;
+  /** Returns the damage that an exception reports, or undefined if it is about something else. */
+  damageOf(cause: unknown): Damage | undefined;
+  report(event: LifecycleEvent): void;
+}
+
+export class Boundary {
+  /** Called when the server halts. Requests that are in flight add their refusals. */
+  readonly listeners = new Set<() => void>();
+  #isHalted = false;
+  readonly #link: LifecycleLink | undefined;
+  readonly #abandon: () => void;
+
+  /** Without `link`, every exception passes. */
+  constructor(link: LifecycleLink | undefined, abandon: () => void) {
+    this.#link = link;
+    this.#abandon = abandon;
+  }
+
+  get isHalted(): boolean {
+    return this.#isHalted;
+  }
+
+  /** Returns undefined if the server has halted, before `act` or in it. */
+  run<Result>(act: () => Result): Result | undefined {
+    try {
+      if (!this.#isHalted) return act();
+    } catch (cause) {
+      this.caught(cause);
+    }
+    return undefined;
+  }
+
+  /** For callers that cannot afford a closure, or that await. Throws `cause` again unless it reports damage. */
+  caught(cause: unknown): void {
+    const damage = this.#link?.damageOf(cause);
+    if (damage === undefined) throw cause;
+    this.report({ kind: 'damaged', damage });
+    // A member that is stopping ignores the event, and still must not commit.
+    this.halt();
+  }
+
+  report(event: LifecycleEvent): void {
+    if (!this.#isHalted) this.#link?.report(event);
+  }
+
+  halt(): void {
+    if (this.#isHalted) return;
+    this.#isHalted = true;
+    this.#abandon();
+    for (const listener of this.listeners) listener();
+  }
+}

@@ -1,0 +1,75 @@
+// Proves: files are rebuilt only after damage is proven, and no verdict outlasts the evidence against it.
+import { equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { markIn } from '../repair/history.js';
+import type { Damage } from '../repair/status.js';
+import { type Facts, firstTransition, type LifecycleEvent, type Recorded, transition } from './lifecycle.js';
+
+const damage: Damage = { cause: 'values', path: 'file', error: 'wrong bytes' };
+const readError: Damage = { ...damage, error: 'EIO', isReadError: true };
+const conflict = { error: 'another entry', mark: markIn({}) };
+
+function started(recorded: Partial<Recorded> = {}, given: Partial<Facts> = {}) {
+  const facts = { nowMs: 0, electionMs: 1000, isEnabled: true, knowsPeers: true, ...given };
+  let [now] = firstTransition({ damage: undefined, conflict: undefined, isForced: false, ...recorded }, facts);
+  const after = (event: LifecycleEvent, ms = 0) => {
+    facts.nowMs += ms;
+    [now] = transition(now, event, facts);
+    return now.state;
+  };
+  /** One examination a second, with these results. */
+  const finds = (...results: (Damage | undefined)[]) => {
+    for (const found of results) {
+      after({ kind: 'examined', damage: found });
+      after({ kind: 'tick' }, 1000);
+    }
+    return now.state;
+  };
+  return { after, finds };
+}
+
+test('three reads in a row prove wrong bytes, and read errors take longer', () => {
+  equal(started({ damage }).finds(damage, damage), 'halted');
+  equal(started({ damage }).finds(damage, damage, undefined), 'starting');
+  equal(started({ damage }).finds(damage, damage, damage), 'rebuilding');
+  equal(started({ damage }).finds(damage, damage, { ...damage, cause: 'log' }), 'halted');
+  equal(started({ damage }).finds(readError, readError, readError), 'halted');
+  equal(started({ damage }).finds(readError, readError, readError, readError), 'rebuilding');
+});
+
+test('servers that keep reading the same wrong bytes prove them, but failed reads never do', () => {
+  for (const [reported, state] of [[damage, 'rebuilding'], [readError, 'halted']] as const) {
+    const { after, finds } = started();
+    const states = [1, 2, 3].map(() => after({ kind: 'damaged', damage: reported }) && finds(undefined));
+    equal(states.join(), `starting,starting,${state}`);
+  }
+});
+
+test('a member that finds no help looks at its files again, and serves on them if it can', () => {
+  const { after, finds } = started({ damage });
+  finds(damage, damage, damage);
+  equal(after({ kind: 'unhelped' }), 'rebuilding');
+  equal(after({ kind: 'unhelped' }, 5000), 'halted');
+  equal(finds(damage), 'starting');
+  equal(after({ kind: 'published' }), 'serving');
+  equal(after({ kind: 'tick' }, 60_000), 'serving');
+  equal(after({ kind: 'spared' }), 'halted');
+});
+
+test('a member whose hash differed is compared again before it serves', () => {
+  const { after } = started({ damage: { ...damage, cause: 'hash' } });
+  equal(after({ kind: 'published' }), 'starting');
+  equal(after({ kind: 'hashMatched' }), 'serving');
+});
+
+test('without repairs, damage ends a member, and a conflict still halts it', () => {
+  equal(started({}, { isEnabled: false }).after({ kind: 'damaged', damage }), 'stopping');
+  equal(started({}, { knowsPeers: false }).after({ kind: 'damaged', damage: readError }), 'halted');
+  equal(started({}, { isEnabled: false }).after({ kind: 'conflict', conflict }), 'diverged');
+});
+
+test('a conflict outlasts a restart, until a leader or a person ends it', () => {
+  equal(started({ conflict }).after({ kind: 'tick' }, 1e9), 'diverged');
+  equal(started({ conflict }).after({ kind: 'historyConfirmed' }), 'starting');
+  equal(started({ conflict, isForced: true }).finds(), 'starting');
+});

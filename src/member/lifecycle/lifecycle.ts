@@ -1,0 +1,289 @@
+/**
+ * The lifecycle of a member: its states, and the one function that leads from each to the next. `supervisor.ts` carries
+ * the effects out, on a real machine and in the simulator. `docs/internals/decisions/repair.md` has the rules.
+ *
+ *                    published
+ *         starting ------------> serving
+ *          ^  ^  |                  |
+ *          |  |  +--------+---------+----- another history -----> diverged --- a leader has this one ---> starting
+ *          |  |           | damage
+ *          |  |           v
+ *          |  +-------- halted <-------+
+ *          |   intact     | proven     | no peer can help yet
+ *          |              v            |
+ *          +--------- rebuilding ------+          any state ---> stopping
+ *             rebuilt
+ *
+ * Invariant: files are changed only in `rebuilding`, and the only way there is through `halted`.
+ */
+import type { Conflict } from '../repair/history.js';
+import type { Damage } from '../repair/status.js';
+
+/** Damage is proven when this many reads in a row have found it. */
+const proofReads = 3;
+/** Storage that returns errors gets at least this long to come back. */
+const readErrorMs = 3000;
+/** The same damage counts as repeated within this time. */
+const repeatWindowMs = 60_000;
+const retryElections = 5;
+const pauseMsMax = 30_000;
+/** A member whose hash differed before its restart serves no client until it is compared again, for at most this long. */
+const comparisonMs = 30_000;
+
+/** Damage that a server has reported, but that the files did not show. */
+interface Unproven {
+  readonly error: string;
+  readonly times: number;
+  readonly atMs: number;
+}
+
+interface Running {
+  /** Proven damage in a part that no request has needed. It is repaired once the others can do without this member. */
+  readonly latent?: Damage | undefined;
+  readonly unproven?: Unproven | undefined;
+}
+
+interface Starting extends Running {
+  readonly state: 'starting';
+  readonly isPublished?: boolean;
+  readonly heldUntilMs?: number;
+}
+
+interface Serving extends Running {
+  readonly state: 'serving';
+}
+
+interface Damaged {
+  readonly damage: Damage;
+  /** False if a server has failed to start on these files. */
+  readonly mayOpen: boolean;
+  /** How often the rebuild has found no help. */
+  readonly retries: number;
+}
+
+/** No server runs, and the files are read again. */
+interface Halted extends Damaged {
+  readonly state: 'halted';
+  readonly unproven: Unproven | undefined;
+  /** What the last reads in a row have found. */
+  readonly proof?: { readonly cause: Damage['cause']; readonly reads: number; readonly sinceMs: number };
+  /** Undefined while the files are being read. */
+  readonly due?: { readonly step: 'examine' | 'open'; readonly atMs: number } | undefined;
+}
+
+interface Rebuilding extends Damaged {
+  readonly state: 'rebuilding';
+  readonly retryAtMs: number;
+}
+
+export type Lifecycle =
+  | Starting
+  | Serving
+  | Halted
+  | Rebuilding
+  /** Halted until a person decides, because its committed history contradicts a peer's. */
+  | { readonly state: 'diverged'; readonly conflict: Conflict }
+  | { readonly state: 'stopping' };
+
+export type Ending =
+  | { readonly why: 'asked' | 'removed' }
+  | { readonly why: 'failed'; readonly cause: unknown }
+  | { readonly why: 'damaged'; readonly damage: Damage }
+  | { readonly why: 'diverged'; readonly conflict: Conflict };
+
+export type LifecycleEvent =
+  | { readonly kind: 'tick' }
+  /** The member has applied the entry that announces this start, and so every entry before it. */
+  | { readonly kind: 'published' }
+  /** The server cannot go on, or could not be started. */
+  | { readonly kind: 'damaged' | 'openFailed'; readonly damage: Damage }
+  /** The scrub has proven damage that the server has not run into. */
+  | { readonly kind: 'scrubbed'; readonly damage: Damage }
+  /** The others can do without this member while it repairs itself. */
+  | { readonly kind: 'spared' }
+  | { readonly kind: 'hashMatched' }
+  /** The leader counts on entries that the log lacks. */
+  | { readonly kind: 'entriesLost'; readonly damage: Damage }
+  | { readonly kind: 'examined'; readonly damage: Damage | undefined }
+  | { readonly kind: 'rebuilt' | 'unhelped' }
+  | { readonly kind: 'conflict'; readonly conflict: Conflict }
+  | { readonly kind: 'historyConfirmed' }
+  | { readonly kind: 'end'; readonly ending: Ending };
+
+export type Effect =
+  /** Starts a server on the files. It loads their last commit, and applies the log after it. */
+  | { readonly do: 'open' }
+  /** Ends a repair and its abstention, and admits clients. */
+  | { readonly do: 'serve' }
+  /** Stops the server where it is, without a commit. */
+  | { readonly do: 'halt' }
+  /** Closes the files and the connections to peers. */
+  | { readonly do: 'close' }
+  /** Reads the files past the cache. */
+  | { readonly do: 'examine'; readonly damage: Damage }
+  | { readonly do: 'askToBeSpared' }
+  | { readonly do: 'abstain'; readonly damage: Damage }
+  /** Gathers evidence from the peers, and follows `planRepair`. */
+  | { readonly do: 'rebuild'; readonly damage: Damage }
+  /** Records the conflict, raises CORRUPT, and keeps comparing histories. */
+  | { readonly do: 'alarm'; readonly conflict: Conflict }
+  | { readonly do: 'forgetConflict' }
+  | { readonly do: 'stop'; readonly ending: Ending };
+
+export interface Facts {
+  readonly nowMs: number;
+  readonly electionMs: number;
+  /** `--auto-repair`, for a member with a data directory. */
+  readonly isEnabled: boolean;
+  /** Whether the data directory says who this member and its peers are. */
+  readonly knowsPeers: boolean;
+}
+
+export type Transition = readonly [next: Lifecycle, ...effects: Effect[]];
+
+/** What an earlier process has left unresolved. */
+export interface Recorded {
+  readonly damage: Damage | undefined;
+  readonly conflict: Conflict | undefined;
+  /** `--force-new-cluster`: a person has chosen this member's history. */
+  readonly isForced: boolean;
+}
+
+const open = { do: 'open' } as const;
+const halt = { do: 'halt' } as const;
+const close = { do: 'close' } as const;
+
+const canRepair = ({ isEnabled, knowsPeers }: Facts): boolean => isEnabled && knowsPeers;
+const pauseMsOf = ({ electionMs }: Facts): number => Math.min(electionMs, 1000);
+const stopping = (ending: Ending, ...first: Effect[]): Transition => [
+  { state: 'stopping' },
+  ...first,
+  { do: 'stop', ending },
+];
+
+/** No recorded verdict is trusted. It only says what to check first. */
+export function firstTransition({ damage, conflict, isForced }: Recorded, facts: Facts): Transition {
+  if (conflict !== undefined && !isForced) return diverging(conflict, facts);
+  if (damage === undefined || !canRepair(facts)) return [{ state: 'starting' }, open];
+  if (damage.cause === 'hash') return [{ state: 'starting', heldUntilMs: facts.nowMs + comparisonMs }, open];
+  return halting({ damage, mayOpen: true, unproven: undefined });
+}
+
+export function transition(now: Lifecycle, event: LifecycleEvent, facts: Facts): Transition {
+  if (event.kind === 'end' && now.state !== 'stopping') return stopping(event.ending);
+  if (event.kind === 'conflict' && now.state !== 'diverged' && now.state !== 'stopping') return diverging(event.conflict, facts);
+  switch (now.state) {
+    case 'starting':
+      return whileRunning(now, event, facts) ?? whileStarting(now, event, facts);
+    case 'serving':
+      return whileRunning(now, event, facts) ?? whileServing(now, event, facts);
+    case 'halted':
+      return whileHalted(now, event, facts);
+    case 'rebuilding':
+      return whileRebuilding(now, event, facts);
+    case 'diverged':
+      return event.kind === 'historyConfirmed' ? [{ state: 'starting' }, close, { do: 'forgetConflict' }, open] : [now];
+    case 'stopping':
+      return [now];
+  }
+}
+
+function diverging(conflict: Conflict, { knowsPeers }: Facts): Transition {
+  if (!knowsPeers) return stopping({ why: 'diverged', conflict }, halt, close);
+  return [{ state: 'diverged', conflict }, halt, close, { do: 'alarm', conflict }];
+}
+
+function halting(halted: Omit<Halted, 'state' | 'retries'>): Transition {
+  return [{ state: 'halted', retries: 0, ...halted }, halt, close, { do: 'examine', damage: halted.damage }];
+}
+
+function whileRunning(now: Starting | Serving, event: LifecycleEvent, facts: Facts): Transition | undefined {
+  if (event.kind === 'damaged' || event.kind === 'openFailed') {
+    const { damage } = event;
+    // A member without peers cannot be repaired, but it can outlast a failed read.
+    const goesOn = canRepair(facts) || (facts.isEnabled && damage.isReadError === true);
+    if (!goesOn) return stopping({ why: 'damaged', damage }, halt, close);
+    return halting({ damage, mayOpen: event.kind === 'damaged', unproven: now.unproven });
+  }
+  if (event.kind === 'scrubbed' && canRepair(facts)) return [{ ...now, latent: event.damage }];
+  if (event.kind !== 'entriesLost' || !canRepair(facts)) return undefined;
+  const abstain = { do: 'abstain', damage: event.damage } as const;
+  // Only an entry that is proposed after the loss can end the abstention.
+  if (now.state === 'starting' && now.isPublished !== true) return [now, abstain];
+  return [{ state: 'starting', latent: now.latent }, halt, abstain, close, open];
+}
+
+function whileStarting(now: Starting, { kind }: LifecycleEvent, { nowMs }: Facts): Transition {
+  const isPublished = now.isPublished === true || kind === 'published';
+  const heldUntilMs = kind === 'hashMatched' ? 0 : (now.heldUntilMs ?? 0);
+  if (!isPublished || nowMs < heldUntilMs) return [{ ...now, isPublished, heldUntilMs }];
+  return [{ state: 'serving', latent: now.latent, unproven: now.unproven }, { do: 'serve' }];
+}
+
+function whileServing(now: Serving, { kind }: LifecycleEvent, facts: Facts): Transition {
+  const { latent: damage } = now;
+  if (damage === undefined || !canRepair(facts)) return [now];
+  if (kind === 'tick') return [now, { do: 'askToBeSpared' }];
+  if (kind !== 'spared') return [now];
+  // The reads so far were made while the member served.
+  const proof = { cause: damage.cause, reads: proofReads - 1, sinceMs: facts.nowMs };
+  return halting({ damage, mayOpen: true, unproven: now.unproven, proof });
+}
+
+function whileHalted(now: Halted, event: LifecycleEvent, facts: Facts): Transition {
+  if (event.kind === 'examined')
+    return event.damage === undefined ? foundIntact(now, facts) : foundDamaged(now, event.damage, facts);
+  const { due, damage, unproven } = now;
+  if (event.kind !== 'tick' || due === undefined || facts.nowMs < due.atMs) return [now];
+  if (due.step === 'open') return [{ state: 'starting', unproven }, close, open];
+  return [
+    { ...now, due: undefined },
+    { do: 'examine', damage },
+  ];
+}
+
+function foundIntact(now: Halted, facts: Facts): Transition {
+  const { damage, unproven: before } = now;
+  const { nowMs } = facts;
+  // No checksum shows this. Independent witnesses have proven it twice.
+  if (damage.cause === 'hash') return rebuilding(now, facts);
+  const times = before?.error === damage.error && nowMs - before.atMs < repeatWindowMs ? before.times + 1 : 1;
+  // One server after the other has read the same wrong bytes, in a place that the examination does not cover.
+  if (times >= proofReads && damage.isReadError !== true) return rebuilding(now, facts);
+  const atMs = nowMs + Math.min((times - 1) * pauseMsOf(facts), pauseMsMax);
+  return [{ ...now, unproven: { error: damage.error, times, atMs: nowMs }, due: { step: 'open', atMs } }];
+}
+
+function foundDamaged(now: Halted, found: Damage, facts: Facts): Transition {
+  const { nowMs } = facts;
+  const before = now.proof?.cause === found.cause ? now.proof : { cause: found.cause, reads: 0, sinceMs: nowMs };
+  const proof = { ...before, reads: before.reads + 1 };
+  if (proof.reads < proofReads || (found.isReadError === true && nowMs - proof.sinceMs < readErrorMs))
+    return [{ ...now, proof, due: { step: 'examine', atMs: nowMs + pauseMsOf(facts) } }];
+  const damage = now.damage.cause === 'hash' || now.damage.cause === found.cause ? now.damage : found;
+  // With repairs off, a restarted member would serve whatever does not need the damaged part.
+  if (now.retries > 0 && now.mayOpen && damage.cause === 'values')
+    return [{ state: 'starting', latent: damage }, close, open];
+  return rebuilding({ ...now, damage }, facts);
+}
+
+function rebuilding({ damage, mayOpen, retries }: Damaged, facts: Facts): Transition {
+  if (!canRepair(facts)) return stopping({ why: 'damaged', damage });
+  const retryAtMs = facts.nowMs + Math.min((retries + 1) * retryElections * facts.electionMs, pauseMsMax);
+  return [
+    { state: 'rebuilding', damage, mayOpen, retries, retryAtMs },
+    { do: 'rebuild', damage },
+  ];
+}
+
+function whileRebuilding(now: Rebuilding, { kind }: LifecycleEvent, { nowMs }: Facts): Transition {
+  if (kind === 'rebuilt') return [{ state: 'starting' }, close, open];
+  if (kind !== 'unhelped' || nowMs < now.retryAtMs) return [now];
+  // The storage may have come back, or a person may have put the files right.
+  const { damage, mayOpen, retries } = now;
+  const proof = { cause: damage.cause, reads: proofReads, sinceMs: nowMs - readErrorMs };
+  return [
+    { state: 'halted', damage, mayOpen, retries: retries + 1, unproven: undefined, proof },
+    { do: 'examine', damage },
+  ];
+}

@@ -1,0 +1,51 @@
+/** The peers of a member whose server does not run. It follows their membership, because its own may be stale. */
+import type { MemberId } from '../../base/ids.js';
+import type { Member } from '../../cluster/member.js';
+import type { World } from '../world.js';
+import type { HistoryMark } from './history.js';
+import type { StoredIdentity } from './identity-file.js';
+import { askPeers, type Survey, type Surveyed } from './survey.js';
+
+export type PeerConnection = Pick<World['peers'], 'add' | 'update' | 'ask'> & Pick<World, 'send'>;
+
+export class Contacts {
+  members: readonly Member[] = [];
+  readonly #contacted = new Map<MemberId, string>();
+
+  constructor(
+    readonly connection: PeerConnection,
+    readonly own: StoredIdentity,
+    private readonly electionMs: number,
+  ) {
+    this.#contact(own.members);
+  }
+
+  survey(mark: HistoryMark, done: (survey: Survey) => void): void {
+    const { connection, own, electionMs } = this;
+    askPeers({ peers: connection, own, timeoutMs: Math.max(electionMs, 1000), mark }, this.members, (survey) => {
+      this.#contact(newestMembers(survey, own.memberId, mark) ?? this.members);
+      done(survey);
+    });
+  }
+
+  #contact(members: readonly Member[]): void {
+    const peers = this.connection;
+    this.members = members;
+    for (const { id, peerUrls } of members) {
+      const before = this.#contacted.get(id);
+      if (id === this.own.memberId || before === peerUrls.join()) continue;
+      this.#contacted.set(id, peerUrls.join());
+      if (before === undefined) peers.add(id, peerUrls);
+      else peers.update(id, peerUrls);
+    }
+  }
+}
+
+/** The list of the peer that has applied most. A list without this member, or without another one, is of no use. */
+function newestMembers(survey: Survey, own: MemberId, { index }: HistoryMark): readonly Member[] | undefined {
+  const appliedOf = ({ state }: Surveyed) => (state.kind === 'intact' ? state.applied : index);
+  return [...survey.values()]
+    .filter((answer) => appliedOf(answer) >= index)
+    .sort((a, b) => appliedOf(b) - appliedOf(a))
+    .find(({ members = [] }) => members.length > 1 && members.some(({ id }) => id === own))?.members;
+}

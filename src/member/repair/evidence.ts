@@ -1,0 +1,68 @@
+/** Gathers what `planRepair` asks for. Nothing here changes a file. */
+import { equalBytes } from '../../base/bytes.js';
+import type { MemberId } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import { askPeerHashes } from '../background/peer-hashes.js';
+import type { Contacts } from './contacts.js';
+import type { Agreement } from './plan.js';
+import { type AskRevisions, compareRevisions, type Row, successorOf } from './revisions.js';
+import type { Survey } from './survey.js';
+
+/** Asks peers for their hashes at one revision. The result has those that cover the same history. */
+export function gatherHashes(
+  { own, members, connection }: Contacts,
+  survey: Survey,
+  { ids, timeoutMs }: { readonly ids: readonly MemberId[]; readonly timeoutMs: number },
+  done: (hashes: ReadonlyMap<MemberId, number>) => void,
+): void {
+  const asked = { list: () => members.filter(({ id }) => ids.includes(id)) };
+  const parts = { ...own, members: asked, peers: connection, log: silentLogger, requestTimeoutMs: timeoutMs };
+  const known = ids.flatMap((id) => {
+    const state = survey.get(id)?.state;
+    return state?.kind === 'intact' && state.revision > 0 ? [{ id, ...state }] : [];
+  });
+  // A hash at the lowest revision would not show that a member has made fewer revisions from the same entries.
+  const short = known.filter((one) =>
+    known.some((other) => one.applied >= other.applied && one.revision < other.revision),
+  );
+  const ask = (revision: number) =>
+    askPeerHashes(parts, revision, (answers) => {
+      const found = answers.flatMap((answer) => (answer.kind === 'hash' ? [{ id: answer.id, ...answer.hash }] : []));
+      const compacted = Math.max(...found.map(({ compactRevision }) => compactRevision));
+      const comparable = found.filter(({ compactRevision }) => compactRevision === compacted);
+      // etcd 3.5 does not say which revision it has hashed.
+      const hashed = comparable.map((each) => each.revision || each.current);
+      if (revision === 0 && new Set(hashed).size > 1) return ask(Math.max(1, Math.min(...hashed)));
+      done(new Map(comparable.map(({ id, hash }) => [id, short.some((each) => each.id === id) ? -1 - hash : hash])));
+    });
+  ask(0);
+}
+
+/** Compares every row that the member can read with a running peer's. */
+export function gatherAgreement(
+  ask: AskRevisions,
+  id: MemberId,
+  pages: Iterator<readonly Row[]>,
+  done: (agreement: Agreement) => void,
+): void {
+  let hasMatch = false;
+  const compare = (rest: readonly Row[]): void => {
+    const rows: readonly Row[] = rest.length > 0 ? rest : (pages.next().value ?? []);
+    const [from, last] = [rows[0], rows.at(-1)];
+    if (from === undefined || last === undefined) return done(hasMatch ? 'agrees' : 'disjoint');
+    ask(id, { from, to: successorOf(last) }, (answer) => {
+      const end = answer?.isComplete === true ? last : answer?.rows.at(-1);
+      if (!answer?.revision || end === undefined || compareRevisions(end, from) < 0) return done('unanswered');
+      const theirs = new Map(answer.rows.map((row) => [`${row.main}.${row.sub}`, row]));
+      const covered = rows.filter((row) => compareRevisions(row, end) <= 0);
+      for (const { main, sub, isTombstone, value } of covered) {
+        const other = theirs.get(`${main}.${sub}`);
+        if (other === undefined && (main <= answer.compacted || main > answer.revision)) continue;
+        if (other?.isTombstone !== isTombstone || !equalBytes(other.value, value)) return done('differs');
+        hasMatch = true;
+      }
+      compare(rows.slice(covered.length));
+    });
+  };
+  compare([]);
+}

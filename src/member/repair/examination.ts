@@ -1,0 +1,101 @@
+/** Reads the files of a halted member again: to prove damage, and to learn what the member can still prove. */
+import type { PayloadLimits } from '../../wire/wal/replay.js';
+import type { Bytes } from '../../base/bytes.js';
+import { silentLogger } from '../../base/logger.js';
+import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
+import { damageAdvice, type OpenOptions, type OpenWal, openWalAt } from '../../wire/wal/open.js';
+import { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import type { RepairDirectory } from './directory.js';
+import { entrySumOf, type HistoryMark, valueSumOf } from './history.js';
+import { type MemberFiles, snapFolderIn } from './replacement.js';
+import type { RevisionRange, Revisions, Row } from './revisions.js';
+import type { Damage } from './status.js';
+
+const payloadBytesMax = 8 << 20;
+
+/** What would replace a damaged block. `isProven`: what is left of the block shows that these were its bytes. */
+export type Candidate = { readonly bytes: Bytes; readonly isProven: boolean };
+
+export interface DamagedBlock {
+  readonly range: RevisionRange;
+  /** Makes the block from a peer's revisions. Returns undefined if they do not fit. */
+  candidateFrom(revisions: Revisions): Candidate | undefined;
+  /** Overwrites the block durably, after it has kept a copy. Returns false if the disk does not allow that. */
+  rewrite(bytes: Bytes): boolean;
+}
+
+export interface ExaminedValues {
+  readonly damage: Damage | undefined;
+  /** Empty unless these blocks are all that is damaged. */
+  readonly damagedBlocks: readonly DamagedBlock[];
+  /** The index of the last commit. 0 without a catalog. */
+  readonly applied: number;
+  /** The first row of the newest revision that can be read. */
+  readonly newest: Row | undefined;
+  revisions(range: RevisionRange): Revisions | undefined;
+  /** All rows that match their checksums, even without a catalog. Revisions ascend within a page. */
+  pages(): Iterator<readonly Row[]>;
+}
+
+export interface StoppedFiles {
+  /** Reads past the cache, and ignores all writes. */
+  readonly uncachedDisk: Disk;
+  /** `reported` is what has halted the member. */
+  examineValues(reported: Damage, done: (values: ExaminedValues) => void): void;
+  freeBytes(): number;
+}
+
+export interface Examination {
+  /** That of the log, if both are damaged. */
+  readonly damage: Damage | undefined;
+  readonly values: ExaminedValues;
+  /** Undefined if the log is damaged. Most entries may lack their data. */
+  readonly wal: OpenWal | undefined;
+  readonly mark: HistoryMark;
+  /** Reads the log again, with the data of the entries after `index`. */
+  readLogAfter(index: number): OpenWal | Damage;
+}
+
+/** A bad sector is damage, too. */
+export const isUnreadable = (cause: unknown): cause is DiskFailure =>
+  cause instanceof DiskFailure && cause.code === 'EIO' && cause.message.endsWith('read');
+
+export function examine(
+  { directory, files }: { readonly directory: RepairDirectory; readonly files: StoppedFiles },
+  reported: Damage,
+  done: (examination: Examination) => void,
+): void {
+  files.examineValues(reported, (values) => {
+    const read = (payloads: PayloadLimits) =>
+      readLog({ ...directory.options, disk: files.uncachedDisk }, { applied: values.applied, payloads });
+    const log = read({ applied: Number.POSITIVE_INFINITY, appliedBytesMax: payloadBytesMax });
+    const [wal, damage] = 'cause' in log ? [undefined, log] : [log, values.damage];
+    const index = Math.max(values.applied, wal?.hardState.commit ?? 0, wal?.snapshot.index ?? 0);
+    const entry = wal?.entries[index - wal.snapshot.index - 1];
+    // Data that is known to differ says nothing about the history.
+    const newest = reported.cause === 'hash' ? undefined : values.newest;
+    const mark = {
+      index,
+      term: (index === wal?.snapshot.index ? wal.snapshot : entry)?.term ?? 0,
+      entrySum: entrySumOf(entry),
+      revision: newest?.main ?? 0,
+      valueSum: valueSumOf(newest?.value),
+      currentTerm: directory.identity?.term ?? 0,
+    };
+    done({ damage, values, wal, mark, readLogAfter: (applied) => read({ applied, appliedBytesMax: 0 }) });
+  });
+}
+
+function readLog(files: MemberFiles, options: Pick<OpenOptions, 'applied' | 'payloads'>): OpenWal | Damage {
+  const { disk, checksum, logFolder: directory, segmentBytes } = files;
+  try {
+    const newest = new SnapDirectory(disk, snapFolderIn(files), checksum, silentLogger).newest()?.metadata;
+    const opening = openWalAt({ disk, directory, checksum, ...options, ...(segmentBytes && { segmentBytes }) }, newest);
+    if (opening.ok && opening.wal.hardState.term > 0) return opening.wal;
+    const error = opening.ok ? 'the log is empty' : opening.refusal.text.replace(`; ${damageAdvice}`, '');
+    return { cause: 'log', path: directory, error };
+  } catch (cause) {
+    if (!(cause instanceof DiskFailure && cause.code === 'EIO')) throw cause;
+    return { cause: 'log', path: cause.path, error: cause.message, isReadError: true };
+  }
+}

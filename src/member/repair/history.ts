@@ -1,0 +1,113 @@
+/**
+ * Tells whether two members have the same committed history. Raft takes that for granted, but it fails when the volumes
+ * of a quorum go back in time, or when empty members found their cluster a second time. Terms and indexes may then even
+ * be equal, so contents are compared too.
+ */
+import { type Bytes, equalBytes } from '../../base/bytes.js';
+import { crc32c } from '../../base/crc32c.js';
+import type { RaftLog } from '../../raft/raft-log.js';
+import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
+import { countOf } from './status.js';
+
+/** The end of a member's committed history. A field is 0 if the member cannot tell it. */
+export type HistoryMark = {
+  readonly index: number;
+  readonly term: number;
+  readonly entrySum: number;
+  /** A revision that the entries up to `index` have made, and the checksum of its first value. */
+  readonly revision: number;
+  readonly valueSum: number;
+  /** The member's current term. Any leader from that term on has all that the member has committed. */
+  readonly currentTerm: number;
+};
+
+export type Conflict = { readonly error: string; readonly mark: HistoryMark };
+
+/** `unknown`: the peer is past the mark, and has compacted whatever could be compared. */
+export const historyVerdicts = ['same', 'conflict', 'behind', 'unknown'] as const;
+export type HistoryVerdict = (typeof historyVerdicts)[number];
+
+export type CommittedLog = Pick<RaftLog, 'committed' | 'firstIndex' | 'lastIndex' | 'termOrZero' | 'slice'>;
+
+export interface OwnHistory {
+  readonly log: CommittedLog;
+  readonly term: number;
+  readonly isLeader: boolean;
+  /** Undefined while a snapshot replaces the store. */
+  readonly store:
+    | { readonly applied: number; readonly revision: number; valueAt(revision: number): Bytes | undefined }
+    | undefined;
+}
+
+export const valueSumOf = (value: Bytes | undefined): number => (value === undefined ? 0 : crc32c(value) >>> 0);
+
+/** Each founder writes the first membership changes by itself, and a conversion empties requests to the v2 store. */
+const isComparable = (entry: Entry | undefined): entry is Entry =>
+  entry?.type === entryType.normal && entry.data.length > 0;
+
+export const entrySumOf = (entry: Entry | undefined): number => (isComparable(entry) ? valueSumOf(entry.data) : 0);
+
+function entryAt(log: CommittedLog, index: number): Entry | undefined {
+  if (index < log.firstIndex() || index > log.lastIndex()) return undefined;
+  const entries = log.slice(index, index + 1, Number.POSITIVE_INFINITY);
+  return typeof entries === 'string' ? undefined : entries[0];
+}
+
+export function markOf({ log, term: currentTerm, store }: OwnHistory): HistoryMark {
+  const index = log.committed;
+  const valueSum = valueSumOf(store?.valueAt(store.revision));
+  const entrySum = entrySumOf(entryAt(log, index));
+  return { index, term: log.termOrZero(index), entrySum, revision: store?.revision ?? 0, valueSum, currentTerm };
+}
+
+export const markIn = (json: unknown): HistoryMark => ({
+  index: countOf(json, 'index'),
+  term: countOf(json, 'term'),
+  entrySum: countOf(json, 'entrySum'),
+  revision: countOf(json, 'revision'),
+  valueSum: countOf(json, 'valueSum'),
+  currentTerm: countOf(json, 'currentTerm'),
+});
+
+/** Whether no log that continues the committed entries can have this term at this index. Terms never fall in a log. */
+function excludes(log: CommittedLog, index: number, term: number): boolean {
+  if (index === 0 || term === 0) return false;
+  if (index > log.committed) return term < log.termOrZero(log.committed);
+  const start = log.firstIndex() - 1;
+  const own = log.termOrZero(Math.max(index, start));
+  return own !== 0 && (index < start ? term > own : term !== own);
+}
+
+/** Returns an index at which a current leader's append or snapshot contradicts the committed entries, if there is one. */
+export function contradictionIn(message: Message, log: CommittedLog): number | undefined {
+  if (message.type === messageType.snap) {
+    const { index = 0, term = 0 } = message.snapshot?.metadata ?? {};
+    return excludes(log, index, term) ? index : undefined;
+  }
+  if (excludes(log, message.index, message.logTerm)) return message.index;
+  for (const entry of message.entries) {
+    if (entry.index > log.committed) break;
+    const own = entryAt(log, entry.index);
+    const differs = isComparable(own) && isComparable(entry) && !equalBytes(own.data, entry.data);
+    if (differs || excludes(log, entry.index, entry.term)) return entry.index;
+  }
+  return undefined;
+}
+
+/** Says whether this member's history contains that of a peer. */
+export function judgeHistory(mark: HistoryMark, { log, term, isLeader, store }: OwnHistory): HistoryVerdict {
+  const { index } = mark;
+  if (excludes(log, index, mark.term)) return 'conflict';
+  const mustHave = isLeader && term >= mark.currentTerm;
+  const lacking = mustHave || index <= log.committed ? 'conflict' : 'behind';
+  const differ = (one: number, other: number) => one !== 0 && other !== 0 && one !== other;
+  const [entryTerm, entrySum] = [log.termOrZero(index), entrySumOf(entryAt(log, index))];
+  if (index > log.lastIndex() || differ(entryTerm, mark.term) || differ(entrySum, mark.entrySum)) return lacking;
+  // The entry has the id of a request, which no other history has.
+  if (entrySum !== 0 && entrySum === mark.entrySum) return 'same';
+  if (store === undefined || store.applied < index) return 'unknown';
+  const valueSum = mark.valueSum === 0 ? 0 : valueSumOf(store.valueAt(mark.revision));
+  // The data of either member may just be wrong. That matters here only if this one can overwrite the other's.
+  if (store.revision < mark.revision || differ(valueSum, mark.valueSum)) return mustHave ? 'conflict' : 'behind';
+  return valueSum !== 0 || (mark.valueSum === 0 && entryTerm === mark.term) ? 'same' : 'unknown';
+}

@@ -142,7 +142,10 @@ test('a repair that lacks space is blamed on the disk, and so is its alarm', () 
 test('a member under repair is reported as that alone', () => {
   const told = (phase: string) => repairIn({ repair: { phase, detail: 'so it says', receivedBytes: 7 } });
   equal(kinds([{ answers: false, repair: told('receiving') }]), 'noSpare,repairReceiving');
-  equal(kinds([{ repair: told('catching-up'), behindEntries: 1e6, vitals: { damagedFiles: 1 } }]), 'repairCatchingUp');
+  equal(
+    kinds([{ repair: told('catching-up'), behindEntries: 1e6, vitals: { damagedFiles: 1 } }]),
+    'noSpare,repairCatchingUp',
+  );
   deepEqual([told('done'), told('toString'), repairIn(null), repairIn({ repair: null })], Array(4).fill(undefined));
 });
 

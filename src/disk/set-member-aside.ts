@@ -18,7 +18,18 @@ export interface MemberFolders {
 }
 
 /** What belongs to the directory and not to the member. `wal` and `snap` may be mount points, so they are only emptied. */
-const staying = new Set(['pid', 'lock', 'format', 'reserve', 'wal', 'snap', 'replaced', 'replacing', 'lost+found']);
+const staying = new Set([
+  'pid',
+  'lock',
+  'format',
+  'reserve',
+  'wal',
+  'snap',
+  'damaged',
+  'replaced',
+  'replacing',
+  'lost+found',
+]);
 
 /** The directory must be locked, and its storage closed. Returns where the data is now. */
 export function setMemberAside(folders: MemberFolders): string {
@@ -27,7 +38,7 @@ export function setMemberAside(folders: MemberFolders): string {
   makeDurableFolders(unfinished);
   // The log goes first, and from its start, because a server refuses what is left after each of these steps.
   move(logFolderOf(folders), join(unfinished, 'wal'), (name) => name.endsWith('.wal'));
-  move(snapFolderOf(folders.dataDir), join(unfinished, 'snap'), (name) => name !== 'lost+found');
+  move(snapFolderOf(folders.dataDir), join(unfinished, 'snap'), (name) => name !== 'lost+found' && name !== 'damaged');
   move(member, unfinished, (name) => !staying.has(name));
   rmSync(finished, { recursive: true, force: true });
   renameNow(unfinished, finished);

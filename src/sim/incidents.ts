@@ -5,7 +5,7 @@
 import { text, utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import { quorumOf } from '../cluster/readiness.js';
-import { MemberRemoveRequestSchema, RangeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import { CompactionRequestSchema, MemberRemoveRequestSchema, RangeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { messageType } from '../wire/raftpb/types.js';
 import { rule } from './checker.js';
 import type { Fault } from './faults.js';
@@ -38,11 +38,11 @@ function harm(cluster: IncidentCluster, machine: Machine, kind: Harm, place: num
   if (random.oneIn(4)) world.disk.crashAtCall = world.disk.calls + 1 + random.below(100);
 }
 
-/** Changes the first value so that no checksum shows it. */
-function falsify(cluster: IncidentCluster, machine: Machine): void {
+/** Changes the first or the last value so that no checksum shows it. */
+function falsify(cluster: IncidentCluster, machine: Machine, at: 0 | -1 = 0): void {
   const { world } = machine;
   cluster.stop([machine]);
-  for (const { main, sub, value } of rowsOf(world.values.load()).slice(0, 1))
+  for (const { main, sub, value } of rowsOf(world.values.load()).slice(at).slice(0, 1))
     world.values.overwrite(main, sub, utf8(text(value).replace('right', 'wrong')));
   world.mayBeWrong = true;
   cluster.start([machine]);
@@ -58,7 +58,11 @@ function heals(cluster: IncidentCluster, written: readonly string[]): void {
 }
 
 function healsOrAlarms(cluster: IncidentCluster, written: readonly string[]): void {
-  const isSettled = () => cluster.isAlarmed || cluster.machines.every((machine) => isWhole(machine, written));
+  // Without a quorum, a member that has halted for a conflict is the only alarm there can be.
+  const isSettled = () =>
+    cluster.isAlarmed ||
+    cluster.machines.some(({ state }) => state === 'diverged') ||
+    cluster.machines.every((machine) => isWhole(machine, written));
   cluster.until('rule 3: the right data everywhere, or an alarm', isSettled);
 }
 
@@ -104,7 +108,10 @@ const incidents = {
     const [wrong, victim] = followersOf(cluster);
     if (wrong === undefined || victim === undefined) return;
     const kind = random.pick<Harm>(['flipped', 'lost', 'catalog', 'log']);
-    falsify(cluster, wrong);
+    const at = random.pick([0, -1] as const);
+    // If no entry is left to compare, a wrong last value cannot be told from another history.
+    for (const { world } of cluster.machines) world.mayDiverge = at === -1;
+    falsify(cluster, wrong, at);
     // Raft sends a snapshot whatever the repair has decided, and the wrong member may come to lead.
     victim.world.mayBeWrong = kind === 'log';
     if (random.oneIn(3)) cluster.stop([leader]);
@@ -214,6 +221,8 @@ export function simulateIncident(seed: number, fault: Fault = 'none'): void {
   cluster.start(cluster.voters);
   if (cluster.random.oneIn(4)) cluster.addLearner();
   const written = cluster.write(8);
+  if (cluster.random.oneIn(2)) cluster.ask(cluster.leader, 'KV/Compact', CompactionRequestSchema, { revision: 7n });
+  cluster.run(500);
   heals(cluster, written);
   cluster.until('confirmed copies', () =>
     cluster.machines.every(({ host }) => host?.assembled.repair.isCopy === false),

@@ -9,7 +9,7 @@ import type { PeerAnswer, PeerRequest } from '../member/peers.js';
 import { RepairDirectory } from '../member/repair/directory.js';
 import type { DamagedBlock, ExaminedValues, StoppedFiles } from '../member/repair/examination.js';
 import { decodeRevisions, encodeRevisions, type Row } from '../member/repair/revisions.js';
-import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
+import { appliedKey, finishedCompactionKey, readRecordedNumber } from '../mvcc/buckets.js';
 import type { Message } from '../wire/raftpb/types.js';
 import type { Disk, DiskFile } from '../wire/wal/disk.js';
 import type { SimDisk } from './disk.js';
@@ -56,6 +56,7 @@ function examined({ values: image, disk }: SimWorld): ExaminedValues {
   const none = {
     damagedBlocks: [],
     applied: 0,
+    compacted: 0,
     newest: undefined,
     revisions: () => undefined,
     pages: () => [].values(),
@@ -79,6 +80,7 @@ function examined({ values: image, disk }: SimWorld): ExaminedValues {
       ),
     ),
     applied: readRecordedNumber(stored, appliedKey),
+    compacted: readRecordedNumber(stored, finishedCompactionKey),
     newest,
     revisions: ({ from, to }) => page(readable.filter(({ main }) => main >= from.main && main < to.main)),
     pages,

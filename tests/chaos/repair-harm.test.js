@@ -65,7 +65,9 @@ const all = (members, act) => Promise.all(members.map(act));
 async function filled(t, count = 3) {
   const urls = await all(Array.from({ length: count }), async () => `http://127.0.0.1:${await freePort()}`);
   const initialCluster = urls.map((url, i) => `m${i}=${url}`).join();
-  const members = urls.map((url, i) => new Embedded(tempDir(t), { name: `m${i}`, listenPeerUrls: url, initialCluster }));
+  const members = urls.map(
+    (url, i) => new Embedded(tempDir(t), { name: `m${i}`, listenPeerUrls: url, initialCluster }),
+  );
   defer(t, () => all(members, (member) => member.stop()));
   await all(members, (member) => member.start());
   for (const [i, value] of values.entries())
@@ -91,7 +93,11 @@ function failReads(t) {
   return () => use(readSync);
 }
 
-for (const [count, until] of [[1, 'halting this member'], [3, 'halting this member'], [3, 'repairing this member']]) {
+for (const [count, until] of [
+  [1, 'halting this member'],
+  [3, 'halting this member'],
+  [3, 'repairing this member'],
+]) {
   test(`${count} members outlast reads that fail within an apply, until each is ${until}`, async (t) => {
     const members = await filled(t, count);
     await all(members, (member) => member.start());
@@ -106,7 +112,7 @@ for (const [count, until] of [[1, 'halting this member'], [3, 'halting this memb
     recover();
     await all(members, (member) => member.hasAll());
     equal((await call(members[0].running.clientUrl, 'range', { key: put.key })).kvs[0].version, '2');
-    for (const { dataDir } of members) ok(!fs.existsSync(join(dataDir, 'member/damaged/member')));
+    for (const { dataDir, said } of members) ok(!fs.existsSync(join(dataDir, 'member/damaged/member')), said);
   });
 }
 
@@ -159,13 +165,18 @@ test('a survivor beside members that have bootstrapped again keeps its data, unt
   // With the later term, the others lead whatever term the survivor has reached.
   for (let i = 0; i < 3; i++) {
     const leader = await cluster.leader();
-    const { memberId } = await others.find((other) => other !== leader).connect().maintenance.status();
+    const { memberId } = await others
+      .find((other) => other !== leader)
+      .connect()
+      .maintenance.status();
     await leader.connect().maintenance.moveLeader(memberId);
   }
   let files;
   for (const _ of ['found', 'recorded']) {
     cluster.start(survivor);
-    const [alarm] = await waitFor('CORRUPT', () => etcd.maintenance.alarms().then((found) => found.length > 0 && found));
+    const [alarm] = await waitFor('CORRUPT', () =>
+      etcd.maintenance.alarms().then((found) => found.length > 0 && found),
+    );
     equal((await fetch(`${survivor.url}/readyz`)).status, 503);
     const { stdout } = await run(commandOf('quoratectl', 'doctor', `--endpoints=${others[0].url}`));
     match(stdout, /history of \w+ conflicts/);
@@ -175,7 +186,9 @@ test('a survivor beside members that have bootstrapped again keeps its data, unt
     deepEqual(hashesOf(join(survivor.dataDir, 'member', 'wal')), files);
     await etcd.maintenance.disarm(alarm);
   }
-  const saved = await run(commandOf('quorateutl', 'snapshot', 'save', join(tempDir(t), 'db'), `--data-dir=${survivor.dataDir}`));
+  const saved = await run(
+    commandOf('quorateutl', 'snapshot', 'save', join(tempDir(t), 'db'), `--data-dir=${survivor.dataDir}`),
+  );
   equal(saved.code, 0, saved.stderr);
   await all(others, (member) => member.stop());
   survivor.flags = ['--force-new-cluster'];

@@ -1,17 +1,18 @@
 // Proves: damage to the files of running members is found without a request, and so are members whose data differs.
 // They are repaired where a majority can help, and named by CORRUPT otherwise. Healthy members raise no alarm.
-import { requireRoot } from '../harness/root.js';
-import { call } from '../harness/stored-state.js';
-import { checkCatalog } from '../../dist/disk/values/stopped-catalog.js';
+
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Random } from '../../dist/base/random.js';
+import { checkCatalog } from '../../dist/disk/values/stopped-catalog.js';
 import { startCluster } from '../harness/cluster.js';
 import { Workload } from '../harness/history/workload.js';
 import { startMember } from '../harness/member.js';
+import { requireRoot } from '../harness/root.js';
 import { SmallDisk } from '../harness/small-disk.js';
+import { call } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 import { damageLog, damageValues, falsify, filesOf, flipByte, untilScrubbedClean } from './live-damage.js';
 
@@ -50,7 +51,10 @@ async function untilCommitted(member) {
   await etcd.put('settled', '');
   const { raftAppliedIndex } = await call(member.url, 'status');
   await etcd.maintenance.defragment();
-  await waitFor('the commit', () => checkCatalog(join(member.dataDir, 'member/snap/values')) >= Number(raftAppliedIndex));
+  await waitFor(
+    'the commit',
+    () => checkCatalog(join(member.dataDir, 'member/snap/values')) >= Number(raftAppliedIndex),
+  );
 }
 
 /** The catalog has old copies of its pages too. */
@@ -75,8 +79,12 @@ test('the scrub finds damaged and missing values and a damaged catalog, and the 
     await untilSaid(victim, '"repaired this member"', i + 1);
     await untilScrubbedClean(victim);
     equal(await ownValue(victim), right);
+    equal(
+      await victim.metric('quorate_scrub_damaged_files_total'),
+      i + 1,
+      victim.process.stderr.match(/halting.*/g).at(-1),
+    );
   }
-  equal(await victim.metric('quorate_scrub_damaged_files_total'), 3);
   ok((await victim.metric('quorate_scrub_last_completed_timestamp_seconds')) > 0);
 
   const identity = join(victim.dataDir, 'member', 'identity');

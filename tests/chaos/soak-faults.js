@@ -71,7 +71,8 @@ export const faults = {
     return victim.name;
   },
   'values-stopped': (world) => whileStopped(world, damageValues),
-  'catalog-stopped': (world) => whileStopped(world, (victim) => truncateSync(filesOf(victim, 'snap/values', '.lmdb')[0], 100)),
+  'catalog-stopped': (world) =>
+    whileStopped(world, (victim) => truncateSync(filesOf(victim, 'snap/values', '.lmdb')[0], 100)),
 };
 
 async function whileRunning(world, damage) {

@@ -5,7 +5,7 @@
 // Each fault is a round whose history is checked, compacted and dropped. A round that cannot be finished fails the test,
 // and so does a run that is too short to judge memory. SOAK_SEED changes the victims and the damage, and
 // SOAK_FAULTS names the only faults to use, separated by commas.
-import { requireRoot } from '../harness/root.js';
+
 import { deepEqual } from 'node:assert/strict';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,6 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Random } from '../../dist/base/random.js';
 import { startCluster } from '../harness/cluster.js';
 import { Workload } from '../harness/history/workload.js';
+import { requireRoot } from '../harness/root.js';
 import { tempDir } from '../harness/scope.js';
 import { SmallDisk } from '../harness/small-disk.js';
 import { faults, heal } from './soak-faults.js';

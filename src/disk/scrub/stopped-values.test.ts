@@ -16,7 +16,8 @@ import { StoppedValues } from './stopped-values.js';
 const last = 60;
 const options = { onFatal: (cause: unknown) => ok(false, String(cause)) };
 const everything = { from: { main: 0, sub: 0 }, to: { main: last + 1, sub: 0 } };
-const pageOf = (values: ValueStore, range = everything) => readRevisions({ values, revision: last, compactedRevision: 0 }, range);
+const pageOf = (values: ValueStore, range = everything) =>
+  readRevisions({ values, revision: last, compactedRevision: 0 }, range);
 
 function fill<Values extends ValueStore>(values: Values, dropped: readonly number[], word = 'right'): Values {
   for (let main = 2; main <= last; main++) values.append(main, 0, main % 7 === 0, utf8(`${word} ${main}`.repeat(20)));
@@ -77,7 +78,15 @@ test('a damaged member supplies its other blocks, and can read them without its 
   const one = await stored(t, [2, 50], (bytes) => bytes.write('#', 100));
   const other = await stored(t, [2, 50], (bytes) => bytes.write('#', bytes.length - 1));
   const [first, second] = [await one.examine(), await other.examine()];
-  for (const [{ damagedBlocks: [block] }, peer] of [[first, second], [second, first]] as const) {
+  for (const [
+    {
+      damagedBlocks: [block],
+    },
+    peer,
+  ] of [
+    [first, second],
+    [second, first],
+  ] as const) {
     const revisions = block && peer.revisions(block.range);
     equal(revisions && block.candidateFrom(revisions)?.isProven, true);
   }

@@ -1,5 +1,5 @@
 /** The value files of a halted member, read past the cache and without LMDB. */
-import { closeSync, fsyncSync, openSync, readdirSync, statSync, writeFileSync, writeSync } from 'node:fs';
+import { closeSync, constants, openSync, readdirSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Bytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
@@ -16,10 +16,10 @@ import {
   type Row,
 } from '../../member/repair/revisions.js';
 import type { Damage } from '../../member/repair/status.js';
-import { appliedKey, buckets } from '../../mvcc/buckets.js';
+import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
 import { DamagedFile } from '../damage.js';
 import { makeDurableFolders } from '../make-folders.js';
-import { codeOf } from '../platform.js';
+import { codeOf, syncFileNow, syncFolderNow } from '../platform.js';
 import { Block, blockHeaderBytes } from '../values/block.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import { type ListedFile, StoppedCatalog } from '../values/stopped-catalog.js';
@@ -28,8 +28,8 @@ import { candidateFor } from './damaged-block.js';
 import { UncachedFile } from './direct-reader.js';
 import { damageCodes } from './file-check.js';
 
-/** Each block costs a request and a sync. With more damage, a whole database is the faster way. */
-const damagedBlocksMax = 1024;
+/** This many take some ten megabytes of memory, and minutes to rewrite. */
+const damagedBlocksMax = 32_768;
 const windowBytes = 1 << 20;
 /** No request is that large, so a longer block has a damaged header. */
 const blockBytesLimit = 64 << 20;
@@ -47,6 +47,7 @@ export class StoppedValues implements ExaminedValues {
   damage: Damage | undefined;
   damagedBlocks: DamagedBlock[] = [];
   applied = 0;
+  compacted = 0;
   newest: Row | undefined;
   readonly #folder: string;
   readonly #copiesFolder: string;
@@ -63,19 +64,11 @@ export class StoppedValues implements ExaminedValues {
   /** Reads everything but the files in `intact`, and adds those that are. */
   async examine(reported: Damage, intact: Set<string>): Promise<void> {
     this.#readCatalog(reported);
-    let isBlockwise = true;
     for (const file of this.#files ?? []) {
       const path = this.#pathOf(file);
-      try {
-        const { size } = statSync(path);
-        if (size < file.length) throw new DamagedFile(path, `bytes ${size} to ${file.length} are missing`);
-        if (!intact.has(path) && (await this.#examineFile(file))) intact.add(path);
-      } catch (cause) {
-        this.#found(path, cause);
-        isBlockwise = false;
-      }
+      if (!intact.has(path) && (await this.#examineFile(file))) intact.add(path);
     }
-    if (!isBlockwise || this.damagedBlocks.length > damagedBlocksMax) this.damagedBlocks = [];
+    if (this.damagedBlocks.length > damagedBlocksMax) this.damagedBlocks = [];
     await this.#findNewest();
   }
 
@@ -123,8 +116,7 @@ export class StoppedValues implements ExaminedValues {
   }
 
   *#listedRows(from: Position = { main: 0, sub: 0 }): Generator<Row> {
-    for (const place of this.#places(from))
-      yield* this.#rowsAt(place)?.filter(({ isDropped }) => !isDropped) ?? [];
+    for (const place of this.#places(from)) yield* this.#rowsAt(place)?.filter(({ isDropped }) => !isDropped) ?? [];
   }
 
   /** Each block says how long it is, so a file can be followed up to its first damaged header. */
@@ -147,11 +139,13 @@ export class StoppedValues implements ExaminedValues {
     try {
       // A first start may have failed before it made the catalog.
       if (reported.isReadError === true && !statSync(path, { throwIfNoEntry: false })?.size) return;
-      let applied = 0;
+      let [applied, compacted] = [0, 0];
       const files = new StoppedCatalog(path, new UncachedFile(path, 64 << 10)).verify((bucket, key, value) => {
         if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
+        if (bucket === buckets.meta && equalBytes(key, finishedCompactionKey)) compacted = uint64Of(value);
       });
       this.applied = applied;
+      this.compacted = compacted;
       this.#files = files
         .filter(({ index }) => index.count > 0)
         .sort((a, b) => compareRevisions(firstOf(a, 0), firstOf(b, 0)));
@@ -167,13 +161,12 @@ export class StoppedValues implements ExaminedValues {
       const place = this.#place(file, number);
       const { path, offset, end } = place;
       if (offset >= restAt) restAt = await nextTurn(offset + windowBytes);
-      let remains = noBytes;
       try {
-        remains = this.#read(place);
-        if (blockIn(remains) === undefined) throw new DamagedFile(path, `bytes ${offset} to ${end} are damaged`);
+        if (blockIn(this.#read(place)) === undefined)
+          throw new DamagedFile(path, `bytes ${offset} to ${end} are damaged`);
       } catch (cause) {
         this.#found(path, cause);
-        this.damagedBlocks.push(this.#damagedBlock(place, remains.slice()));
+        this.damagedBlocks.push(this.#damagedBlock(place));
       }
     }
     return this.damagedBlocks.length === before;
@@ -186,33 +179,32 @@ export class StoppedValues implements ExaminedValues {
     this.damage ??= { cause: 'values', path, error, isReadError: code !== undefined && code !== 'ENOENT' };
   }
 
-  #damagedBlock(place: Place, remains: Bytes): DamagedBlock {
+  #damagedBlock(place: Place): DamagedBlock {
     const { file, number, path, offset, end, range } = place;
-    const shape = {
-      range,
-      sizeBytes: end - offset,
-      isDense: file.index.isDense(number),
-      dropped: droppedIn(place),
-      remains,
-    };
+    const remains = () => attempt(() => new UncachedFile(path, 0).read(offset, end - offset)) ?? noBytes;
+    const shape = { range, sizeBytes: end - offset, isDense: file.index.isDense(number) };
     const rewrite = (bytes: Bytes) => {
-      this.#open = undefined;
+      const old = remains();
       makeDurableFolders(this.#copiesFolder);
-      writeFileSync(join(this.#copiesFolder, `${basename(path)}.${offset}`), remains, { mode: 0o600, flush: true });
-      const descriptor = openSync(path, 'r+');
+      if (old.some((byte) => byte !== 0))
+        writeFileSync(join(this.#copiesFolder, `${basename(path)}.${offset}`), old, { mode: 0o600, flush: true });
+      const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
       try {
         writeSync(descriptor, bytes, 0, bytes.length, offset);
-        fsyncSync(descriptor);
+        syncFileNow(descriptor);
       } finally {
         closeSync(descriptor);
       }
-      return equalBytes(this.#read(place), bytes);
+      syncFolderNow(this.#folder);
+      this.#open = undefined;
+      return equalBytes(remains(), bytes);
     };
     // A write that has failed is not tried again. The files are then replaced as a whole.
     let isWritable = true;
     return {
       range,
-      candidateFrom: (revisions) => candidateFor(shape, revisions),
+      candidateFrom: (revisions) =>
+        candidateFor({ ...shape, dropped: droppedIn(place), remains: remains() }, revisions),
       rewrite(bytes) {
         isWritable &&= attempt(() => rewrite(bytes)) === true;
         return isWritable;

@@ -36,7 +36,9 @@ export function failureOf(ending: Ending, { directory, autoRepair, hasServer }: 
       return undefined;
     case 'removed': {
       const why = 'the member has been permanently removed from the cluster while it was halted';
-      return hasServer ? undefined : new Unservable(why, 'its files are unchanged; see docs/how-to/repair.md');
+      return hasServer
+        ? undefined
+        : new Unservable(why, 'its files are unchanged; move the data directory aside before you add the member again');
     }
     case 'failed':
       return ending.cause;

@@ -143,6 +143,8 @@ export class HashCheck {
   }
 
   tick(nowMs: number): void {
+    const { repair } = this.#parts;
+    if (repair.hasDiffered && !this.#isUrgent) repair.hashMatched(false);
     const next = this.#next;
     if (nowMs < this.#nextMs || next === undefined) return;
     this.#next = undefined;
@@ -218,6 +220,7 @@ export class HashCheck {
     const wanted = Math.max(store.revision - this.#lag, store.compactedRevision + 1, 1);
     const asked = wanted > store.revision ? 0 : wanted;
     hashing.hashKv(asked, (own) => {
+      if (own.ok && own.ofNothing === true) this.#parts.repair.hashMatched(false);
       if (!own.ok || own.ofNothing === true) return this.#rest();
       this.#after(this.#settleMs, () =>
         this.#compare(own, asked, (round) => {

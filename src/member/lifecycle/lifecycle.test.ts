@@ -38,7 +38,10 @@ test('three reads in a row prove wrong bytes, and read errors take longer', () =
 });
 
 test('servers that keep reading the same wrong bytes prove them, but failed reads never do', () => {
-  for (const [reported, state] of [[damage, 'rebuilding'], [readError, 'halted']] as const) {
+  for (const [reported, state] of [
+    [damage, 'rebuilding'],
+    [readError, 'halted'],
+  ] as const) {
     const { after, finds } = started();
     const states = [1, 2, 3].map(() => after({ kind: 'damaged', damage: reported }) && finds(undefined));
     equal(states.join(), `starting,starting,${state}`);

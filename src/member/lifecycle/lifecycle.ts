@@ -27,8 +27,9 @@ const readErrorMs = 3000;
 const repeatWindowMs = 60_000;
 const retryElections = 5;
 const pauseMsMax = 30_000;
-/** A member whose hash differed before its restart serves no client until it is compared again, for at most this long. */
-const comparisonMs = 30_000;
+/** A member that has found no help serves for this long before it halts again, and longer each time. */
+const deferralMs = 15_000;
+const deferralMsMax = 600_000;
 
 /** Damage that a server has reported, but that the files did not show. */
 interface Unproven {
@@ -39,14 +40,15 @@ interface Unproven {
 
 interface Running {
   /** Proven damage in a part that no request has needed. It is repaired once the others can do without this member. */
-  readonly latent?: Damage | undefined;
+  readonly latent?: { readonly damage: Damage; readonly deferrals: number; readonly notBeforeMs: number } | undefined;
   readonly unproven?: Unproven | undefined;
 }
 
 interface Starting extends Running {
   readonly state: 'starting';
   readonly isPublished?: boolean;
-  readonly heldUntilMs?: number;
+  /** Its hash differed before the restart. It neither votes nor serves until it has been compared again. */
+  readonly isSuspect?: boolean;
 }
 
 interface Serving extends Running {
@@ -59,6 +61,8 @@ interface Damaged {
   readonly mayOpen: boolean;
   /** How often the rebuild has found no help. */
   readonly retries: number;
+  /** How often the member has gone back to serving on these files. */
+  readonly deferrals?: number | undefined;
 }
 
 /** No server runs, and the files are read again. */
@@ -105,7 +109,8 @@ export type LifecycleEvent =
   /** The leader counts on entries that the log lacks. */
   | { readonly kind: 'entriesLost'; readonly damage: Damage }
   | { readonly kind: 'examined'; readonly damage: Damage | undefined }
-  | { readonly kind: 'rebuilt' | 'unhelped' }
+  /** `disproven`: just before they would have been replaced, the files could be read again. */
+  | { readonly kind: 'rebuilt' | 'disproven' | 'unhelped' }
   | { readonly kind: 'conflict'; readonly conflict: Conflict }
   | { readonly kind: 'historyConfirmed' }
   | { readonly kind: 'end'; readonly ending: Ending };
@@ -122,6 +127,8 @@ export type Effect =
   /** Reads the files past the cache. */
   | { readonly do: 'examine'; readonly damage: Damage }
   | { readonly do: 'askToBeSpared' }
+  /** Lets a suspect vote again. */
+  | { readonly do: 'vote' }
   | { readonly do: 'abstain'; readonly damage: Damage }
   /** Gathers evidence from the peers, and follows `planRepair`. */
   | { readonly do: 'rebuild'; readonly damage: Damage }
@@ -165,16 +172,17 @@ const stopping = (ending: Ending, ...first: Effect[]): Transition => [
 export function firstTransition({ damage, conflict, isForced }: Recorded, facts: Facts): Transition {
   if (conflict !== undefined && !isForced) return diverging(conflict, facts);
   if (damage === undefined || !canRepair(facts)) return [{ state: 'starting' }, open];
-  if (damage.cause === 'hash') return [{ state: 'starting', heldUntilMs: facts.nowMs + comparisonMs }, open];
+  if (damage.cause === 'hash') return [{ state: 'starting', isSuspect: true }, open];
   return halting({ damage, mayOpen: true, unproven: undefined });
 }
 
 export function transition(now: Lifecycle, event: LifecycleEvent, facts: Facts): Transition {
   if (event.kind === 'end' && now.state !== 'stopping') return stopping(event.ending);
-  if (event.kind === 'conflict' && now.state !== 'diverged' && now.state !== 'stopping') return diverging(event.conflict, facts);
+  if (event.kind === 'conflict' && now.state !== 'diverged' && now.state !== 'stopping')
+    return diverging(event.conflict, facts);
   switch (now.state) {
     case 'starting':
-      return whileRunning(now, event, facts) ?? whileStarting(now, event, facts);
+      return whileRunning(now, event, facts) ?? whileStarting(now, event);
     case 'serving':
       return whileRunning(now, event, facts) ?? whileServing(now, event, facts);
     case 'halted':
@@ -203,9 +211,12 @@ function whileRunning(now: Starting | Serving, event: LifecycleEvent, facts: Fac
     // A member without peers cannot be repaired, but it can outlast a failed read.
     const goesOn = canRepair(facts) || (facts.isEnabled && damage.isReadError === true);
     if (!goesOn) return stopping({ why: 'damaged', damage }, halt, close);
-    return halting({ damage, mayOpen: event.kind === 'damaged', unproven: now.unproven });
+    // A failed read must not clear a suspicion.
+    const cause = now.state === 'starting' && now.isSuspect === true ? 'hash' : damage.cause;
+    return halting({ damage: { ...damage, cause }, mayOpen: event.kind === 'damaged', unproven: now.unproven });
   }
-  if (event.kind === 'scrubbed' && canRepair(facts)) return [{ ...now, latent: event.damage }];
+  if (event.kind === 'scrubbed' && canRepair(facts))
+    return [{ ...now, latent: { deferrals: 0, notBeforeMs: 0, ...now.latent, damage: event.damage } }];
   if (event.kind !== 'entriesLost' || !canRepair(facts)) return undefined;
   const abstain = { do: 'abstain', damage: event.damage } as const;
   // Only an entry that is proposed after the loss can end the abstention.
@@ -213,21 +224,21 @@ function whileRunning(now: Starting | Serving, event: LifecycleEvent, facts: Fac
   return [{ state: 'starting', latent: now.latent }, halt, abstain, close, open];
 }
 
-function whileStarting(now: Starting, { kind }: LifecycleEvent, { nowMs }: Facts): Transition {
+function whileStarting(now: Starting, { kind }: LifecycleEvent): Transition {
   const isPublished = now.isPublished === true || kind === 'published';
-  const heldUntilMs = kind === 'hashMatched' ? 0 : (now.heldUntilMs ?? 0);
-  if (!isPublished || nowMs < heldUntilMs) return [{ ...now, isPublished, heldUntilMs }];
+  if (now.isSuspect === true && kind !== 'hashMatched') return [{ ...now, isPublished }];
+  if (!isPublished) return now.isSuspect === true ? [{ ...now, isSuspect: false }, { do: 'vote' }] : [now];
   return [{ state: 'serving', latent: now.latent, unproven: now.unproven }, { do: 'serve' }];
 }
 
 function whileServing(now: Serving, { kind }: LifecycleEvent, facts: Facts): Transition {
-  const { latent: damage } = now;
-  if (damage === undefined || !canRepair(facts)) return [now];
+  const { damage, deferrals, notBeforeMs = 0 } = now.latent ?? {};
+  if (damage === undefined || facts.nowMs < notBeforeMs || !canRepair(facts)) return [now];
   if (kind === 'tick') return [now, { do: 'askToBeSpared' }];
   if (kind !== 'spared') return [now];
   // The reads so far were made while the member served.
   const proof = { cause: damage.cause, reads: proofReads - 1, sinceMs: facts.nowMs };
-  return halting({ damage, mayOpen: true, unproven: now.unproven, proof });
+  return halting({ damage, mayOpen: true, unproven: now.unproven, proof, deferrals });
 }
 
 function whileHalted(now: Halted, event: LifecycleEvent, facts: Facts): Transition {
@@ -262,28 +273,32 @@ function foundDamaged(now: Halted, found: Damage, facts: Facts): Transition {
     return [{ ...now, proof, due: { step: 'examine', atMs: nowMs + pauseMsOf(facts) } }];
   const damage = now.damage.cause === 'hash' || now.damage.cause === found.cause ? now.damage : found;
   // With repairs off, a restarted member would serve whatever does not need the damaged part.
-  if (now.retries > 0 && now.mayOpen && damage.cause === 'values')
-    return [{ state: 'starting', latent: damage }, close, open];
+  if (now.retries > 0 && now.mayOpen && damage.cause === 'values') {
+    const { deferrals = 0 } = now;
+    const notBeforeMs = nowMs + Math.min(deferralMs * 2 ** deferrals, deferralMsMax);
+    return [{ state: 'starting', latent: { damage, deferrals: deferrals + 1, notBeforeMs } }, close, open];
+  }
   return rebuilding({ ...now, damage }, facts);
 }
 
-function rebuilding({ damage, mayOpen, retries }: Damaged, facts: Facts): Transition {
+function rebuilding({ damage, mayOpen, retries, deferrals }: Damaged, facts: Facts): Transition {
   if (!canRepair(facts)) return stopping({ why: 'damaged', damage });
   const retryAtMs = facts.nowMs + Math.min((retries + 1) * retryElections * facts.electionMs, pauseMsMax);
   return [
-    { state: 'rebuilding', damage, mayOpen, retries, retryAtMs },
+    { state: 'rebuilding', damage, mayOpen, retries, deferrals, retryAtMs },
     { do: 'rebuild', damage },
   ];
 }
 
 function whileRebuilding(now: Rebuilding, { kind }: LifecycleEvent, { nowMs }: Facts): Transition {
   if (kind === 'rebuilt') return [{ state: 'starting' }, close, open];
-  if (kind !== 'unhelped' || nowMs < now.retryAtMs) return [now];
+  if (kind !== 'disproven' && (kind !== 'unhelped' || nowMs < now.retryAtMs)) return [now];
   // The storage may have come back, or a person may have put the files right.
-  const { damage, mayOpen, retries } = now;
+  const { damage, mayOpen, deferrals } = now;
+  const retries = kind === 'disproven' ? 0 : now.retries + 1;
   const proof = { cause: damage.cause, reads: proofReads, sinceMs: nowMs - readErrorMs };
   return [
-    { state: 'halted', damage, mayOpen, retries: retries + 1, unproven: undefined, proof },
+    { state: 'halted', damage, mayOpen, retries, deferrals, unproven: undefined, proof },
     { do: 'examine', damage },
   ];
 }

@@ -109,7 +109,9 @@ export class Supervisor implements LifecycleLink {
     const { assembled } = this.#parts.machine;
     const isRunning = assembled !== undefined && !assembled.boundary.isHalted;
     const report = isRunning ? assembled.repair.describe() : stoppedReport(this.directory?.identity);
-    return { ...report, repair: this.#status() };
+    const now = this.#lifecycle;
+    const isProven = now.state === 'rebuilding' && this.#examination?.damage?.isReadError !== true;
+    return { ...report, mayBeIntact: !isRunning && !isProven, repair: this.#status() };
   }
 
   /** A member with damaged files still has most of what a peer may lack. One whose data differs is no witness. */
@@ -123,7 +125,11 @@ export class Supervisor implements LifecycleLink {
     const { progress, abstains = false } = this.directory ?? {};
     if (now.state === 'diverged') {
       const status = waitingStatus({ cause: 'hash', path: '', error: now.conflict.error }, false);
-      return { ...status, isDiverged: true, detail: 'its history conflicts with that of another member; an operator must decide' };
+      return {
+        ...status,
+        isDiverged: true,
+        detail: 'its history conflicts with that of another member; an operator must decide',
+      };
     }
     if (progress?.isActive === true && progress.status !== undefined) return progress.status;
     if (now.state === 'halted') return { ...waitingStatus(now.damage, !abstains), detail: 'reading its files again' };
@@ -194,6 +200,9 @@ export class Supervisor implements LifecycleLink {
         machine.assembled?.boundary.halt();
         if (this.#lifecycle.state !== 'stopping') machine.standBy();
         break;
+      case 'vote':
+        machine.assembled?.repair.catchUp();
+        break;
       case 'askToBeSpared':
         machine.assembled?.repair.askToBeSpared();
         break;
@@ -222,6 +231,7 @@ export class Supervisor implements LifecycleLink {
     // A server would create a new log.
     const missing = this.directory?.missingLog();
     if (missing !== undefined) return done({ kind: 'openFailed', damage: missing });
+    this.directory?.finishReplacement();
     this.#parts.machine.open((failure) => {
       if (failure === undefined) return done();
       const damage = this.damageOf(failure.cause);

@@ -23,6 +23,7 @@ export class ConflictAlarm {
   readonly #parts: RebuildParts;
   #nextMs = 0;
   #remindAtMs = 0;
+  #surveys = 0;
   #isOver = false;
 
   constructor(conflict: Conflict, parts: RebuildParts) {
@@ -43,7 +44,8 @@ export class ConflictAlarm {
     if (nowMs < this.#nextMs) return;
     this.#nextMs = Number.POSITIVE_INFINITY;
     contacts.survey(mark, (survey) => {
-      this.#nextMs = directory.options.nowMs() + 2 * electionMs;
+      // A Go member does not say whether it has the alarm, so it gets a proposal each time.
+      this.#nextMs = directory.options.nowMs() + Math.min(++this.#surveys * electionMs, reminderMs);
       if (!this.#isOver) this.#surveyed(survey);
     });
   }

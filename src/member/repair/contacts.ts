@@ -10,6 +10,8 @@ export type PeerConnection = Pick<World['peers'], 'add' | 'update' | 'ask'> & Pi
 
 export class Contacts {
   members: readonly Member[] = [];
+  /** It grows whenever it runs out, because hashing 8 GiB on a slow disk takes minutes. */
+  hashTimeoutMs = 30_000;
   readonly #contacted = new Map<MemberId, string>();
 
   constructor(

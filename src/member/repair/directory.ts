@@ -26,6 +26,7 @@ import {
   clearAside,
   type MemberFiles,
   markRedundant,
+  moveReplacedSegments,
   type NewLog,
   replaceFiles,
 } from './replacement.js';
@@ -119,12 +120,13 @@ export class RepairDirectory {
     const logged = recovered.hardState ?? { term: this.abstains ? 1 : 0, vote: noMember, commit: 0 };
     const hardState = { ...logged, ...later(logged, this.#identity) };
     const { term, vote } = hardState;
-    this.#store({ members: [], isCopy: false, ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
+    // Without the file, nothing says where values came from that the log does not cover.
+    const isCopy = recovered.snapshot.index > 0 && !isFromBackup(recovered);
+    this.#store({ members: [], isCopy, ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
     const marker = this.#marker;
     // A verdict that the files have not borne out is no repair.
     const continues = marker !== undefined && (!isUnchanged(marker) || marker.cause === 'hash');
     if (continues && !this.progress.isActive) this.progress.begin(marker, marker.beganAtMs, !this.abstains);
-    this.progress.update({ votes: !this.abstains });
     if (marker !== undefined && marker.aside !== 'none') this.progress.update({ setAside: this.#aside });
     return term === 0 ? recovered : { ...recovered, hardState };
   }
@@ -222,6 +224,11 @@ export class RepairDirectory {
     this.progress.update({ setAside: this.#aside, votes: !this.abstains });
   }
 
+  /** A crash may have left old segments beside the new log, which would purge them. */
+  finishReplacement(): void {
+    if (this.#marker?.aside === 'begun') moveReplacedSegments(this.options);
+  }
+
   /** The member has caught up with a leader. */
   finish(): void {
     const isCancelled = this.#marker !== undefined && isUnchanged(this.#marker);
@@ -271,11 +278,7 @@ export class RepairDirectory {
     const before = this.#identity;
     const identity = { ...given, abstains: this.abstains };
     this.#identity = identity;
-    if (
-      this.#isStored
-        ? before === undefined || differs(before, identity)
-        : identity.members.length > 1 || identity.isCopy
-    )
+    if (this.#isStored ? before === undefined || differs(before, identity) : identity.members.length > 1)
       this.#write(identity);
   }
 

@@ -1,20 +1,24 @@
 /** Gathers what `planRepair` asks for. Nothing here changes a file. */
+
 import { equalBytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { askPeerHashes } from '../background/peer-hashes.js';
 import type { Contacts } from './contacts.js';
+import type { ExaminedValues } from './examination.js';
+import type { HistoryMark } from './history.js';
 import type { Agreement } from './plan.js';
 import { type AskRevisions, compareRevisions, type Row, successorOf } from './revisions.js';
 import type { Survey } from './survey.js';
 
 /** Asks peers for their hashes at one revision. The result has those that cover the same history. */
 export function gatherHashes(
-  { own, members, connection }: Contacts,
+  contacts: Contacts,
   survey: Survey,
-  { ids, timeoutMs }: { readonly ids: readonly MemberId[]; readonly timeoutMs: number },
+  { ids, mark }: { readonly ids: readonly MemberId[]; readonly mark: HistoryMark },
   done: (hashes: ReadonlyMap<MemberId, number>) => void,
 ): void {
+  const { own, members, connection, hashTimeoutMs: timeoutMs } = contacts;
   const asked = { list: () => members.filter(({ id }) => ids.includes(id)) };
   const parts = { ...own, members: asked, peers: connection, log: silentLogger, requestTimeoutMs: timeoutMs };
   const known = ids.flatMap((id) => {
@@ -25,11 +29,14 @@ export function gatherHashes(
   const short = known.filter((one) =>
     known.some((other) => one.applied >= other.applied && one.revision < other.revision),
   );
+  // Only this shows that a member which does not compare histories has less than this one.
+  const isBehind = ({ id, current }: { readonly id: MemberId; readonly current: number }) =>
+    survey.get(id)?.history === undefined && current < mark.revision;
   const ask = (revision: number) =>
     askPeerHashes(parts, revision, (answers) => {
       const found = answers.flatMap((answer) => (answer.kind === 'hash' ? [{ id: answer.id, ...answer.hash }] : []));
       const compacted = Math.max(...found.map(({ compactRevision }) => compactRevision));
-      const comparable = found.filter(({ compactRevision }) => compactRevision === compacted);
+      const comparable = found.filter((each) => each.compactRevision === compacted && !isBehind(each));
       // etcd 3.5 does not say which revision it has hashed.
       const hashed = comparable.map((each) => each.revision || each.current);
       if (revision === 0 && new Set(hashed).size > 1) return ask(Math.max(1, Math.min(...hashed)));
@@ -42,9 +49,10 @@ export function gatherHashes(
 export function gatherAgreement(
   ask: AskRevisions,
   id: MemberId,
-  pages: Iterator<readonly Row[]>,
+  values: Pick<ExaminedValues, 'pages' | 'compacted'>,
   done: (agreement: Agreement) => void,
 ): void {
+  const pages = values.pages();
   let hasMatch = false;
   const compare = (rest: readonly Row[]): void => {
     const rows: readonly Row[] = rest.length > 0 ? rest : (pages.next().value ?? []);
@@ -57,7 +65,8 @@ export function gatherAgreement(
       const covered = rows.filter((row) => compareRevisions(row, end) <= 0);
       for (const { main, sub, isTombstone, value } of covered) {
         const other = theirs.get(`${main}.${sub}`);
-        if (other === undefined && (main <= answer.compacted || main > answer.revision)) continue;
+        const mayBeDropped = main <= answer.compacted && answer.compacted > values.compacted;
+        if (other === undefined && (mayBeDropped || main > answer.revision)) continue;
         if (other?.isTombstone !== isTombstone || !equalBytes(other.value, value)) return done('differs');
         hasMatch = true;
       }

@@ -1,12 +1,13 @@
 /** Reads the files of a halted member again: to prove damage, and to learn what the member can still prove. */
-import type { PayloadLimits } from '../../wire/wal/replay.js';
+
 import type { Bytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
 import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
 import { damageAdvice, type OpenOptions, type OpenWal, openWalAt } from '../../wire/wal/open.js';
+import type { PayloadLimits } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import type { RepairDirectory } from './directory.js';
-import { entrySumOf, type HistoryMark, valueSumOf } from './history.js';
+import { type HistoryMark, lastRequestOf, valueSumOf } from './history.js';
 import { type MemberFiles, snapFolderIn } from './replacement.js';
 import type { RevisionRange, Revisions, Row } from './revisions.js';
 import type { Damage } from './status.js';
@@ -30,6 +31,8 @@ export interface ExaminedValues {
   readonly damagedBlocks: readonly DamagedBlock[];
   /** The index of the last commit. 0 without a catalog. */
   readonly applied: number;
+  /** The last compaction that has dropped all its rows. 0 without a catalog. */
+  readonly compacted: number;
   /** The first row of the newest revision that can be read. */
   readonly newest: Row | undefined;
   revisions(range: RevisionRange): Revisions | undefined;
@@ -71,13 +74,13 @@ export function examine(
     const log = read({ applied: Number.POSITIVE_INFINITY, appliedBytesMax: payloadBytesMax });
     const [wal, damage] = 'cause' in log ? [undefined, log] : [log, values.damage];
     const index = Math.max(values.applied, wal?.hardState.commit ?? 0, wal?.snapshot.index ?? 0);
-    const entry = wal?.entries[index - wal.snapshot.index - 1];
+    const entryAt = (at: number) => wal?.entries[at - wal.snapshot.index - 1];
     // Data that is known to differ says nothing about the history.
     const newest = reported.cause === 'hash' ? undefined : values.newest;
     const mark = {
       index,
-      term: (index === wal?.snapshot.index ? wal.snapshot : entry)?.term ?? 0,
-      entrySum: entrySumOf(entry),
+      term: (index === wal?.snapshot.index ? wal.snapshot : entryAt(index))?.term ?? 0,
+      ...lastRequestOf(index, entryAt),
       revision: newest?.main ?? 0,
       valueSum: valueSumOf(newest?.value),
       currentTerm: directory.identity?.term ?? 0,

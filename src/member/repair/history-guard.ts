@@ -1,6 +1,7 @@
 /**
  * Keeps a leader with another history from changing this member, or from confirming its reads. Each message is checked
- * against the committed entries, and each new leader is asked whether it has the last of them.
+ * against the committed entries, and the leader is asked whether it has the last of them: when it is new,
+ * when it reconnects, and before each snapshot.
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Store } from '../../mvcc/store.js';
@@ -15,7 +16,7 @@ import { askPeer } from './survey.js';
 
 const timeoutMs = 2000;
 /** A leader that sends messages but answers no request is followed all the same, as in etcd. */
-const attemptsMax = 3;
+const silentMsMax = 30_000;
 
 export interface HistoryGuardParts {
   readonly member: Replica;
@@ -38,19 +39,24 @@ export function ownHistory({
 }
 
 interface Question {
-  readonly leader: MemberId;
-  readonly term: number;
-  isOpen: boolean;
+  readonly mark: HistoryMark;
+  readonly sinceMs: number;
+  isAsked: boolean;
   /** A snapshot would replace all that could be compared, so it waits for the answer. */
   held?: Message;
 }
 
 export class HistoryGuard {
   readonly #parts: HistoryGuardParts;
-  #question: Question = { leader: noMember, term: 0, isOpen: false };
+  #leader = noMember;
+  #term = 0;
+  #wasConnected = true;
+  #question: Question | undefined;
+  #released: Message | undefined;
 
   constructor(parts: HistoryGuardParts) {
     this.#parts = parts;
+    parts.member.onTick(() => this.#tick());
   }
 
   /** Whether raft may see a well-formed message now. */
@@ -63,7 +69,7 @@ export class HistoryGuard {
     if (type === messageType.readIndexResp)
       return message.index > log.committed || log.termOrZero(log.committed) === term;
     if (type !== messageType.app && type !== messageType.heartbeat && type !== messageType.snap) return true;
-    if (this.#question.term !== term || this.#question.leader !== from) this.#meet(from, term);
+    if (this.#term !== term || this.#leader !== from) this.#meet(from, term);
     if (type === messageType.heartbeat) return true;
     const index = contradictionIn(message, log);
     if (index !== undefined) {
@@ -75,26 +81,45 @@ export class HistoryGuard {
   }
 
   #admitsSnapshot(message: Message): boolean {
-    if (this.#question.isOpen) this.#question.held = message;
+    if (message !== this.#released && this.#question === undefined) this.#meet(message.from, message.term);
+    if (this.#question !== undefined) this.#question.held = message;
     else this.#parts.directory?.recordCopy(true);
-    return !this.#question.isOpen;
+    return this.#question === undefined;
   }
 
   #meet(leader: MemberId, term: number): void {
     const { directory, member } = this.#parts;
-    this.#question = { leader, term, isOpen: directory !== undefined && member.node.raft.log.committed > 0 };
-    if (this.#question.isOpen) this.#ask(this.#question, markOf(ownHistory(this.#parts)), 1);
+    this.#leader = leader;
+    this.#term = term;
+    if (directory === undefined || member.node.raft.log.committed === 0) return;
+    // An unanswered question stays, because later entries may already be those of another history.
+    const mark = this.#question?.mark ?? markOf(ownHistory(this.#parts));
+    this.#question = { mark, sinceMs: member.nowMs(), isAsked: false };
+    this.#ask(this.#question);
   }
 
-  #ask(question: Question, mark: HistoryMark, attempt: number): void {
+  #tick(): void {
+    const isConnected = this.#parts.peers.activeSinceMs(this.#leader) !== undefined;
+    // It may come back with another disk, and lead the same term again.
+    if (this.#wasConnected && !isConnected) this.#term = 0;
+    this.#wasConnected = isConnected;
+    if (this.#question?.isAsked === false) this.#ask(this.#question);
+  }
+
+  #ask(question: Question): void {
     const { peers, member, boundary } = this.#parts;
-    askPeer({ peers, own: member, timeoutMs, mark }, question.leader, ({ state, history }) => {
+    const { mark } = question;
+    const leader = this.#leader;
+    question.isAsked = true;
+    askPeer({ peers, own: member, timeoutMs, mark }, leader, ({ state, history }) => {
       if (history === 'conflict')
-        return this.#report(`leader ${idToHex(question.leader)} lacks what this member has committed`, mark);
-      if (question !== this.#question || boundary.isHalted) return;
-      if (state.kind === 'silent' && attempt < attemptsMax) return this.#ask(question, mark, attempt + 1);
-      question.isOpen = false;
+        return this.#report(`leader ${idToHex(leader)} lacks what this member has committed`, mark);
+      question.isAsked = false;
+      const isOpen = history === 'behind' || state.kind === 'silent' || state.kind === 'repairing';
+      if (question !== this.#question || (isOpen && member.nowMs() - question.sinceMs < silentMsMax)) return;
       const { held } = question;
+      this.#question = undefined;
+      this.#released = held;
       if (held !== undefined) boundary.run(() => member.received(held));
     });
   }

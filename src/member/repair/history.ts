@@ -9,10 +9,14 @@ import type { RaftLog } from '../../raft/raft-log.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import { countOf } from './status.js';
 
+const lookBackEntries = 64;
+
 /** The end of a member's committed history. A field is 0 if the member cannot tell it. */
 export type HistoryMark = {
   readonly index: number;
   readonly term: number;
+  /** The last entry up to `index` that has a request, and its checksum. */
+  readonly entryIndex: number;
   readonly entrySum: number;
   /** A revision that the entries up to `index` have made, and the checksum of its first value. */
   readonly revision: number;
@@ -45,7 +49,17 @@ export const valueSumOf = (value: Bytes | undefined): number => (value === undef
 const isComparable = (entry: Entry | undefined): entry is Entry =>
   entry?.type === entryType.normal && entry.data.length > 0;
 
-export const entrySumOf = (entry: Entry | undefined): number => (isComparable(entry) ? valueSumOf(entry.data) : 0);
+const entrySumOf = (entry: Entry | undefined): number => (isComparable(entry) ? valueSumOf(entry.data) : 0);
+
+/** Each election adds an empty entry, so the last request may lie some way back. */
+export function lastRequestOf(index: number, at: (index: number) => Entry | undefined) {
+  for (let entryIndex = index; entryIndex > Math.max(0, index - lookBackEntries); entryIndex--) {
+    const entry = at(entryIndex);
+    if (entry === undefined) break;
+    if (isComparable(entry)) return { entryIndex, entrySum: entrySumOf(entry) };
+  }
+  return { entryIndex: 0, entrySum: 0 };
+}
 
 function entryAt(log: CommittedLog, index: number): Entry | undefined {
   if (index < log.firstIndex() || index > log.lastIndex()) return undefined;
@@ -56,13 +70,14 @@ function entryAt(log: CommittedLog, index: number): Entry | undefined {
 export function markOf({ log, term: currentTerm, store }: OwnHistory): HistoryMark {
   const index = log.committed;
   const valueSum = valueSumOf(store?.valueAt(store.revision));
-  const entrySum = entrySumOf(entryAt(log, index));
-  return { index, term: log.termOrZero(index), entrySum, revision: store?.revision ?? 0, valueSum, currentTerm };
+  const request = lastRequestOf(index, (at) => entryAt(log, at));
+  return { index, term: log.termOrZero(index), ...request, revision: store?.revision ?? 0, valueSum, currentTerm };
 }
 
 export const markIn = (json: unknown): HistoryMark => ({
   index: countOf(json, 'index'),
   term: countOf(json, 'term'),
+  entryIndex: countOf(json, 'entryIndex'),
   entrySum: countOf(json, 'entrySum'),
   revision: countOf(json, 'revision'),
   valueSum: countOf(json, 'valueSum'),
@@ -101,13 +116,14 @@ export function judgeHistory(mark: HistoryMark, { log, term, isLeader, store }: 
   const mustHave = isLeader && term >= mark.currentTerm;
   const lacking = mustHave || index <= log.committed ? 'conflict' : 'behind';
   const differ = (one: number, other: number) => one !== 0 && other !== 0 && one !== other;
-  const [entryTerm, entrySum] = [log.termOrZero(index), entrySumOf(entryAt(log, index))];
+  const [entryTerm, entrySum] = [log.termOrZero(index), entrySumOf(entryAt(log, mark.entryIndex))];
   if (index > log.lastIndex() || differ(entryTerm, mark.term) || differ(entrySum, mark.entrySum)) return lacking;
   // The entry has the id of a request, which no other history has.
   if (entrySum !== 0 && entrySum === mark.entrySum) return 'same';
-  if (store === undefined || store.applied < index) return 'unknown';
+  if (store === undefined || store.applied < index) return mustHave ? 'behind' : 'unknown';
+  const isCurrent = mustHave && log.termOrZero(store.applied) === term;
   const valueSum = mark.valueSum === 0 ? 0 : valueSumOf(store.valueAt(mark.revision));
   // The data of either member may just be wrong. That matters here only if this one can overwrite the other's.
-  if (store.revision < mark.revision || differ(valueSum, mark.valueSum)) return mustHave ? 'conflict' : 'behind';
+  if (store.revision < mark.revision || differ(valueSum, mark.valueSum)) return isCurrent ? 'conflict' : 'behind';
   return valueSum !== 0 || (mark.valueSum === 0 && entryTerm === mark.term) ? 'same' : 'unknown';
 }

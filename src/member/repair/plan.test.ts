@@ -29,7 +29,7 @@ function clusterOf(others: readonly Peer[]) {
 /** Supplies the evidence that the plan asks for. Returns the sources of a database, or the kind of the plan. */
 function planOf(logStart: number | undefined, others: readonly Peer[], more: Partial<Situation> = {}): string {
   const cluster = clusterOf(others);
-  const plan = planRepair({ ...cluster, logStart, applied: 60, hasDamagedBlocks: false, differs: false, ...more });
+  const plan = planRepair({ ...cluster, logStart, applied: 60, damagedBlocks: 0, differs: false, ...more });
   const peers = 'peers' in plan ? plan.peers : [];
   const hashes = new Map(peers.map((id) => [id, cluster.survey.get(id)?.hash ?? 0]));
   const agreements = new Map(peers.map((id) => [id, cluster.survey.get(id)?.agreement ?? 'unanswered']));
@@ -43,7 +43,9 @@ test('values come from a peer that reaches the log, and rather not from the lead
   equal(planOf(101, [intact, intact]), 'wait');
   equal(planOf(50, [silent, silent]), 'wait');
   equal(planOf(0, [silent, silent]), 'replay');
-  equal(planOf(50, [intact, intact], { hasDamagedBlocks: true }), 'rewriteBlocks');
+  equal(planOf(50, [intact, intact], { damagedBlocks: 1 }), 'rewriteBlocks');
+  equal(planOf(50, [intact, intact], { damagedBlocks: 5000 }), '2,3');
+  equal(planOf(50, [{ ...withoutLog, offersRevisions: true }, silent], { damagedBlocks: 5000 }), 'rewriteBlocks');
 });
 
 test('without a quorum of witnesses, a source must agree with what the member can read', () => {
@@ -54,6 +56,10 @@ test('without a quorum of witnesses, a source must agree with what the member ca
   equal(planOf(50, [wrong, { ...wrong, isCopy: true }]), 'wait');
   equal(planOf(50, [wrong, silent, { ...wrong, isLearner: true }]), 'wait');
   equal(planOf(50, [silent, silent, { ...intact, isLearner: true }]), '4');
+  equal(planOf(50, [{ ...withoutLog, mayBeIntact: true }, unrelated]), 'wait');
+  equal(planOf(50, [leader, intact], { hashes: new Map() }), 'wait');
+  equal(planOf(50, [unrelated, unrelated], { hashes: new Map() }), 'wait');
+  equal(planOf(50, [intact, { ...intact, isCopy: true, isCorrupt: true }]), 'wait');
   equal(planOf(50, [silent, unrelated]), 'wait');
   equal(planOf(50, [withoutLog, unrelated]), '3');
   equal(planOf(50, [silent, intact], { differs: true }), 'wait');

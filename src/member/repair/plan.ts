@@ -32,8 +32,8 @@ export interface Situation extends Evidence {
   readonly logStart: number | undefined;
   /** The index of the last commit of its values. 0 if that is unknown. */
   readonly applied: number;
-  /** Nothing but some blocks of the values is damaged. */
-  readonly hasDamagedBlocks: boolean;
+  /** How many blocks of the values are damaged. 0 if anything else is. */
+  readonly damagedBlocks: number;
   /** The member's data differs from a quorum's, so it proves nothing, and the same entries may give it again. */
   readonly differs: boolean;
 }
@@ -53,6 +53,9 @@ export type Plan =
 type Peer = Member & Surveyed;
 type Vouched = { readonly kind: 'vouched'; readonly peers: readonly Peer[]; readonly isRedundant: boolean };
 
+/** Each block costs a request and a sync. With more damage, a whole database is the faster way. */
+const fewBlocks = 1024;
+
 const idsOf = (peers: readonly Peer[]) => peers.map(({ id }) => id);
 const votersIn = (members: readonly Member[]) => members.filter(({ isLearner }) => !isLearner).length;
 const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind === 'etcd';
@@ -66,15 +69,21 @@ function peersOf({ own, members, survey }: Situation): Peer[] {
 }
 
 export function planRepair(situation: Situation): Plan {
-  const { logStart, differs, hasDamagedBlocks, hasTriedBlocks } = situation;
+  const { logStart, differs, damagedBlocks, hasTriedBlocks } = situation;
   const peers = peersOf(situation);
   const other = peers.find(({ history }) => history === 'conflict');
   if (other !== undefined)
     return { kind: 'conflict', why: `member ${idToHex(other.id)} lacks what this member has committed` };
   if (logStart === undefined) return planStartOver(situation, peers);
   const offering = peers.filter(({ offersRevisions }) => offersRevisions);
-  if (hasDamagedBlocks && !differs && hasTriedBlocks !== true && offering.length > 0)
-    return { kind: 'rewriteBlocks', peers: idsOf(offering) };
+  const whole = planValues(situation, peers, logStart);
+  const hasBlocks = damagedBlocks > 0 && !differs && hasTriedBlocks !== true && offering.length > 0;
+  const rewrites = hasBlocks && (damagedBlocks <= fewBlocks || whole.kind === 'wait');
+  return rewrites ? { kind: 'rewriteBlocks', peers: idsOf(offering) } : whole;
+}
+
+function planValues(situation: Situation, peers: readonly Peer[], logStart: number): Plan {
+  const { differs } = situation;
   const mayReplay = logStart === 0 && !differs;
   const reachesLog = ({ state }: Peer) => state.kind === 'intact' && state.applied >= Math.max(logStart, 1);
   if (!peers.some(reachesLog)) {
@@ -115,7 +124,7 @@ function planStartOver(situation: Situation, peers: readonly Peer[]): Plan {
 
 /** Returns the peers whose data may be taken, or what to do before that is known. */
 function vouch(situation: Situation, peers: readonly Peer[]): Vouched | Plan {
-  const { members, hashes, agreements, differs, applied } = situation;
+  const { members, hashes, differs, applied } = situation;
   const running = peers.filter(isRunning);
   if (hashes === undefined && running.length > 1) return { kind: 'compareHashes', peers: idsOf(running) };
   const hashOf = (peer: Peer) => (running.length === 1 ? 0 : hashes?.get(peer.id));
@@ -132,23 +141,37 @@ function vouch(situation: Situation, peers: readonly Peer[]): Vouched | Plan {
   const isRedundant = !differs && current.some(({ history }) => history === 'same');
   if (verdict.kind === 'majority' && verdict.isVouched)
     return { kind: 'vouched', peers: current.filter((peer) => hashOf(peer) === verdict.hash), isRedundant };
+  return vouchByOwnData(situation, peers, hashOf);
+}
+
+/** No quorum stands behind this choice, so the member's old files are kept for good. */
+function vouchByOwnData(
+  { agreements, differs }: Situation,
+  peers: readonly Peer[],
+  hashOf: (peer: Peer) => number | undefined,
+): Vouched | Plan {
+  const running = peers.filter(isRunning);
   const offering = running.filter(({ offersRevisions }) => offersRevisions);
-  if (differs || offering.length === 0) return wait('waiting for a quorum of members whose data agrees');
+  // With a leader, the peers soon have the same compaction, and their hashes can be compared.
+  const isUncompared = running.some(leads) && running.some((peer) => hashOf(peer) === undefined);
+  if (differs || offering.length === 0 || isUncompared || running.some(({ isCorrupt }) => isCorrupt))
+    return wait('waiting for a quorum of members whose data agrees');
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
   const unrefuted = running.filter(({ id }) => agreements.get(id) !== 'differs');
   if (unrefuted.length === 0) return wait('the data of the other members differs from what this one can still read');
   if (new Set(unrefuted.flatMap((peer) => hashOf(peer) ?? [])).size > 1)
     return wait('the data of the other members differs, and this one cannot tell which is right');
-  const hasQuorum = verdict.kind === 'majority' && unrefuted.length === running.length;
   const those = (agreement: Agreement) => unrefuted.filter(({ id }) => agreements.get(id) === agreement);
   const isProven = those('agrees').length > 0;
   // A member that can prove nothing takes the only data there is, but not while a silent voter may have other data.
-  const isOnlyData = hasQuorum || peers.every(({ state, isLearner }) => isLearner || state.kind !== 'silent');
+  const isOnlyData =
+    unrefuted.every((peer) => hashOf(peer) !== undefined) &&
+    peers.every(({ state, isLearner, mayBeIntact }) => isLearner || (state.kind !== 'silent' && !mayBeIntact));
   const accepted = those(isProven || !isOnlyData ? 'agrees' : 'disjoint');
   if (accepted.length === 0) return wait('waiting for a quorum of members whose data agrees');
   const isLike = (peer: Peer) => hashOf(peer) !== undefined && accepted.some((each) => hashOf(each) === hashOf(peer));
   const vouched = unrefuted.filter((peer) => accepted.includes(peer) || isLike(peer));
-  return { kind: 'vouched', peers: vouched, isRedundant: hasQuorum && isProven };
+  return { kind: 'vouched', peers: vouched, isRedundant: false };
 }
 
 /** Returns the bytes for a damaged block: those that its remains prove, or those of a quorum of independent voters. */

@@ -12,7 +12,7 @@ import type { LifecycleEvent } from '../lifecycle/lifecycle.js';
 import type { Contacts } from './contacts.js';
 import type { RepairDirectory, Replacement } from './directory.js';
 import { gatherAgreement, gatherHashes } from './evidence.js';
-import type { Candidate, DamagedBlock, Examination, StoppedFiles } from './examination.js';
+import { type Candidate, type DamagedBlock, type Examination, examine, type StoppedFiles } from './examination.js';
 import { type Agreement, chooseBlock, type Evidence, type Plan, planRepair, type Situation } from './plan.js';
 import { type NewLog, snapFolderIn } from './replacement.js';
 import { type AskRevisions, revisionsFrom } from './revisions.js';
@@ -56,10 +56,10 @@ export class Rebuild {
   #round: Round | undefined;
   #isOver = false;
   #nextSurveyMs = 0;
-  /** It grows whenever it runs out, because hashing 8 GiB on a slow disk takes minutes. */
-  #hashTimeoutMs = 30_000;
+  /** A database that is on the disk. It is installed once the plan names its sender. */
+  #arrived: { readonly from: MemberId; readonly snapshot: Snapshot } | undefined;
   /** The peer that was last asked for its database, and when to ask again. */
-  #request = { source: noMember, againMs: 0, pauseMs: 0, isAccepted: false, isRedundant: false };
+  #request = { source: noMember, againMs: 0, pauseMs: 0, isAccepted: false };
 
   constructor(damage: Damage, examination: Examination, parts: RebuildParts) {
     const { directory } = parts;
@@ -86,14 +86,11 @@ export class Rebuild {
     });
   }
 
-  /** Takes the snapshot message of the requested database, which is durable. All other messages are ignored. */
-  received({ type, from, snapshot }: Message): void {
-    const { source, isRedundant } = this.#request;
-    if (type !== messageType.snap || from !== source || snapshot === undefined || this.#wal === undefined) return;
-    const wal = this.#examination.readLogAfter(snapshot.metadata.index);
-    if ('cause' in wal) return this.#parts.report({ kind: 'unhelped' });
-    const log = logAfter(wal, snapshot);
-    if (log !== undefined) this.#replace({ log, losesEntries: false, isRedundant });
+  /** Takes the snapshot message of a requested database, which has no term. All other messages are ignored. */
+  received({ type, term, from, snapshot }: Message): void {
+    if (type !== messageType.snap || term !== 0 || snapshot === undefined) return;
+    this.#arrived = { from, snapshot };
+    if (this.#round?.isGathering === false) this.#decide(this.#round);
   }
 
   /** Does nothing more from now on. */
@@ -122,7 +119,7 @@ export class Rebuild {
       survey: this.#survey,
       logStart: this.#wal?.snapshot.index,
       applied: this.#examination.values.applied,
-      hasDamagedBlocks: this.#blocks.size > 0,
+      damagedBlocks: this.#blocks.size,
       differs: this.#damage.cause === 'hash',
       ...this.#round?.evidence,
     };
@@ -141,7 +138,7 @@ export class Rebuild {
         return this.#gather(round, (done, ask) =>
           askEach<Agreement>(
             plan.peers,
-            (id, answered) => gatherAgreement(ask, id, values.pages(), answered),
+            (id, answered) => gatherAgreement(ask, id, values, answered),
             (agreements) => done({ agreements }),
           ),
         );
@@ -180,9 +177,10 @@ export class Rebuild {
   }
 
   #compareHashes(ids: readonly MemberId[], done: (found: Evidence) => void): void {
-    const [beganMs, timeoutMs] = [this.#nowMs, this.#hashTimeoutMs];
-    gatherHashes(this.#parts.contacts, this.#survey, { ids, timeoutMs }, (hashes) => {
-      if (this.#nowMs - beganMs > timeoutMs / 2) this.#hashTimeoutMs = 4 * timeoutMs;
+    const { contacts } = this.#parts;
+    const beganMs = this.#nowMs;
+    gatherHashes(contacts, this.#survey, { ids, mark: this.#examination.mark }, (hashes) => {
+      contacts.hashTimeoutMs = Math.max(contacts.hashTimeoutMs, Math.ceil(4 * (this.#nowMs - beganMs)));
       done({ hashes });
     });
   }
@@ -215,13 +213,17 @@ export class Rebuild {
   #fetch({ sources, isRedundant }: Extract<Plan, { kind: 'fetch' }>): void {
     const { directory, contacts, electionMs } = this.#parts;
     const { own, connection } = contacts;
+    if (this.#arrived && sources.includes(this.#arrived.from))
+      return this.#install(this.#arrived.snapshot, isRedundant);
     const last = this.#request;
     const at = sources.indexOf(last.source);
     const stays = at >= 0 && last.isAccepted;
     if (stays && this.#nowMs < last.againMs) return;
+    if (directory.progress.status?.failure) this.#parts.report({ kind: 'unhelped' });
+    if (this.#isOver) return;
     const source = stays ? last.source : (sources[(at + 1) % sources.length] ?? noMember);
     const pauseMs = stays ? Math.min(2 * last.pauseMs, requestMsMax) : electionMs;
-    const request = { source, againMs: this.#nowMs + pauseMs, pauseMs, isAccepted: true, isRedundant };
+    const request = { source, againMs: this.#nowMs + pauseMs, pauseMs, isAccepted: true };
     this.#request = request;
     directory.makeRoom(isRedundant);
     directory.progress.advance('receiving', `receiving the database of member ${idToHex(source)}`);
@@ -233,11 +235,36 @@ export class Rebuild {
     });
   }
 
+  #install(snapshot: Snapshot, isRedundant: boolean): void {
+    this.#arrived = undefined;
+    const wal = this.#examination.readLogAfter(snapshot.metadata.index);
+    const log = 'cause' in wal ? undefined : logAfter(wal, snapshot);
+    if (log === undefined) this.#parts.report({ kind: 'unhelped' });
+    else this.#replace({ log, losesEntries: false, isRedundant });
+  }
+
   #replace(replacement: Replacement): void {
+    const { damage } = this.#examination;
+    const round = this.#round;
+    if (damage?.isReadError !== true || round === undefined) return this.#replaceNow(replacement);
+    // The peers may be back because an outage of shared storage has ended.
+    round.isGathering = true;
+    examine(this.#parts, this.#damage, (again) => {
+      round.isGathering = false;
+      if (round !== this.#round) return;
+      if (again.damage?.cause === damage.cause) this.#replaceNow(replacement);
+      else this.#parts.report({ kind: 'disproven' });
+    });
+  }
+
+  #replaceNow(replacement: Replacement): void {
     const { directory, files, contacts, report } = this.#parts;
     directory.makeRoom(replacement.isRedundant);
     const freeBytes = files.freeBytes();
-    if (freeBytes < replacementBytes) return directory.progress.blocked(noSpaceFailure, freeBytes);
+    if (freeBytes < replacementBytes) {
+      directory.progress.blocked(noSpaceFailure, freeBytes);
+      return report({ kind: 'unhelped' });
+    }
     directory.progress.unblocked();
     directory.recordMembers(contacts.members);
     directory.replace(replacement);

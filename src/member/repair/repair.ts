@@ -86,12 +86,15 @@ export class Repair {
 
   /** Whether an earlier process has found this member's hash to differ. */
   get hasDiffered(): boolean {
-    return this.directory?.pendingDamage?.cause === 'hash';
+    const now = this.#parts.link?.lifecycle;
+    return now?.state === 'starting' && now.isSuspect === true;
   }
 
   /** Follows the leader, without a vote if the directory says so. */
   catchUp(): void {
-    const { abstains = false, progress } = this.directory ?? {};
+    const progress = this.directory?.progress;
+    const abstains = this.directory?.abstains === true || this.hasDiffered;
+    progress?.update({ votes: !abstains });
     this.#parts.member.node.abstains = abstains;
     const detail = abstains ? 'catching up with the leader, without voting' : 'catching up with the leader';
     if (progress?.isActive === true) progress.advance('catching-up', detail);

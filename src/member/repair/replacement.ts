@@ -105,6 +105,13 @@ export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: New
   takeAway(logFolder, names, 'wal');
 }
 
+/** Sets aside the segments before the last gap. */
+export function moveReplacedSegments(files: MemberFiles): void {
+  const { segments } = listSegments(files.disk.list(files.logFolder) ?? []);
+  const first = segments.findLastIndex(({ sequence }, at) => segments[at - 1]?.sequence !== sequence - 1);
+  for (const { name } of segments.slice(0, first)) moveAside(files, files.logFolder, name, 'wal');
+}
+
 function moveAside({ disk, memberFolder }: MemberFiles, folder: string, name: string, kind: string): void {
   const moveTo = (aside: string) => {
     disk.makeDirectoryNow(aside);

@@ -32,6 +32,7 @@ export interface RepairReport extends WalMetadata {
   /** Whether a CORRUPT alarm is active. */
   readonly isCorrupt: boolean;
   readonly history?: HistoryVerdict;
+  readonly mayBeIntact?: boolean;
 }
 
 export function stoppedReport(identity: StoredIdentity | undefined): RepairReport {
@@ -61,6 +62,8 @@ export interface Surveyed {
   /** The members as the peer knows them. Undefined if it may be far behind. */
   readonly members?: readonly Member[] | undefined;
   readonly history?: HistoryVerdict | undefined;
+  /** It has halted, but for nothing worse than failed reads so far. */
+  readonly mayBeIntact?: boolean;
   readonly isHealthy?: boolean;
   readonly isCopy?: boolean;
   readonly hasLatentDamage?: boolean;
@@ -127,6 +130,7 @@ function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Survey
     members: phase === 'done' ? membersOfJson(fieldOf(json, 'members')) : undefined,
     history: historyVerdicts.find((each) => each === fieldOf(json, 'history')),
     isHealthy: isHealthy({ answers: true, repair: repairIn(json) }),
+    mayBeIntact: says('mayBeIntact'),
     isCopy: says('isCopy'),
     hasLatentDamage: says('hasLatentDamage'),
     isCorrupt: says('isCorrupt'),

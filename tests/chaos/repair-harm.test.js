@@ -143,8 +143,8 @@ test('a member that has lost its catalog takes the data that agrees with its val
 
 test('a member with damage that no request needs serves until the others can do without it', async (t) => {
   const [victim, other, absent] = await filled(t);
-  victim.damage(3);
   await Promise.all([victim.start({ scrubIntervalMs: 100 }), other.start()]);
+  victim.damage(3);
   await waitFor('two scrubs', () => victim.said.split('scrub found').length > 2);
   await call(victim.running.clientUrl, 'put', { key: btoa('still'), value: btoa('serving') });
   doesNotMatch(victim.said, /halting/);
@@ -157,7 +157,8 @@ test('a survivor beside members that have bootstrapped again keeps its data, unt
   const cluster = await startCluster(t, { flags: ['--snapshot-count=5', '--snapshot-catchup-entries=1'] });
   const [survivor, ...others] = cluster.members;
   for (let i = 0; i < 10; i++) await survivor.connect().put(`old/${i}`, 'acknowledged');
-  await all(cluster.members, (member) => member.stop('SIGKILL'));
+  await survivor.stop();
+  await all(others, (member) => member.stop('SIGKILL'));
   for (const { dataDir } of others) fs.rmSync(dataDir, { recursive: true });
   await all(others, (member) => cluster.start(member).ready());
   const etcd = others[0].connect();

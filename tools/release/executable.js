@@ -17,8 +17,9 @@ import { systemFolder } from './targets.js';
 
 export const nodeFlags = [
   '--disable-sigusr1',
-  // By default, V8 allows a heap of 256 MiB even in a container that has no more than that.
-  '--max-old-space-size-percentage=50',
+  // Node would size the heap from a cgroup's soft limit, and miss the limits of its parents. So V8 gets a limit that is
+  // out of the way, and `src/host/process/garbage-limit.ts` keeps the heap within the real one.
+  '--max-old-space-size=32768',
 ];
 
 const settings = {

@@ -2,10 +2,12 @@
  * The script inside the executable of a release, which is Node itself: see `tools/release/executable.js`. It runs one
  * of the programs from the folder `lib` next to the executable, in this same process.
  */
+
 import { subscribe } from 'node:diagnostics_channel';
 import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'node:path';
+import { memoryLimitBytes } from '../../host/process/memory-limit.js';
 import { readyChannel } from '../../host/process/ready-channel.js';
 import type { ImageDefaults } from '../server/image-defaults.js';
 import { healthCheckName, type Invocation, invocationOf, nameOf, programs } from './invocation.js';
@@ -54,6 +56,8 @@ async function run({ name, args, hasImageDefaults }: Invocation, given: readonly
   // Worker threads would still obey it. quoratectl has none, and passes its variables on to the user's commands.
   if (program !== 'quoratectl') delete process.env.NODE_OPTIONS;
   const isMember = program === 'quorate' && (args[0] ?? '-').startsWith('-');
+  // A member does this itself, and a short command need not pay for it.
+  if (!isMember) setTimeout(() => void limitOwnGarbage(), 100).unref();
   // A tool from `docker exec` must not answer for a member that is not ready.
   const isMainProgram = program === 'quorate' || args.length < given.length;
   if (isMainProgram && existsSync(join('/usr/local/bin', healthCheckName))) {
@@ -65,6 +69,11 @@ async function run({ name, args, hasImageDefaults }: Invocation, given: readonly
   if (!(isMember && hasImageDefaults)) return void load(`./bin/${program}.js`);
   const { quorate }: typeof import('../programs.js') = await load('./bin/load.js').load('cli/programs');
   await quorate(['quorate', ...args], imageDefaults());
+}
+
+async function limitOwnGarbage(): Promise<void> {
+  const { limitGarbage } = await import('../../host/process/garbage-limit.js');
+  limitGarbage(memoryLimitBytes());
 }
 
 /** Node renames its main thread, whose name `top` and `pgrep` show. `process.title` would also erase the arguments. */

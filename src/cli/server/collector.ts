@@ -8,7 +8,7 @@
 import { availableParallelism } from 'node:os';
 import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { collectBufferGarbage } from './buffer-garbage.js';
+import { limitGarbage } from '../../host/process/garbage-limit.js';
 
 /** With fewer cores, waiting for the helper threads costs a collection more time than they save. */
 const coresForHelpers = 4;
@@ -21,7 +21,7 @@ export function tuneCollector(limitBytes: number, cores = availableParallelism()
   if (cores < coresForHelpers) setFlagsFromString('--no-parallel-scavenge');
   if (!process.execArgv.concat(process.env.NODE_OPTIONS ?? []).some((flag) => /semi.space/.test(flag)))
     limitYoungGeneration();
-  collectBufferGarbage(limitBytes);
+  limitGarbage(limitBytes);
 }
 
 /**

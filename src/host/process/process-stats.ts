@@ -2,7 +2,6 @@
 
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
-import { getHeapStatistics } from 'node:v8';
 import { gzip } from 'node:zlib';
 import { type Bytes, plainBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -12,6 +11,7 @@ import type { ProcessStats } from '../../http/metrics/process-metrics.js';
 import type { ProcessView } from '../../server/endpoints.js';
 import { timestamp } from '../logging/log-line.js';
 import { GarbageCollections } from './garbage-collections.js';
+import { heapLimitBytesOf } from './garbage-limit.js';
 import { LoopDelay } from './loop-delay.js';
 import { memoryLimitBytes } from './memory-limit.js';
 import { memoryStats } from './memory-stats.js';
@@ -56,7 +56,7 @@ export class ProcessWatch implements ProcessView {
       sentBytes,
       heapUsedBytes: memory.heapUsed,
       heapTotalBytes: memory.heapTotal,
-      heapLimitBytes: getHeapStatistics().heap_size_limit,
+      heapLimitBytes: heapLimitBytesOf(memoryLimitBytes()),
       externalBytes: memory.external,
       collectionSeconds: this.#collections.seconds,
       loopDelaySeconds: this.#delay.seconds,

@@ -21,6 +21,8 @@ export interface DeferredRange {
   readonly revision: number;
   /** How many bytes they take. */
   readonly length: number;
+  /** Set if they are the previous values of a put or a deletion. */
+  readonly prevKvTag?: number;
 }
 
 export type Piece = Bytes | DeferredRange;

@@ -1,6 +1,7 @@
 // Proves: random puts, deletions and nested transactions have the same effect and response as a plain implementation of
 // etcd's rules, in one slice or in many. Nothing is visible between slices. Refusals come in etcd's order and change
 // nothing.
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
@@ -14,6 +15,7 @@ import {
   DeleteRangeRequestSchema,
   DeleteRangeResponseSchema,
   PutRequestSchema,
+  PutResponseSchema,
   type RequestOp,
   RequestOpSchema,
   type ResponseOp,
@@ -28,10 +30,12 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import { PlainIndex } from '../mvcc/plain-index.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import { Store } from '../mvcc/store.js';
+import { wholeBody } from '../rpc/deferred-ranges.js';
 import { type Fact, NaiveStore } from '../server/fixtures/naive-store.js';
 import { DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
 import { Writer } from '../wire/proto/writer.js';
+import { noResponseLimits } from './deferral.js';
 import { KvApplier } from './kv-applier.js';
 import type { Outcome } from './outcome.js';
 
@@ -43,11 +47,16 @@ const textOf = (bytes: Bytes) => Buffer.from(bytes).toString('latin1');
 class Pair {
   readonly naive = new NaiveStore();
   readonly store = new Store({ index: new PlainIndex(), values: new MemoryValues(), leases });
-  readonly kv = new KvApplier(this.store, Number.POSITIVE_INFINITY);
+  kv = new KvApplier(this.store, Number.POSITIVE_INFINITY);
   slices = 0;
 
   /** `slice` returns the budget of the next slice. */
   constructor(readonly slice = () => Number.POSITIVE_INFINITY) {}
+
+  holdAtMost(heldResponseBytes: number): void {
+    const limits = { ...noResponseLimits, heldResponseBytes };
+    this.kv = new KvApplier(this.store, Number.POSITIVE_INFINITY, undefined, undefined, limits);
+  }
 
   run(work: Work<Outcome>): Outcome {
     const before = this.seen();
@@ -307,9 +316,10 @@ function isLegal(plainly: Plainly, txn: TxnMessage, put: Set<string>, deleted: (
 }
 
 test('random transactions', () => {
-  let [applied, slices] = [0, 0];
-  forSeeds(120, (random) => {
+  let [applied, slices, deferred] = [0, 0, 0];
+  forSeeds(240, (random) => {
     const pair = random.oneIn(2) ? new Pair() : new Pair(() => random.below(20));
+    if (random.oneIn(2)) pair.holdAtMost(random.below(40));
     for (let turn = 0; turn < 30; turn++) {
       const message = drawTxn(random);
       const plainly = new Plainly(pair.naive);
@@ -325,10 +335,11 @@ test('random transactions', () => {
       applied++;
       const responses = plainly.execute(message);
       pair.naive.end();
-      if (outcome.kind !== 'txn') throw new Error(outcome.kind);
+      if (outcome.kind !== 'txn' && outcome.kind !== 'largeRead') throw new Error(outcome.kind);
+      if (outcome.kind === 'largeRead') deferred++;
       equal(outcome.revision, pair.naive.revision);
       if (!wanted) continue;
-      const answer: TxnResponse = fromBinary(TxnResponseSchema, concatBytes(outcome.body));
+      const answer: TxnResponse = fromBinary(TxnResponseSchema, wholeBody(pair.store, outcome.body));
       equal(answer.succeeded, plainly.path.get(message));
       deepEqual(answer.responses.map(readable), responses);
     }
@@ -343,6 +354,7 @@ test('random transactions', () => {
       }),
     );
   });
+  equal(deferred > 100, true);
   equal(applied > 1000 && slices > 1000, true, `${applied} transactions were applied, ${slices} slices`);
 });
 
@@ -401,4 +413,18 @@ test('a put that needs a key that an open-ended deletion took is refused, and no
   ];
   deepEqual(pair.txn(create(TxnRequestSchema, { success })), { kind: 'refused', error: 'keyNotFound', revision: 2 });
   equal(showKv(decodeKv(pair.store.get(key) as Bytes)), 'k=v 2/2/1 0');
+});
+
+test('previous values that are read after the write are those from before it', () => {
+  const pair = new Pair();
+  pair.holdAtMost(0);
+  for (const key of ['a', 'b']) pair.put({ key: bytesOf(key), value: bytesOf('old') });
+  const put = pair.put({ key: bytesOf('a'), value: bytesOf('new'), prevKv: true });
+  const deletion = pair.deleteRange({ key: bytesOf('a'), rangeEnd: bytesOf('z'), prevKv: true });
+  pair.put({ key: bytesOf('b'), value: bytesOf('later') });
+  if (put.kind !== 'largeRead' || deletion.kind !== 'largeRead') throw new Error('nothing was deferred');
+  const { prevKv } = fromBinary(PutResponseSchema, wholeBody(pair.store, put.body));
+  equal(prevKv && showKv(prevKv), 'a=old 2/2/1 0');
+  const { deleted, prevKvs } = fromBinary(DeleteRangeResponseSchema, wholeBody(pair.store, deletion.body));
+  deepEqual([deleted, ...prevKvs.map(showKv)], [2n, 'a=new 2/4/2 0', 'b=old 3/3/1 0']);
 });

@@ -7,12 +7,15 @@
  * Expensive requests are applied in slices over several turns. Requests are read in place, so their bytes must not
  * change until the outcome is there. The outcome itself does not refer to them.
  */
+
 import { Budget, cost, type Work } from '../base/work.js';
 import type { Store } from '../mvcc/store.js';
 import type { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
+import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import { writeDeleted } from '../wire/messages/txn-body.js';
 import type { TxnRequest } from '../wire/messages/txn-request.js';
 import { AnswerBody } from './answer-body.js';
+import { deferred, noResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import { answerBytesMax, type Outcome, refused } from './outcome.js';
 import { putIn } from './put.js';
@@ -34,6 +37,7 @@ export class KvApplier {
     quotaBytes: number,
     readonly bytesMax = answerBytesMax,
     sliceCost?: number,
+    readonly limits = noResponseLimits,
   ) {
     this.budget = new Budget(sliceCost);
     this.#store = store;
@@ -44,7 +48,7 @@ export class KvApplier {
 
   /** Each applier handles one transaction at a time. */
   txnApplier(): TxnApplier {
-    return new TxnApplier(this.#store, this.budget, this.bytesMax);
+    return new TxnApplier(this.#store, this.budget, this.bytesMax, this.limits);
   }
 
   put(request: PutRequest): Outcome {
@@ -55,8 +59,10 @@ export class KvApplier {
     if ((request.ignoreValue || request.ignoreLease) && this.#store.get(request.key) === undefined)
       return refused('keyNotFound', this.#store.revision);
     const txn = this.#store.begin();
-    const prevKv = putIn(txn, request);
+    const prevKv = putIn(txn, request, this.budget);
     const revision = txn.end();
+    if (room && prevKv !== undefined && prevKv.length > this.limits.heldResponseBytes)
+      return { kind: 'largeRead', revision, body: [deferred(request, revision - 1, rangeKvSize(prevKv.length))] };
     return room ? { kind: 'put', revision, prevKv } : refused('noSpace', revision);
   }
 
@@ -65,9 +71,10 @@ export class KvApplier {
     const txn = this.#store.begin();
     const was = request.prevKv && wanted ? yield* this.#deletion.measure(txn, request) : undefined;
     const isTooLarge = was !== undefined && was.bytes > this.bytesMax;
+    const isDeferred = was !== undefined && was.bytes > this.limits.heldResponseBytes;
     const body = this.#body;
     body.reset();
-    if (was !== undefined && !isTooLarge) {
+    if (was !== undefined && !isTooLarge && !isDeferred) {
       writeDeleted(body.tail, was.keys);
       yield* this.#deletion.delete(txn, request, body);
     } else {
@@ -75,6 +82,8 @@ export class KvApplier {
     }
     const revision = txn.end();
     if (isTooLarge) return { kind: 'tooLarge', revision, bytes: was.bytes };
+    if (isDeferred)
+      return { kind: 'largeRead', revision, body: [...body.take(), deferred(request, revision - 1, was.bytes)] };
     return { kind: 'deleteRange', revision, body: body.take() };
   }
 

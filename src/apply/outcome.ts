@@ -22,7 +22,7 @@ export type Outcome =
   | { readonly kind: 'put'; readonly revision: number; readonly prevKv: Bytes | undefined }
   /** `body` is the encoded response without its header, in pieces. A small response, which most are, is one piece. */
   | { readonly kind: 'deleteRange' | 'txn'; readonly revision: number; readonly body: readonly Bytes[] }
-  /** A read-only transaction with a response that is too large to hold in memory. It is never the outcome of an entry. */
+  /** A response that is too large to hold in memory. Its ranges must be pinned before the next entry is applied. */
   | { readonly kind: 'largeRead'; readonly revision: number; readonly body: readonly Piece[] }
   /** The compaction has been scheduled. A client that asked for a `physical` one is answered after its last slice. */
   | { readonly kind: 'compaction'; readonly revision: number; readonly compacted: number }

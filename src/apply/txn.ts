@@ -8,6 +8,7 @@
  * Each step may take many turns. The chosen operations are kept in a flat list. In it, a nested transaction is followed
  * by its own operations and an 'end'.
  */
+
 import { type Bytes, compareBytes } from '../base/bytes.js';
 import { type Budget, cost, valueCost, type Work } from '../base/work.js';
 import { KeyState } from '../mvcc/key-index.js';
@@ -16,18 +17,21 @@ import type { Store } from '../mvcc/store.js';
 import type { WriteTxn } from '../mvcc/write-txn.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
+import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import {
   writeNestedHead,
   writeNestedHeader,
   writeOpDeleteRangeHead,
   writeOpEmpty,
   writeOpPut,
+  writeOpPutHead,
   writeOpRangeHead,
   writeSucceeded,
 } from '../wire/messages/txn-body.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import { AnswerBody, type Mark } from './answer-body.js';
 import { Comparer, openEnd } from './compare.js';
+import { changesKeysOf, deferred, type KeyedOp, type ResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import type { Outcome } from './outcome.js';
 import { putIn } from './put.js';
@@ -65,13 +69,17 @@ export class TxnApplier {
   /** Whether a response is built, and its length if it turned out too long. */
   #wanted = true;
   #tooLargeBytes = 0;
-  #mayDefer = false;
+  #isReadOnly = false;
   #hasDeferred = false;
+  #deferredBytes = 0;
+  #ops: Chosen['ops'] = [];
+  readonly #limits: ResponseLimits;
   /** The operations checked so far delete all keys from this one on. */
   #deletedFrom: Bytes | undefined;
   readonly #state = new KeyState();
 
-  constructor(store: Store, budget: Budget, bytesMax: number) {
+  constructor(store: Store, budget: Budget, bytesMax: number, limits: ResponseLimits) {
+    this.#limits = limits;
     this.#store = store;
     this.#budget = budget;
     this.#bytesMax = bytesMax;
@@ -104,7 +112,7 @@ export class TxnApplier {
    */
   *read(request: TxnRequest): Work<Outcome> {
     const chosen = this.#begin(true);
-    this.#mayDefer = true;
+    this.#isReadOnly = true;
     yield* this.#compare(request, chosen);
     // Checking a range costs next to nothing, so the budget is not looked at.
     for (let from = 0; from < chosen.ops.length; from += checkedOps) {
@@ -129,23 +137,27 @@ export class TxnApplier {
     this.#compactedRevision = this.#store.compactedRevision;
     this.#wanted = wanted;
     this.#tooLargeBytes = 0;
-    this.#mayDefer = this.#hasDeferred = false;
+    this.#deferredBytes = 0;
+    this.#isReadOnly = this.#hasDeferred = false;
     this.#deletedFrom = undefined;
     this.#body.reset();
-    return { ops: [], held: [] };
+    this.#ops = [];
+    return { ops: this.#ops, held: [] };
   }
 
   #end(revision: number): Outcome {
     if (this.#wanted && this.#hasDeferred) return { kind: 'largeRead', revision, body: this.#body.takePieces() };
     const body = this.#wanted ? this.#body.take() : [];
-    if (this.#tooLargeBytes > 0) return { kind: 'tooLarge', revision, bytes: this.#tooLargeBytes };
+    if (this.#tooLargeBytes > this.#bytesMax) return { kind: 'tooLarge', revision, bytes: this.#tooLargeBytes };
+    if (this.#tooLargeBytes > 0) return { kind: 'refused', error: 'responseExceedsMemory', revision };
     return { kind: 'txn', revision, body };
   }
 
   /** Whether the response can still be sent with this many more bytes. If not, the response is dropped. */
-  #answers(moreBytes: number): boolean {
+  #answers(moreBytes: number, isDeferred = false): boolean {
     const bytes = this.#body.bytes + moreBytes;
-    if (this.#wanted && bytes > this.#bytesMax) {
+    if (isDeferred) this.#deferredBytes += moreBytes;
+    if (this.#wanted && (bytes > this.#bytesMax || bytes - this.#deferredBytes > this.#limits.responseBytes)) {
       this.#tooLargeBytes = bytes;
       this.#wanted = false;
       this.#body.reset();
@@ -256,31 +268,43 @@ export class TxnApplier {
     const [cursor, { tail }] = [this.#cursor, this.#body];
     // The revision was checked before, and nothing that it needs can be compacted in the meantime.
     cursor.openAt(request, revision);
-    if (!cursor.planSome() || cursor.bodyBytes > smallBytesMax || this.#defers) return false;
+    if (!cursor.planSome() || cursor.bodyBytes > smallBytesMax || this.#holdsTooMuch(cursor.bodyBytes)) return false;
     if (!this.#answers(cursor.bodyBytes)) return true;
     writeOpRangeHead(tail, revision, cursor.bodyBytes);
     cursor.write(tail);
     return true;
   }
 
-  /** Whether the range that was just planned is left for later. */
-  get #defers(): boolean {
-    return this.#mayDefer && this.#body.bytes + this.#cursor.bodyBytes > heldBytesMax;
+  #holdsTooMuch(moreBytes: number): boolean {
+    return this.#body.bytes + moreBytes > (this.#isReadOnly ? heldBytesMax : this.#limits.heldResponseBytes);
+  }
+
+  /** The revision at which the `bytes` that `op` returns are read later. Undefined if they are read now. */
+  #deferredAt(op: KeyedOp, bytes: number, revision: number): number | undefined {
+    if (!this.#wanted || !this.#holdsTooMuch(bytes)) return undefined;
+    if (this.#isReadOnly || (op.kind === 'range' && op.revision > 0)) return revision;
+    const at = this.#ops.indexOf(op);
+    this.#budget.left -= cost.key * this.#ops.length;
+    if (!changesKeysOf(op, this.#ops.slice(0, at))) return this.#revision;
+    return changesKeysOf(op, this.#ops.slice(at)) ? undefined : revision;
+  }
+
+  #defer(op: KeyedOp, revision: number, bytes: number): void {
+    this.#body.defer(deferred(op, revision, bytes));
+    this.#hasDeferred = true;
   }
 
   *#range(request: RangeRequest, revision: number): Work<void> {
     const [cursor, body] = [this.#cursor, this.#body];
     while (!cursor.planSome()) yield;
-    if (!this.#answers(cursor.bodyBytes)) return cursor.close();
-    const defers = this.#defers;
+    const deferredAt = this.#deferredAt(request, cursor.bodyBytes, revision);
+    if (!this.#answers(cursor.bodyBytes, deferredAt !== undefined)) return cursor.close();
     writeOpRangeHead(body.tail, revision, cursor.bodyBytes);
     let left = cursor.bodyBytes;
-    if (defers) {
+    if (deferredAt !== undefined) {
       cursor.close();
-      body.defer({ request, revision, length: left });
-      if (!this.#hasDeferred) yield;
-      this.#hasDeferred = true;
-      return;
+      if (this.#isReadOnly && !this.#hasDeferred) yield;
+      return this.#defer(request, deferredAt, left);
     }
     while (!cursor.done) {
       const room = body.room(left);
@@ -293,14 +317,20 @@ export class TxnApplier {
   }
 
   #put(txn: WriteTxn, request: PutRequest): void {
-    const prevKv = putIn(txn, request);
-    if (this.#answers(prevKv?.length ?? 0)) writeOpPut(this.#body.tail, txn.revision, prevKv);
+    const prevKv = putIn(txn, request, this.#budget);
     this.#budget.left -= cost.change + valueCost(request.valueEnd - request.valueStart);
+    const bytes = prevKv === undefined ? 0 : rangeKvSize(prevKv.length);
+    const deferredAt = bytes === 0 ? undefined : this.#deferredAt(request, bytes, txn.revision);
+    if (!this.#answers(bytes, deferredAt !== undefined)) return;
+    if (deferredAt === undefined) return writeOpPut(this.#body.tail, txn.revision, prevKv);
+    writeOpPutHead(this.#body.tail, txn.revision, bytes);
+    this.#defer(request, deferredAt, bytes);
   }
 
   *#deleteRange(txn: WriteTxn, request: DeleteRangeRequest): Work<void> {
     const was = request.prevKv && this.#wanted ? yield* this.#deletion.measure(txn, request) : undefined;
-    if (was === undefined || !this.#answers(was.bytes)) {
+    const deferredAt = was?.keys ? this.#deferredAt(request, was.bytes, txn.revision) : undefined;
+    if (was === undefined || !this.#answers(was.bytes, deferredAt !== undefined)) {
       const deleted = yield* this.#deletion.delete(txn, request, undefined);
       if (this.#wanted) writeOpDeleteRangeHead(this.#body.tail, txn.revision, deleted, 0);
       return;
@@ -308,6 +338,7 @@ export class TxnApplier {
     // The revision that the transaction will have after this deletion.
     const revision = was.keys > 0 ? this.#revision + 1 : txn.revision;
     writeOpDeleteRangeHead(this.#body.tail, revision, was.keys, was.bytes);
-    yield* this.#deletion.delete(txn, request, this.#body);
+    if (deferredAt !== undefined) this.#defer(request, deferredAt, was.bytes);
+    yield* this.#deletion.delete(txn, request, deferredAt === undefined ? this.#body : undefined);
   }
 }

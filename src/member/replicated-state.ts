@@ -2,6 +2,7 @@
  * The state that all members of a cluster share: keys, leases, users, alarms and members, loaded from the value store, and the
  * state machine that applies entries to them. It changes only as entries are applied.
  */
+
 import { AlarmStore } from '../apply/alarm-store.js';
 import { KvApplier } from '../apply/kv-applier.js';
 import { answerBytesMax } from '../apply/outcome.js';
@@ -27,6 +28,7 @@ import { storeLease } from '../v2/marker-leases.js';
 import { V2Store } from '../v2/store.js';
 import type { MemberOptions } from './options.js';
 import { loadMembers } from './recorded-members.js';
+import { memoryBudgetOf } from './resources/memory-budget.js';
 
 export interface ReplicatedStateParts {
   readonly values: ValueStore;
@@ -85,7 +87,13 @@ export class ReplicatedState {
     while (!this.loadV2(Number.POSITIVE_INFINITY));
     // The records of the store exist as long as the lease that says so.
     openWithLease(this.leases, this.v2);
-    this.kv = new KvApplier(this.store, options.quotaBytes, answerBytesMax, options.sliceCost);
+    this.kv = new KvApplier(
+      this.store,
+      options.quotaBytes,
+      answerBytesMax,
+      options.sliceCost,
+      memoryBudgetOf(options.memoryLimitBytes),
+    );
     this.machine = new StateMachine({ ...this, persistCheckpoints: options.leaseCheckpointPersist });
   }
 

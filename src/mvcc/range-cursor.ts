@@ -52,6 +52,8 @@ export class RangeCursor implements Pinned {
    * limit.
    */
   kvsOnly = false;
+  /** For the previous values in the response to a write: the tag of each stored key-value. */
+  kvTag: number | undefined;
 
   readonly #store: Store;
   readonly #query = new RangeQuery();
@@ -372,7 +374,7 @@ export class RangeCursor implements Pinned {
   #prepare(): boolean {
     const count = this.#isSelected ? this.returned : this.#window.count;
     if (this.#entry < count && this.#query.valueSource !== valueSource.fromIndex) {
-      writeRangeKvPrefix(this.#ready, this.#entries.lengths[this.#entryAt(this.#entry)] as number);
+      writeRangeKvPrefix(this.#ready, this.#entries.lengths[this.#entryAt(this.#entry)] as number, this.kvTag);
       this.#prefixed = true;
       return true;
     }

@@ -40,6 +40,7 @@ import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watc
 import { bareError, type ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
+import { wholeBody } from './deferred-ranges.js';
 import type { SpaceQuota } from './lease.js';
 
 /**
@@ -156,8 +157,11 @@ export class Acquisition {
     }
     this.#propose(requestField.txn, toBinary(TxnRequestSchema, create(TxnRequestSchema, request)), {
       done: (outcome) => {
-        if (outcome.kind !== 'txn') return;
-        step.done({ response: fromBinary(TxnResponseSchema, concatBytes(outcome.body)), revision: outcome.revision });
+        if (outcome.kind !== 'txn' && outcome.kind !== 'largeRead') return;
+        step.done({
+          response: fromBinary(TxnResponseSchema, wholeBody(this.parts.store, outcome.body)),
+          revision: outcome.revision,
+        });
       },
       failed: (error) => step.failed(error),
     });

@@ -1,9 +1,11 @@
 /**
- * Reads the ranges of a read-only transaction while its response is sent, so that only one part is in memory. The
+ * Reads the ranges of a transaction while its response is sent, so that only one part is in memory. The
  * transaction has measured them before, at the same revision. That revision is protected from compaction until `close`.
  */
-import type { DeferredRange } from '../apply/answer-body.js';
-import { type Bytes, noBytes } from '../base/bytes.js';
+
+import type { DeferredRange, Piece } from '../apply/answer-body.js';
+import { isDeferred } from '../apply/answer-body.js';
+import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { sliceCost } from '../base/work.js';
 import type { Pinned } from '../mvcc/pins.js';
@@ -41,6 +43,8 @@ export class DeferredRanges implements Pinned {
     if (range !== this.#current) {
       this.#current = range;
       this.#leftBytes = range.length;
+      cursor.kvTag = range.prevKvTag;
+      cursor.kvsOnly = range.prevKvTag !== undefined;
       cursor.openAt(range.request, range.revision);
     }
     if (cursor.done) return undefined;
@@ -56,4 +60,16 @@ export class DeferredRanges implements Pinned {
     this.#cursor.close();
     this.#store.pins.remove(this);
   }
+}
+
+/** Reads a whole body at once, for a caller that knows it to be short. */
+export function wholeBody(store: Store, pieces: readonly Piece[]): Bytes {
+  const ranges = new DeferredRanges(store, pieces.filter(isDeferred));
+  const parts: Bytes[] = [];
+  for (const piece of pieces) {
+    if (!isDeferred(piece)) parts.push(piece);
+    else for (let part = ranges.next(piece); part !== undefined; part = ranges.next(piece)) parts.push(part);
+  }
+  ranges.close();
+  return concatBytes(parts);
 }

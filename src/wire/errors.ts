@@ -43,6 +43,11 @@ export const errors = {
   // Watches. The last two are reasons of a canceled watch, never a status.
   watchCanceled: { code: canceled, text: 'etcdserver: watch canceled' },
   watchRangeEmpty: { code: unknown, text: 'mvcc: watcher range is empty' },
+  tooManyWatchers: { code: resourceExhausted, text: "etcdserver: too many watchers for the member's memory limit" },
+  responseExceedsMemory: {
+    code: resourceExhausted,
+    text: "etcdserver: the transaction was applied, but its response is too large for the member's memory limit",
+  },
   watchIdDuplicate: { code: unknown, text: 'mvcc: duplicate watch ID provided on the WatchStream' },
 
   // Members.
@@ -92,6 +97,10 @@ export const errors = {
   tooManyGrants: {
     code: invalidArgument,
     text: 'etcdserver: the permissions of a role, or the roles of a user, would exceed 16 MiB',
+  },
+  grantsExceedMemory: {
+    code: invalidArgument,
+    text: "etcdserver: the permissions of a role, or the roles of a user, would exceed 1/64 of the member's memory limit",
   },
   verifyOnlyKey: { code: unknown, text: 'auth: token signing attempted with verify-only key' },
 

@@ -31,8 +31,8 @@ export function writeRangeKv(to: Writer, bytes: Bytes, start: number, end: numbe
 }
 
 /** Writes only tag and length of a `KeyValue` whose bytes are sent separately. */
-export function writeRangeKvPrefix(to: Writer, length: number): void {
-  to.byte(0x12);
+export function writeRangeKvPrefix(to: Writer, length: number, tag = 0x12): void {
+  to.byte(tag);
   to.varint(length);
 }
 

@@ -27,6 +27,12 @@ export function writeOpPut(to: Writer, revision: number, prevKv: Bytes | undefin
   to.close(op);
 }
 
+/** Must be followed by the previous key-value, which takes `prevKvBytes` with tag and length. */
+export function writeOpPutHead(to: Writer, revision: number, prevKvBytes: number): void {
+  writeOpHead(to, putTag, revisionHeaderSize(revision) + prevKvBytes);
+  writeRevisionHeader(to, revision);
+}
+
 /** Writes the response of an operation without a result. */
 export function writeOpEmpty(to: Writer): void {
   to.close(to.open(responsesTag));

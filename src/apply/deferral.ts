@@ -1,0 +1,53 @@
+/**
+ * A short write can ask for gigabytes of values. They are still in the store afterwards, at the revision before or after
+ * the write, so they can be read as the response is sent. That fails only for keys that a transaction changes both before
+ * and after it reads them.
+ */
+import { type Bytes, compareBytes, concatBytes, noBytes } from '../base/bytes.js';
+import { endOfKey } from '../base/range-ends.js';
+import { type DeleteRangeRequest, type PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
+import type { RequestOp } from '../wire/messages/txn-request.js';
+import type { DeferredRange } from './answer-body.js';
+import { openEnd } from './compare.js';
+
+export interface ResponseLimits {
+  /** Beyond this, values are deferred. */
+  readonly heldResponseBytes: number;
+  /** A response that holds more than this although it defers what it can is dropped. */
+  readonly responseBytes: number;
+}
+
+export const noResponseLimits: ResponseLimits = {
+  heldResponseBytes: Number.POSITIVE_INFINITY,
+  responseBytes: Number.POSITIVE_INFINITY,
+};
+
+type Write = PutRequest | DeleteRangeRequest;
+export type KeyedOp = Write | RangeRequest;
+
+const prevKvTags = { put: 0x12, deleteRange: 0x1a } as const;
+const rangeEndOf = (op: KeyedOp): Bytes => (op.kind === 'put' ? noBytes : op.rangeEnd);
+
+/** What `op` returns, as of `revision`. The result does not refer to the bytes of the request. */
+export function deferred(op: KeyedOp, revision: number, length: number): DeferredRange {
+  const request = Object.assign(new RangeRequest(), op.kind === 'range' ? op : {});
+  request.bytes = concatBytes([op.key, rangeEndOf(op)]);
+  request.keyStart = 0;
+  request.keyEnd = request.rangeEndStart = op.key.length;
+  request.rangeEndEnd = request.bytes.length;
+  return { request, revision, length, ...(op.kind !== 'range' && { prevKvTag: prevKvTags[op.kind] }) };
+}
+
+/** Whether any of `ops` may change a key of `op`. */
+export function changesKeysOf(op: KeyedOp, ops: readonly (RequestOp | 'end')[]): boolean {
+  return ops.some((other) => isWrite(other) && endsAfter(other, op.key) && endsAfter(op, other.key));
+}
+
+const isWrite = (op: RequestOp | 'end'): op is Write =>
+  op !== 'end' && (op.kind === 'put' || op.kind === 'deleteRange');
+
+function endsAfter(op: KeyedOp, key: Bytes): boolean {
+  const rangeEnd = rangeEndOf(op);
+  const end = rangeEnd.length === 0 ? endOfKey(op.key) : openEnd(rangeEnd);
+  return end === undefined || compareBytes(end, key) > 0;
+}

@@ -79,10 +79,11 @@ export class WatchAnswers {
     for (let event = 0; event < batch.encoded; ) {
       let end = batch.ends[event++] as number;
       while (event < batch.encoded && (batch.ends[event] as number) - start < room) end = batch.ends[event++] as number;
-      const piece = new Writer(headRoomBytes + end - start);
-      writeWatchHead(piece, this.#header, watcher.id, event < batch.encoded);
-      piece.raw(batch.bytes, start, end);
-      call.send(piece.bytes, 0, piece.at, true);
+      const head = this.#begin(batch.revision);
+      writeWatchHead(head, this.#header, watcher.id, event < batch.encoded);
+      call.beginMessage(head.at + end - start);
+      call.sendPart(head.copy());
+      call.sendPart(batch.isLasting ? batch.bytes.subarray(start, end) : batch.bytes.slice(start, end));
       start = end;
     }
   }

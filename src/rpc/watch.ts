@@ -23,7 +23,7 @@ import { type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-re
 import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import type { Attributes, Span } from '../wire/traces/span.js';
-import type { Answers } from './answers.js';
+import { type Answers, refuse } from './answers.js';
 import { invalidWatchId, WatchAnswers } from './watch-answers.js';
 
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
@@ -42,6 +42,8 @@ export interface WatchParts {
 export interface WatchOptions {
   readonly maxRequestBytes: number;
   readonly progressNotifyMs: number;
+  /** The memory for all watchers and their streams. By default, there is no limit. */
+  readonly watcherBytes?: number;
 }
 
 /** One client's stream. */
@@ -107,6 +109,7 @@ export class WatchMethod implements Method {
   readonly #front: MemberApi;
   readonly #hub: WatchHub;
   readonly #parts: WatchParts;
+  readonly #watcherBytes: number;
   readonly #progressNotifyMs: number;
   readonly #answers: WatchAnswers;
   readonly #clients = new Set<ClientWatch>();
@@ -116,11 +119,13 @@ export class WatchMethod implements Method {
     this.#front = parts.answers.front;
     this.#hub = parts.hub;
     this.#parts = parts;
+    this.#watcherBytes = options.watcherBytes ?? Number.POSITIVE_INFINITY;
     this.#progressNotifyMs = Math.max(options.progressNotifyMs, progressNotifyMinMs);
     this.#answers = new WatchAnswers(this.#front, options.maxRequestBytes + overheadBytes, parts.counters);
   }
 
   open(call: Call): void {
+    if (this.#hub.memoryBytes > this.#watcherBytes) return refuse(call, 'tooManyWatchers');
     const client = new ClientWatch(
       call,
       this.#answers,
@@ -243,6 +248,7 @@ export class WatchMethod implements Method {
     const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
     if (forbidden !== undefined) return reasonOf(forbidden);
     client.caller = typeof caller === 'string' ? undefined : caller;
+    if (this.#hub.memoryBytes > this.#watcherBytes) return errors.tooManyWatchers.text;
     const isEmpty = rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(key, rangeEnd) >= 0;
     return isEmpty ? errors.watchRangeEmpty.text : undefined;
   }

@@ -44,6 +44,8 @@ export class GatewayCall implements Call {
   #parts: ResponseJson | undefined;
   #part: Bytes | undefined;
   #answerBytes = 0;
+  /** The rest of a long part, which is converted as the client reads, and whatever was sent after it. */
+  #backlog: (() => void)[] = [];
 
   constructor(exchange: Exchange, head: GatewayHead, method: Method) {
     const { endpoint } = head;
@@ -76,7 +78,7 @@ export class GatewayCall implements Call {
   }
 
   get writable(): boolean {
-    return !this.ended && this.#exchange.writable;
+    return !this.ended && this.#exchange.writable && this.#backlog.length === 0;
   }
 
   metadata(name: string): string | undefined {
@@ -117,6 +119,7 @@ export class GatewayCall implements Call {
 
   send(message: Bytes, start = 0, end = message.length): void {
     if (this.ended) return;
+    if (this.#backlog.length > 0) return void this.#backlog.push(this.send.bind(this, message.slice(start, end)));
     this.#begin();
     this.#convert(message, start, end);
     this.#exchange.write(whole.take());
@@ -124,6 +127,7 @@ export class GatewayCall implements Call {
 
   beginMessage(lengthBytes: number): void {
     if (this.ended) return;
+    if (this.#backlog.length > 0) return void this.#backlog.push(() => this.beginMessage(lengthBytes));
     if (!this.#isStream) this.#endpoint.state.slow.reached('begun', this, lengthBytes);
     this.#answerBytes = lengthBytes;
     this.#begin();
@@ -142,9 +146,15 @@ export class GatewayCall implements Call {
   sendPart(part: Bytes): void {
     const parts = this.#parts;
     if (this.ended || parts === undefined) return;
-    parts.add(part, 0, part.length);
-    if (parts.done && this.#isStream) parts.out.raw(lineEnd, 0, lineEnd.length);
-    this.#exchange.write(parts.take());
+    if (this.#backlog.length > 0) return void this.#backlog.push(() => this.sendPart(part));
+    // Only a watch sends more than the client has room for. Its watchers share these bytes, but not their JSON.
+    const step = this.method.standing === true ? partBytes : part.length;
+    for (let at = 0; at < part.length; at += step) {
+      if (at > 0 && !this.#exchange.writable) return void this.#backlog.push(() => this.sendPart(part.subarray(at)));
+      parts.add(part, at, Math.min(part.length, at + step));
+      if (parts.done && this.#isStream) parts.out.raw(lineEnd, 0, lineEnd.length);
+      this.#exchange.write(parts.take());
+    }
   }
 
   end(): void {
@@ -159,7 +169,7 @@ export class GatewayCall implements Call {
     if (this.ended) return;
     if (!this.#isStream) this.#endpoint.state.slow.ended(this, noBytes, 0, 0, text);
     this.#ended(code);
-    if (this.#isStream) refuseStream(this.#exchange, { code, text });
+    if (this.#isStream && this.#backlog.length === 0) refuseStream(this.#exchange, { code, text });
     else if (this.#begun) this.#exchange.abort();
     else refuse(this.#exchange, { code, text });
   }
@@ -178,7 +188,8 @@ export class GatewayCall implements Call {
 
   /** The client has room for more. */
   drained(): void {
-    if (!this.ended) this.method.drained?.(this);
+    for (const resume of this.#backlog.splice(0)) resume();
+    if (!this.ended && this.#backlog.length === 0) this.method.drained?.(this);
   }
 
   /** The client has left. */

@@ -21,6 +21,8 @@ const bufferKeptBytes = 1 << 20;
 const eventsMany = 2000;
 /** Maximum size of an event beside its one or two `KeyValue`s. */
 const eventBytesMax = 20;
+/** What an event takes in the columns. */
+const columnBytes = 64;
 const eventsTag = 0x5a;
 const typeTag = 0x08;
 const kvTag = 0x12;
@@ -67,6 +69,29 @@ export class EventBatch {
 
   get count(): number {
     return this.#count;
+  }
+
+  /** The memory that the events take before they are encoded. */
+  get heldBytes(): number {
+    return this.#kvs.bytes + this.#count * columnBytes;
+  }
+
+  /** The part of `heldBytes` that belongs to these events. */
+  heldBytesOf(places: readonly number[]): number {
+    const lengthOf = (number = none) => (number >= none ? 0 : this.#kvs.lengthOf(number));
+    return places.reduce(
+      (bytes, at) => bytes + columnBytes + lengthOf(this.#kvOf[at]) + lengthOf(this.#prevKvOf[at]),
+      0,
+    );
+  }
+
+  /** Looks up the previous values of these events. Stops and returns false once the batch holds more than `bytesMax`. */
+  lookUpWithin(places: readonly number[], bytesMax: number): boolean {
+    for (const place of places) {
+      if (this.heldBytes > bytesMax) return false;
+      this.#prevKv(place);
+    }
+    return true;
   }
 
   get bytes(): Bytes {
@@ -180,7 +205,8 @@ export class EventBatch {
     this.#from = this.#next = from;
     this.#variant = variant;
     // A buffer that grows step by step is copied at each step.
-    if (places.length - from > eventsMany) this.#writer.reserve(this.#sizeOf(places, from, variant));
+    if (places.length - from > eventsMany || this.#kvs.bytes > 2 * bufferKeptBytes)
+      this.#writer.reserve(this.#sizeOf(places, from, variant));
   }
 
   #encodeTo(end: number): void {

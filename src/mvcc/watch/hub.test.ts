@@ -409,3 +409,26 @@ test('a sink may cancel the watcher that is next', () => {
   history.write([[utf8('k'), utf8('1')]]);
   equal(told, 1);
 });
+
+test('a revision that does not fit in memory cancels only the watchers that need most of it', () => {
+  const history = new PlainHistory();
+  const hub = new WatchHub(history, { valuesMax: 10, responseBytes: 5000 });
+  history.write(Array.from({ length: 200 }, (_, i) => [utf8(`k${i}`), utf8('v')] as const));
+  const [large, next] = [history.revision, history.revision + 1];
+  history.write([[utf8('k1'), utf8('w')]]);
+  const sink = new RecordingSink();
+  const stream = hub.open(sink);
+  const wanted = { id: 0, variant: 0, progressNotify: false, fragment: false, key: utf8('k'), end: undefined };
+  hub.watch(stream, { ...wanted, startRevision: large });
+  hub.watch(stream, { ...wanted, startRevision: large, key: utf8('k1'), end: endOfKey(utf8('k1')) });
+  hub.watch(stream, { ...wanted, startRevision: next });
+  for (let slices = 0; hub.catchUp(); slices++) ok(slices < 1000);
+  deepEqual(
+    [...stream.watchers.values()].map(
+      (each) => sink.compactedAt.get(each) ?? sink.sent.get(each)?.map(({ main }) => main),
+    ),
+    [next, [large, next], [next]],
+  );
+  hub.close(stream);
+  equal(hub.memoryBytes, 0);
+});

@@ -47,6 +47,8 @@ export type HubLimits = ScanLimits & {
   readonly newsMax: number;
   /** Number of bytes that one call sends, including a fixed cost per watcher. A single response may be larger. */
   readonly sentBytesMax: number;
+  /** Watchers that need a revision with more events than fit in this are canceled, as if it were compacted. */
+  readonly responseBytes: number;
 };
 
 const usualLimits: HubLimits = {
@@ -59,8 +61,12 @@ const usualLimits: HubLimits = {
   newsMax: 500,
   bytesMax: 1 << 20,
   sentBytesMax: 8 << 20,
+  responseBytes: Number.POSITIVE_INFINITY,
 };
 const bytesPerWatcher = 512;
+/** Estimates of the memory that these take in the heap. A stream includes its call. */
+const heapBytes = { stream: 2048, watcher: 256, group: 1024 } as const;
+const groupBytesOf = ({ key, end }: WatcherGroup): number => heapBytes.group + 2 * (key.length + (end?.length ?? 0));
 
 export type WatchWanted = {
   /** 0 lets the stream choose an id. */
@@ -109,6 +115,7 @@ export class WatchHub implements ChangeListener {
   #sentRevision: number;
   #streams = 0;
   #watchers = 0;
+  #groupBytes = 0;
   #slow = 0;
   #eventsSent = 0;
 
@@ -131,6 +138,10 @@ export class WatchHub implements ChangeListener {
   /** Number of watchers that are not synced: etcd's `slow_watcher_total`. */
   get slowWatchers(): number {
     return this.#slow;
+  }
+
+  get memoryBytes(): number {
+    return this.#streams * heapBytes.stream + this.#watchers * heapBytes.watcher + this.#groupBytes;
   }
 
   get eventsSent(): number {
@@ -165,7 +176,7 @@ export class WatchHub implements ChangeListener {
     const group = this.#ranges.groupOf(wanted.key, wanted.end);
     const watcher = new Watcher(stream, id, group, startRevision, variant, progressNotify, fragment);
     stream.watchers.set(id, watcher);
-    group.watchers++;
+    if (group.watchers++ === 0) this.#groupBytes += groupBytesOf(group);
     this.#watchers++;
     const revision = this.#history.revision;
     if (startRevision === 0 || startRevision > revision) {
@@ -299,11 +310,33 @@ export class WatchHub implements ChangeListener {
     if (!scan.isWhole) {
       this.#roundSlices++;
       scan.step(this.#subscribers());
+      if (!scan.isWhole && scan.events.batch.heldBytes > this.#limits.responseBytes) return this.#dropLargest();
     }
     if (!scan.isWhole || !this.#sendSome(scan.events)) return true;
     scan.sent();
     this.#group = this.#variant = 0;
     this.#settleRound();
+    return this.isBehind;
+  }
+
+  /**
+   * The revision at the cursor does not fit in memory, and must not be split. The watchers of the range with the most
+   * events lose it, which clients handle by reading the keys again. The other watchers get another round.
+   */
+  #dropLargest(): boolean {
+    const { cursor, events } = this.#scan;
+    const sizes = events.places.slice(0, events.count).map((places) => events.batch.heldBytesOf(places));
+    const largest = events.groups[sizes.indexOf(Math.max(...sizes))];
+    this.#scan.begin(cursor);
+    // Those that begin after this revision go first, or a round would collect it for them again.
+    for (const watcher of this.#round.splice(0).sort((a, b) => Number(b.next > cursor) - Number(a.next > cursor))) {
+      if (watcher.state !== 'catching') continue;
+      if (watcher.group === largest && watcher.next <= cursor) this.#dropIfCompacted(watcher, cursor + 1);
+      else {
+        watcher.group.catching.remove(watcher);
+        this.#queue(watcher);
+      }
+    }
     return this.isBehind;
   }
 
@@ -410,7 +443,10 @@ export class WatchHub implements ChangeListener {
    * or 0 for history.
    */
   #sendVariant(batch: EventBatch, row: WatcherList, variant: number, places: readonly number[], live: number): void {
-    const tooMany = live > 0 && places.length > this.#limits.newsMax;
+    const { newsMax, responseBytes } = this.#limits;
+    const wantsPrevious = (variant & variantBit.prevKv) !== 0;
+    const tooMany =
+      live > 0 && (places.length > newsMax || (wantsPrevious && !batch.lookUpWithin(places, responseBytes / 8)));
     /** Index in `places` from which events are currently encoded, or -1. */
     let encodedFrom = -1;
     let from = 0;
@@ -488,7 +524,9 @@ export class WatchHub implements ChangeListener {
     this.#watchers--;
     const { group } = watcher;
     group.watchers--;
-    if (group.watchers === 0) this.#ranges.remove(group);
+    if (group.watchers > 0) return;
+    this.#groupBytes -= groupBytesOf(group);
+    this.#ranges.remove(group);
   }
 }
 

@@ -16,6 +16,8 @@ export class PackedBytes {
   #open = 0;
   #used = 0;
   #count = 0;
+  /** The length of all arrays. */
+  bytes = 0;
   // One element per array.
   #chunkOf = new Uint32Array(16);
   #starts = new Uint32Array(16);
@@ -24,6 +26,7 @@ export class PackedBytes {
   /** Adds a copy of an array and returns its number. */
   add(bytes: Bytes): number {
     const { length } = bytes;
+    this.bytes += length;
     if (length > packedMax) return this.#note(this.#chunks.push(new Uint8Array(bytes)) - 1, 0, length);
     if (this.#used + length > chunkBytes) {
       this.#open = this.#chunks.push(new Uint8Array(chunkBytes)) - 1;
@@ -59,7 +62,7 @@ export class PackedBytes {
       this.#ends = new Uint32Array(16);
     }
     if (this.#chunks.length > 1) this.#chunks = this.#chunks.slice(0, 1);
-    this.#open = this.#used = this.#count = 0;
+    this.#open = this.#used = this.#count = this.bytes = 0;
   }
 
   #note(chunk: number, start: number, end: number): number {

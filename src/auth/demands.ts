@@ -152,6 +152,7 @@ export const routeDemands = {
     '/members': 'nothing',
     '/members/hashkv': 'nothing',
     // Another member forwards this on behalf of a user, together with the user's token.
+    '/members/pressure/': 'nothing',
     '/members/promote/': 'root',
     '/downgrade/enabled': 'nothing',
     '/leases': 'nothing',

@@ -39,6 +39,11 @@ export class ServerCounters {
   slowApplies = 0;
   snapshotApplyInProgress = 0;
   quotaBackendBytes = 0;
+  stateBytes = 0;
+  stateBudgetBytes = 0;
+  memoryPressure = 0;
+  diskPressure = 0;
+  refusesGrowth = 0;
   /** The auth revision in the stored records; 1 if there has never been a user. */
   authRevision = 1;
   turns = 0;

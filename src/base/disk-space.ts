@@ -4,6 +4,10 @@ import type { Fields } from './logger.js';
 export interface DiskSpace {
   /** Describes the disk that is too full for more data, for the log. Undefined while there is room. */
   readonly shortage: Fields | undefined;
+  /** The space that is left before a shortage, in multiples of the part of it that is kept for updates. */
+  readonly headroom: number;
+  /** Set while the cluster can do without this member. There is no `shortage` then, and every request is admitted. */
+  mayFill: boolean;
   /** Whether a write waits for space, because the reserve is used up. */
   readonly isWaiting: boolean;
   /** Whether old segments of the log have to go, which takes snapshots that come after them. */

@@ -179,3 +179,12 @@ test('compacted space counts against the quota only on a member that does not sa
   equal(kinds([{ database: compacted }]), 'nearlyFull');
   equal(kinds([{ database: compacted, vitals: { quotaUsedBytes: 6e8 } }]), '');
 });
+
+test('the member whose memory or disk makes the cluster refuse growth is named', () => {
+  const disk = { diskAvailableBytes: 1e6, diskSizeBytes: 1e9, diskPressure: 2 };
+  equal(kinds([{ vitals: { memoryPressure: 1 } }]), 'stateHigh');
+  equal(kinds([{ vitals: { memoryPressure: 2, refusesGrowth: 1 } }]), 'stateRefuses');
+  equal(kinds([{ vitals: { memoryPressure: 3 } }]), 'stateFull');
+  equal(kinds([{ vitals: { ...disk, refusesGrowth: 1 } }]), 'diskRefuses');
+  equal(kinds([{ vitals: disk }]), 'diskLow');
+});

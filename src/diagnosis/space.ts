@@ -16,7 +16,12 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
     ...quota,
     ...members
       .filter((each) => isDiskLow(each) && !isToldFull(each))
-      .map((each) => risky('diskLow', diskValues(each, revision))),
+      .map((each) =>
+        full.length === 0 && isRefusing(each, 'diskPressure')
+          ? broken('diskRefuses', diskValues(each, revision))
+          : risky('diskLow', diskValues(each, revision)),
+      ),
+    ...members.filter((each) => !(full.includes(each.id) && isMemoryToBlame(each))).flatMap(stateFindings),
     ...members.flatMap(unusedSpace),
     ...missingCompaction(cluster, revision),
   ];
@@ -33,8 +38,30 @@ export const quotaShareOf = (database: Database | undefined): number =>
 const isDiskToBlame = (member: MemberState): boolean =>
   isDiskLow(member) && quotaShareOf(countedOf(member)) < thresholds.quotaShare;
 
+/** The values of `quorate_memory_pressure` and `quorate_disk_pressure`. */
+const pressure = { warning: 1, low: 2, full: 3 } as const;
+
+const isRefusing = ({ vitals = {} }: MemberState, resource: 'memoryPressure' | 'diskPressure'): boolean =>
+  vitals.refusesGrowth === 1 && vitals[resource] === pressure.low;
+
+const isMemoryToBlame = ({ vitals }: MemberState): boolean => vitals?.memoryPressure === pressure.full;
+
+function stateFindings(member: MemberState): Finding[] {
+  const { memoryPressure = 0 } = member.vitals ?? {};
+  if (isMemoryToBlame(member)) return [broken('stateFull', stateValues(member))];
+  if (isRefusing(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
+  return memoryPressure >= pressure.warning ? [risky('stateHigh', stateValues(member))] : [];
+}
+
+const stateValues = ({ name, vitals = {} }: MemberState) => ({
+  name,
+  usedBytes: vitals.stateBytes ?? 0,
+  limitBytes: vitals.stateBudgetBytes ?? 0,
+});
+
 function alarmFinding(id: string, members: Members, revision: number): Finding {
   const member = members.find((each) => each.id === id);
+  if (member !== undefined && isMemoryToBlame(member)) return broken('stateFull', stateValues(member));
   if (member !== undefined && isDiskToBlame(member)) return broken('diskFull', diskValues(member, revision));
   // A member that does not answer tells no metrics, but the database of the others has about the same size.
   const shares = members.flatMap((each) => (each.database?.quotaBytes ? quotaShareOf(countedOf(each)) : []));
@@ -83,6 +110,7 @@ export function secondsUntilFull(sizes: readonly (number | null)[], quotaBytes: 
 export function isDiskLow({ vitals = {}, database }: Pick<MemberState, 'vitals' | 'database'>): boolean {
   const { diskAvailableBytes: freeBytes, diskSizeBytes = 0 } = vitals;
   if (freeBytes === undefined || diskSizeBytes <= 0) return false;
+  if ((vitals.diskPressure ?? 0) >= pressure.low) return true;
   const wantedBytes = Math.min(thresholds.diskFreeShare * diskSizeBytes, thresholds.diskFreeBytes);
   return freeBytes < Math.max(wantedBytes, database?.sizeBytes ?? 0);
 }

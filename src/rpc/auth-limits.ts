@@ -17,14 +17,27 @@ export function nameRefusal({ name }: { readonly name: string }): Refusal {
   return utf8(name).length > keyBytesMax ? 'nameTooLong' : undefined;
 }
 
-export function roleGrantRefusal(store: AuthStore, { user, role }: AuthUserGrantRoleRequest): Refusal {
+export function roleGrantRefusal(
+  store: AuthStore,
+  { user, role }: AuthUserGrantRoleRequest,
+  budgetBytes?: number,
+): Refusal {
   let bytes = utf8(role).length;
   for (const held of store.user(user)?.roles ?? []) bytes += utf8(held).length;
-  return bytes > grantedBytesMax ? 'tooManyGrants' : undefined;
+  return sizeRefusal(bytes, budgetBytes);
 }
 
-export function permissionGrantRefusal(store: AuthStore, { name, perm }: AuthRoleGrantPermissionRequest): Refusal {
+export function permissionGrantRefusal(
+  store: AuthStore,
+  { name, perm }: AuthRoleGrantPermissionRequest,
+  budgetBytes?: number,
+): Refusal {
   let bytes = perm === undefined ? 0 : perm.key.length + perm.rangeEnd.length;
   for (const { key, rangeEnd } of store.permissionsOf(name) ?? []) bytes += key.length + rangeEnd.length;
-  return bytes > grantedBytesMax ? 'tooManyGrants' : undefined;
+  return sizeRefusal(bytes, budgetBytes);
+}
+
+function sizeRefusal(bytes: number, budgetBytes = grantedBytesMax): Refusal {
+  if (bytes > grantedBytesMax) return 'tooManyGrants';
+  return bytes > budgetBytes ? 'grantsExceedMemory' : undefined;
 }

@@ -4,6 +4,7 @@
  * Reads are answered from this member's store after a read index. Changes are proposed, and checked again when they are
  * applied. A new password is hashed before it is proposed, so the log never contains a password.
  */
+
 import { type DescMessage, type MessageShape, toBinary } from '@bufbuild/protobuf';
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type RequestField, requestField } from '../apply/request-field.js';
@@ -13,6 +14,7 @@ import type { Passwords } from '../auth/passwords.js';
 import type { AuthStore } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
+import type { ResourceMonitor } from '../member/resources/resource-monitor.js';
 import type { Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
 import { nameRefusal, permissionGrantRefusal, roleGrantRefusal } from './auth-limits.js';
@@ -25,11 +27,16 @@ export interface AuthParts {
   readonly answers: Answers;
   readonly store: AuthStore;
   readonly passwords: Passwords;
+  readonly resources?: Pick<ResourceMonitor, 'admitsAuth' | 'budget'>;
 }
+
+const { userAdd, userGrantRole, roleAdd, roleGrantPermission } = requestField;
+const growingFields: ReadonlySet<RequestField> = new Set([userAdd, userGrantRole, roleAdd, roleGrantPermission]);
 
 export function authMethods(parts: AuthParts): [string, Method][] {
   const service = new AuthService(parts);
   const change = service.changeMethod.bind(service);
+  const grantedBytes = parts.resources?.budget.grantedBytes;
   const methods = {
     AuthEnable: change(requestField.authEnable, pb.AuthEnableRequestSchema, pb.AuthEnableResponseSchema),
     AuthDisable: change(requestField.authDisable, pb.AuthDisableRequestSchema, pb.AuthDisableResponseSchema),
@@ -43,7 +50,7 @@ export function authMethods(parts: AuthParts): [string, Method][] {
       requestField.userGrantRole,
       pb.AuthUserGrantRoleRequestSchema,
       pb.AuthUserGrantRoleResponseSchema,
-      (request) => roleGrantRefusal(parts.store, request),
+      (request) => roleGrantRefusal(parts.store, request, grantedBytes),
     ),
     UserRevokeRole: change(
       requestField.userRevokeRole,
@@ -58,7 +65,7 @@ export function authMethods(parts: AuthParts): [string, Method][] {
       requestField.roleGrantPermission,
       pb.AuthRoleGrantPermissionRequestSchema,
       pb.AuthRoleGrantPermissionResponseSchema,
-      (request) => permissionGrantRefusal(parts.store, request),
+      (request) => permissionGrantRefusal(parts.store, request, grantedBytes),
     ),
     RoleRevokePermission: change(
       requestField.roleRevokePermission,
@@ -73,8 +80,10 @@ class AuthService {
   readonly #answers: Answers;
   readonly #store: AuthStore;
   readonly #passwords: Passwords;
+  readonly #resources: AuthParts['resources'];
 
-  constructor({ answers, store, passwords }: AuthParts) {
+  constructor({ answers, store, passwords, resources }: AuthParts) {
+    this.#resources = resources;
     this.#answers = answers;
     this.#store = store;
     this.#passwords = passwords;
@@ -155,7 +164,6 @@ class AuthService {
   }
 
   userAdd(): Method {
-    const { userAdd } = requestField;
     return unguardedMethod(
       this.#answers,
       pb.AuthUserAddRequestSchema,
@@ -240,6 +248,7 @@ class AuthService {
   }
 
   #propose<Response extends DescMessage>(field: RequestField, bytes: Uint8Array, reply: Reply<Response>): void {
+    if (growingFields.has(field) && this.#resources?.admitsAuth(bytes.length) === false) return reply.refuse('noSpace');
     const answer = whenApplied(reply, ({ revision }) => this.#answers.headerOnly(reply.call, revision));
     this.#answers.front.propose(field, bytes, 0, bytes.length, answer);
   }

@@ -6,7 +6,7 @@
  */
 
 import type { Outcome } from '../apply/outcome.js';
-import { txnRefusal } from '../apply/permissions.js';
+import { plainPutRefusal, txnRefusal } from '../apply/permissions.js';
 import { putCost, txnCost } from '../apply/quota.js';
 import { requestField } from '../apply/request-field.js';
 import { beginRequest } from '../apply/request-span.js';
@@ -26,6 +26,7 @@ import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messa
 import { type RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import type { DecodeFailure } from '../wire/proto/failure.js';
 import { refuse } from './answers.js';
+import { createsKey } from './growth.js';
 import { PendingRead } from './pending-read.js';
 import { RangeMethod, type RangeParts } from './range.js';
 import { RangeStreamMethod } from './range-stream.js';
@@ -84,6 +85,11 @@ class PutMethod extends WriteMethod {
 
   protected override cost(): number {
     return putCost(this.#request);
+  }
+
+  protected override growthRefusal(caller: Caller): Refusal {
+    if (!createsKey(this.#request, this.parts.store.index)) return undefined;
+    return plainPutRefusal(this.answers.guard, caller, this.#request) ?? 'noSpace';
   }
 }
 
@@ -149,6 +155,11 @@ class TxnMethod extends WriteMethod {
 
   protected override cost(): number {
     return txnCost(this.#request);
+  }
+
+  protected override growthRefusal(caller: Caller): Refusal {
+    if (!createsKey(this.#request, this.parts.store.index)) return undefined;
+    return this.#refusal(caller, this.#request) ?? 'noSpace';
   }
 
   protected override accepted(call: Call, bytes: Bytes, start: number, end: number): void {

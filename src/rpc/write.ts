@@ -8,9 +8,11 @@ import type { Outcome } from '../apply/outcome.js';
 import type { RequestField } from '../apply/request-field.js';
 import type { CallPermission } from '../auth/call-permission.js';
 import type { Caller } from '../auth/caller.js';
+import type { Refusal } from '../auth/guard.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import type { MemberApi, ProposalWaiter } from '../member/member-api.js';
+import type { ResourceMonitor } from '../member/resources/resource-monitor.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
@@ -28,6 +30,7 @@ export interface WriteParts {
   readonly kv: KvApplier;
   readonly taskQueue: TaskQueue;
   readonly alarms?: { readonly noSpace?: boolean; readonly corrupt: boolean };
+  readonly resources?: Pick<ResourceMonitor, 'admitted'>;
   /** Raises the alarm that this member is out of space. */
   readonly outOfSpace: () => void;
 }
@@ -115,15 +118,23 @@ export abstract class WriteMethod implements Method {
     return 0;
   }
 
+  /** Why the request is refused while only updates are admitted. Only who may write a key learns whether it exists. */
+  protected growthRefusal(_caller: Caller): Refusal {
+    return undefined;
+  }
+
   message(call: Call, bytes: Bytes, start: number, end: number): void {
     if (this.answers.refusedWithoutLeader(call)) return;
     const failure = this.decode(bytes, start, end);
     if (failure !== decodeFailure.none) return refuseMalformed(call, failure);
     // As in etcd, space is checked before the request itself.
     const cost = this.cost();
-    const { kv, alarms } = this.parts;
+    const { kv, alarms, resources } = this.parts;
     const isAlarmed = cost > 0 && alarms?.noSpace === true;
-    if (!(isAlarmed ? kv.hasRoom(cost) : kv.admits(cost))) {
+    const admitted = cost > 0 && !isAlarmed ? resources?.admitted(cost) : 'all';
+    if (admitted === 'none') return refuse(call, 'noSpace');
+    if (admitted === 'updates' && this.#refusedAsGrowth(call)) return;
+    if (admitted === 'alarm' || !(isAlarmed ? kv.hasRoom(cost) : kv.admits(cost))) {
       this.parts.outOfSpace();
       return refuse(call, 'noSpace');
     }
@@ -131,6 +142,14 @@ export abstract class WriteMethod implements Method {
     if (error !== undefined) return refuse(call, error);
     if (isAlarmed) this.#underAlarm(call, bytes.slice(start, end));
     else this.accepted(call, bytes, start, end);
+  }
+
+  #refusedAsGrowth(call: Call): boolean {
+    const caller = this.answers.callerOf(call);
+    if (caller === undefined) return true;
+    const error = this.validate() ?? this.growthRefusal(caller);
+    if (error !== undefined) refuse(call, error);
+    return error !== undefined;
   }
 
   /**

@@ -5,7 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { startCluster } from '../harness/cluster.js';
+import { createCluster, startCluster } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
 import { outputOf } from '../harness/processes.js';
 import { defer } from '../harness/scope.js';
@@ -22,12 +22,12 @@ const untilAlarm = (etcd) => waitFor('NOSPACE', async () => (await alarmsOf(etcd
 const countOf = async (etcd, prefix) => (await etcd.list({ prefix }, { keysOnly: true })).pairs.length;
 
 /** Returns the number of acknowledged puts. */
-async function putUntilRefused(etcd, prefix, { writers, bytes }) {
+async function putUntilRefused(etcd, prefix, { writers, bytes, keys = Infinity }) {
   let [next, acknowledged] = [0, 0];
   const value = randomBytes(bytes);
   const write = async () => {
     for (;;) {
-      await etcd.put(`${prefix}${next++}`, value);
+      await etcd.put(`${prefix}${next++ % keys}`, value);
       acknowledged++;
     }
   };
@@ -76,6 +76,8 @@ for (const type of types) {
     ]) {
       const acknowledged = await putUntilRefused(etcd, 'data/', load);
       ok(acknowledged * load.bytes > 8e6, `only ${acknowledged} puts fit`);
+      // Updates go on until the space that was kept for them is used up too.
+      await putUntilRefused(etcd, 'data/', { ...load, keys: 1 });
       await untilAlarm(etcd);
       equal(await countOf(etcd, 'data/'), acknowledged);
       await reclaim(etcd, 'data/');
@@ -192,7 +194,7 @@ test('without a reserve, a member waits for space, serves reads meanwhile, and c
   equal(await member.stop(), 74);
 });
 
-test('a follower on a full disk raises the alarm, and survives a snapshot that does not fit', async (t) => {
+test('a follower on a full disk raises the alarm only once it is needed, and survives a snapshot that does not fit', async (t) => {
   const disk = await SmallDisk.mount(t, { megabytes: 64 });
   const flags = ['--snapshot-count=20', '--snapshot-catchup-entries=5'];
   const cluster = await startCluster(t, { flags });
@@ -208,19 +210,40 @@ test('a follower on a full disk raises the alarm, and survives a snapshot that d
   disk.fill();
   cluster.start(small);
   await waitFor('a refused snapshot', () => /no space left on device/.test(small.process.stderr), timeoutMs);
+  await etcd.put('meanwhile', 'data');
+  deepEqual(await alarmsOf(etcd), []);
+
+  await reclaim(etcd, 'gone/');
+  const own = small.connect();
+  const caughtUp = () => own.get('kept/49', { serializable: true }).catch(() => undefined);
+  await waitFor('the small snapshot to be taken in', caughtUp, timeoutMs);
+  const stopFilling = keepFull(t, disk);
+  await cluster.members[1].stop();
   await untilAlarm(etcd);
 
   // A put through another member must not reach the log.
   const { raftIndex } = await etcd.maintenance.status();
   for (let i = 0; i < 100; i++) await rejects(etcd.put('more', 'data'), noSpace);
   ok((await etcd.maintenance.status()).raftIndex < raftIndex + 100);
-
-  await reclaim(etcd, 'gone/');
-  const own = small.connect();
-  const caughtUp = () => own.get('kept/49', { serializable: true }).catch(() => undefined);
-  await waitFor('the small snapshot to be taken in', caughtUp, timeoutMs);
+  stopFilling();
   disk.clear();
   await waitFor('a put', () => disarm(etcd).then(() => own.put('more', 'data').catch(() => false)), timeoutMs);
   deepEqual([await countOf(own, 'kept/'), await countOf(own, 'gone/')], [50, 0]);
   neverWaited(small);
+});
+
+test('members that fill their disks refuse new keys without an alarm, and accept them again by themselves', async (t) => {
+  const disks = [];
+  for (let i = 0; i < 3; i++) disks.push(await SmallDisk.mount(t, { megabytes: 64 }));
+  const cluster = await createCluster(t);
+  for (const [i, member] of cluster.members.entries()) member.flags = [...member.flags, ...onDisk(disks[i])];
+  await cluster.boot();
+  const etcd = cluster.members[0].connect();
+  await putUntilRefused(etcd, 'data/', { writers: 4, bytes: 50_000 });
+  await etcd.put('data/0', 'terminating');
+  await etcd.put('compact_rev_key', '1');
+  await reclaim(etcd, 'data/');
+  await waitFor('a new key', () => etcd.put('more', 'data').catch(() => false), timeoutMs);
+  deepEqual(await alarmsOf(etcd), []);
+  for (const member of cluster.members) neverWaited(member);
 });

@@ -161,7 +161,7 @@ function resourceChecks({ members, now }: ClusterState, fails: Fails): readonly 
       name: t('Free disk'),
       value: size(Math.min(...freeBytes)),
       limit: '',
-      isBad: fails('diskLow', 'diskFull', 'diskWasFull', 'repairNoSpace'),
+      isBad: fails('diskLow', 'diskRefuses', 'diskFull', 'diskWasFull', 'repairNoSpace'),
       about: t('A member needs space for a second copy of its database. Writes are rejected when the disk is full.'),
       command: 'df -h',
     },
@@ -169,7 +169,7 @@ function resourceChecks({ members, now }: ClusterState, fails: Fails): readonly 
       name: t('Memory'),
       value: `${percent(Math.max(...memory))} %`,
       limit: percent(thresholds.memoryShare),
-      isBad: fails('memoryHigh', 'heapHigh'),
+      isBad: fails('memoryHigh', 'heapHigh', 'stateHigh', 'stateRefuses', 'stateFull'),
       about: t('Share of the container or service memory limit, or of host memory if there is no limit.'),
     },
     Number.isFinite(leftSeconds) && {

@@ -24,6 +24,7 @@ const graceMs = 5000;
 const measureBytes = mebibyte;
 /** A request that was admitted this long ago has been applied, or has failed. */
 const inFlightMsMax = 1000;
+const updateBytesMax = 64 * mebibyte;
 const inspectMs = 30_000;
 const valueFileBytesMax = 64 * mebibyte;
 
@@ -45,6 +46,7 @@ export interface SpaceUsers {
 export class MemberSpace implements DiskSpace {
   readonly data: Volume;
   readonly log: Volume;
+  mayFill = false;
   #shortage: Fields | undefined;
   /** Whether the free space was measured in the call that is still running. */
   #isMeasured = false;
@@ -57,6 +59,8 @@ export class MemberSpace implements DiskSpace {
   #windowStartMs = 0;
   /** The headroom at the last measurement, less what the log and the values still had to write. */
   #headroomBytes = Number.POSITIVE_INFINITY;
+  /** The last part of the headroom, which only updates may use. */
+  #updateBytes = updateBytesMax;
   /** Of admitted requests: what has not reached the values yet. It takes its size in the log and in the values. */
   #inFlightBytes = 0;
   /** What was admitted since `#windowStartMs`, and what the log has written since the last measurement. */
@@ -105,8 +109,16 @@ export class MemberSpace implements DiskSpace {
 
   /** A shortage raises an alarm, so it is confirmed first: an operator may have made room since the last measurement. */
   get shortage(): Fields | undefined {
+    if (this.mayFill) return undefined;
     if (this.#shortage !== undefined && !this.#isMeasured) this.#measure(0);
     return this.#shortage;
+  }
+
+  get headroom(): number {
+    const leftBytes = () => this.#headroomBytes - 2 * this.#inFlightBytes;
+    // Room may have been made a moment ago.
+    if (leftBytes() < 2 * this.#updateBytes && !this.#isMeasured) this.#measure(0);
+    return leftBytes() / this.#updateBytes;
   }
 
   get isWaiting(): boolean {
@@ -122,7 +134,7 @@ export class MemberSpace implements DiskSpace {
   }
 
   admits(bytes: number): boolean {
-    if (!this.#fits(bytes)) {
+    if (!this.mayFill && !this.#fits(bytes)) {
       // Room may have been made a moment ago.
       this.#measure(bytes);
       if (this.#shortage !== undefined) return false;
@@ -162,7 +174,9 @@ export class MemberSpace implements DiskSpace {
     for (const volume of this.#volumes) {
       const isRoomy = volume.availableBytes >= roomyBytes;
       if (isRoomy && nowMs - this.#startedMs < graceMs) continue;
-      if (isRoomy ? volume.refillUnlessStalled(mebibyte) : volume.refill(reserveBytesMin)) isBusy = true;
+      const stepBytes = isRoomy ? mebibyte : reserveBytesMin;
+      // Only the start may wait for the disk.
+      if (this.#timer === undefined ? volume.refill(stepBytes) : volume.refillUnlessStalled(stepBytes)) isBusy = true;
     }
     this.#update();
     this.#timer = setTimeout(this.#tick, isBusy ? busyTickMs : calmTickMs).unref();
@@ -195,6 +209,7 @@ export class MemberSpace implements DiskSpace {
     const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#inFlightBytes);
     this.#headroomBytes = fullest.headroomBytes - 2 * logged - (this.#users?.values.unwrittenBytes ?? 0);
     this.#shortage = this.#fits(wantedBytes) ? undefined : shortageOf(fullest);
+    this.#updateBytes = Math.min(updateBytesMax, fullest.sizeBytes / 16);
     const isKnown = Number.isFinite(fullest.sizeBytes);
     counters.volumeBytes = isKnown ? fullest.sizeBytes : 0;
     counters.availableBytes = isKnown ? fullest.availableBytes : 0;

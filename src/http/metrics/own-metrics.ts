@@ -5,6 +5,26 @@ import { areaFamilies, type Rows } from './metric-rows.js';
 import type { Family } from './metrics-text.js';
 
 const serverRows: Rows<ServerCounters> = [
+  [
+    'quorate_state_memory_bytes',
+    'gauge',
+    'stateBytes',
+    'Memory that keys, revisions, leases, users and the v2 store need.',
+  ],
+  [
+    'quorate_state_memory_budget_bytes',
+    'gauge',
+    'stateBudgetBytes',
+    'The part of the memory limit that they may take; 0 for no limit.',
+  ],
+  ['quorate_memory_pressure', 'gauge', 'memoryPressure', '0: enough memory for the data, 1: warning, 2: low, 3: full.'],
+  ['quorate_disk_pressure', 'gauge', 'diskPressure', '0: enough disk space, 1: warning, 2: low, 3: full.'],
+  [
+    'quorate_growth_refused',
+    'gauge',
+    'refusesGrowth',
+    '1 while new keys are refused because a member is low, otherwise 0.',
+  ],
   ['quorate_turns_total', 'counter', 'turns', 'Turns of the event loop in which the member had something to do.'],
   ['quorate_batch_proposals', 'histogram', 'batchProposals', 'Proposals that one turn gave to raft together.'],
 ];

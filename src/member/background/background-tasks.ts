@@ -129,13 +129,15 @@ export class BackgroundTasks implements ReplicaListener {
   }
 
   /** Raises the NOSPACE alarm for this member. */
-  outOfSpace(): void {
+  outOfSpace(isMemory = false): void {
     const { member, log, alarms } = this.#parts;
     if (this.#alarmAsked || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
     this.#alarmAsked = true;
-    const { quotaBytes } = this.#options;
+    const { quotaBytes, memoryLimitBytes } = this.#options;
     const shortage = this.#parts.world.values.space?.shortage;
-    if (shortage !== undefined) log.warn('the disk is nearly full; raising alarm', shortage);
+    if (isMemory)
+      log.warn('the data fills the memory limit; raising alarm', { 'memory-limit-bytes': memoryLimitBytes });
+    else if (shortage !== undefined) log.warn('the disk is nearly full; raising alarm', shortage);
     else
       log.warn('message exceeded backend quota; raising alarm', {
         'quota-size-bytes': quotaBytes,

@@ -247,6 +247,23 @@ tests:
             exp_annotations:
               summary: "One in a hundred requests waits 252.2ms until sick sees it."
 
+  - name: QuorateDataOutgrowsMemory
+    interval: 1m
+    input_series:
+      - { series: 'quorate_state_memory_bytes{job="etcd", instance="sick"}', values: "90x5" }
+      - { series: 'quorate_state_memory_budget_bytes{job="etcd", instance="sick"}', values: "100x5" }
+      - { series: 'quorate_state_memory_bytes{job="etcd", instance="well"}', values: "70x5" }
+      - { series: 'quorate_state_memory_budget_bytes{job="etcd", instance="well"}', values: "100x5" }
+      - { series: 'quorate_state_memory_bytes{job="etcd", instance="unlimited"}', values: "90x5" }
+      - { series: 'quorate_state_memory_budget_bytes{job="etcd", instance="unlimited"}', values: "0x5" }
+    alert_rule_test:
+      - alertname: QuorateDataOutgrowsMemory
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: etcd, instance: sick }
+            exp_annotations:
+              summary: "The data of sick needs 90% of its memory budget."
+
   - name: QuorateHeapAlmostFull
     interval: 1m
     input_series:

@@ -24,7 +24,7 @@ export function* revokeLease({ ID }: LeaseRevokeRequest, { kv, leases, store }: 
   const txn = store.begin();
   const remove = (key: Uint8Array) => {
     txn.deleteKey(key);
-    budget.left -= cost.change;
+    budget.left -= cost.change + key.length * cost.keyByte;
   };
   yield* leases.eachKey(slot, remove, budget);
   const revision = txn.end();

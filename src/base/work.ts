@@ -13,6 +13,8 @@ export const cost = {
   key: 1,
   /** Putting or deleting a key. */
   change: 16,
+  /** Each byte of a key that is deleted. */
+  keyByte: 1 / 256,
   /** Comparing two keys. */
   comparison: 0.5,
 } as const;

@@ -45,9 +45,9 @@ export class AttachedKeys {
     return this.#table.size;
   }
 
-  /** The columns and the arena grow by doubling, and exist twice while they do. */
+  /** The columns and the arena grow by doubling, and a list of a lease's keys copies them. */
   get memoryBytes(): number {
-    return 112 * this.size + 2 * (this.#arenaEnd - this.#deadBytes);
+    return 64 * this.size + 4 * (this.#arenaEnd - this.#deadBytes);
   }
 
   countOf(lease: number): number {

@@ -60,6 +60,7 @@ export class ReplicatedState {
 
   constructor(options: MemberOptions, parts: ReplicatedStateParts) {
     const { values, log, counters, savedIndex, index, tokens } = parts;
+    const budget = memoryBudgetOf(options.memoryLimitBytes);
     this.log = log;
     this.auth = new AuthStore(values, tokens);
     this.tokens = tokens;
@@ -73,7 +74,7 @@ export class ReplicatedState {
       log.warn('keys are found through the plain index, as --plain-index says: large reads are slow');
     this.store = new Store(
       { index: savedIndex?.index ?? this.newIndex(), values, leases: this.leases, counters: counters.mvcc, log },
-      options,
+      { ...options, selectionBytes: budget.selectionBytes },
     );
     this.leases.load(Number.POSITIVE_INFINITY);
     const loader = new StoreLoader(this.store, savedIndex?.revision);
@@ -92,7 +93,7 @@ export class ReplicatedState {
       options.quotaBytes,
       answerBytesMax,
       options.sliceCost,
-      memoryBudgetOf(options.memoryLimitBytes),
+      budget,
     );
     this.machine = new StateMachine({ ...this, persistCheckpoints: options.leaseCheckpointPersist });
   }

@@ -9,6 +9,8 @@
 export interface Pinned {
   /** The reader needs this revision, so a compaction to a higher one has to wait. */
   readonly pinnedRevision: number;
+  /** Its memory, if that grows with the number of keys. */
+  readonly heldBytes?: number;
   /** Called when the revision may be gone. The reader must not read any further. */
   lose(): void;
 }
@@ -18,6 +20,12 @@ export class Pins {
 
   get size(): number {
     return this.#held.size;
+  }
+
+  get heldBytes(): number {
+    let bytes = 0;
+    for (const { heldBytes = 0 } of this.#held) bytes += heldBytes;
+    return bytes;
   }
 
   add(reader: Pinned): void {

@@ -29,6 +29,8 @@ import type { Store } from './store.js';
 
 /** Number of keys that are remembered at a time, unless the range needs all of them. */
 const windowKeys = 1024;
+/** A window that holds the keys themselves also ends at this size. */
+const windowBytes = 256 << 10;
 
 export class RangeCursor implements Pinned {
   /** The revision that this range reads. */
@@ -112,6 +114,9 @@ export class RangeCursor implements Pinned {
     return this.revision;
   }
 
+  /** About how much memory the selection will take. */
+  heldBytes = 0;
+
   lose(): void {
     this.lost = true;
     this.#held = false;
@@ -123,7 +128,7 @@ export class RangeCursor implements Pinned {
     if (request.revision > revision) return 'futureRevision';
     if (request.revision > 0 && request.revision < compactedRevision) return 'compacted';
     this.openAt(request, revision);
-    return undefined;
+    return this.#store.memoryRefusal(this.heldBytes);
   }
 
   /**
@@ -142,7 +147,7 @@ export class RangeCursor implements Pinned {
 
   #reset(): void {
     this.more = this.planned = this.done = this.lost = false;
-    this.count = this.returned = this.bodyBytes = 0;
+    this.count = this.returned = this.bodyBytes = this.heldBytes = 0;
     this.#countKnown = this.#satisfied = this.#prefixed = this.#tailed = false;
     this.#counted = this.#kvsBytes = this.#readyAt = this.#entry = this.#offset = 0;
     this.#beyond = undefined;
@@ -178,7 +183,9 @@ export class RangeCursor implements Pinned {
       this.count = this.#store.index.count(key, this.#end, 0);
       if (countOnly) return this.#finishPlan();
     }
-    if (collected && !countOnly) this.#beginSelection();
+    if (!collected || countOnly) return;
+    this.heldBytes = this.#selection.bytesFor(key, this.#end);
+    this.#beginSelection();
   }
 
   #beginSelection(): void {
@@ -250,7 +257,7 @@ export class RangeCursor implements Pinned {
 
   /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
   #remember(key: Bytes, state: KeyState): boolean {
-    if (this.#window.count === windowKeys) {
+    if (this.#window.count === windowKeys || this.#ready.at > windowBytes) {
       this.#beyond = key.slice();
       return false;
     }

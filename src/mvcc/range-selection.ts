@@ -17,13 +17,16 @@ import type { KeyState } from './key-index.js';
 import { RangeEntries } from './range-entries.js';
 import { type RangeQuery, valueSource } from './range-query.js';
 import type { Store } from './store.js';
-import { ValueHeads } from './value-heads.js';
+import { headBytesMax, ValueHeads } from './value-heads.js';
 
 /** Number of extra entries that may accumulate before the selection is sorted and cut. */
 export const spareEntries = 1024;
 
 /** Columns larger than this are not kept for the next range. */
 const keptEntries = 4096;
+
+/** With the copies that growing and sorting make. */
+const entryBytes = 64;
 
 export class RangeSelection {
   /** Number of keys that matched, including those that were dropped again. */
@@ -60,6 +63,16 @@ export class RangeSelection {
     this.#heads = byValue ? new ValueHeads() : undefined;
     this.release();
     this.entries.count = 0;
+  }
+
+  /** About how much memory it takes to select from this range. 0 if the limit keeps that small. */
+  bytesFor(key: Uint8Array, end: Uint8Array | undefined): number {
+    const { limit, byValue } = this.#query;
+    const { index, values } = this.#store;
+    if (limit > 0 && limit <= spareEntries) return 0;
+    const keys = Math.min(index.count(key, end, 0), 3 * limit || Number.POSITIVE_INFINITY);
+    const headBytes = byValue ? Math.min(headBytesMax, values.sizeBytes() / (1 + index.liveKeys)) : 0;
+    return keys <= spareEntries ? 0 : keys * (entryBytes + headBytes);
   }
 
   /** Frees the selection if it takes much memory. */

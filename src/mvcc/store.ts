@@ -37,6 +37,8 @@ export interface StoreParts {
 export interface StoreOptions {
   readonly compactionBatchLimit: number;
   readonly compactionSleepMs: number;
+  /** The memory for all sorted and filtered ranges. By default, there is no limit. */
+  readonly selectionBytes?: number;
 }
 
 /** Number of keys that one call looks at, including dead ones. */
@@ -71,6 +73,7 @@ export class Store implements History {
   readonly compactor: Compactor;
   readonly #txn: WriteTxn;
   readonly #state = new KeyState();
+  readonly #selectionBytes: number;
 
   constructor(parts: StoreParts, options = storeDefaults) {
     this.index = parts.index;
@@ -79,6 +82,7 @@ export class Store implements History {
     this.counters = parts.counters ?? new MvccCounters();
     this.log = parts.log ?? silentLogger;
     this.compactor = new Compactor(this, options);
+    this.#selectionBytes = options.selectionBytes ?? Number.POSITIVE_INFINITY;
     this.#txn = new WriteTxn(this);
   }
 
@@ -141,6 +145,12 @@ export class Store implements History {
     const next = this.index.scan(key, end, this.at(revision), bounded, scannedMax);
     if (next !== undefined) budget.left -= (scannedMax - visited) * cost.key;
     return cut ?? next;
+  }
+
+  /** The error if a range that needs this much memory cannot begin now. */
+  memoryRefusal(bytes: number): ErrorName | undefined {
+    if (bytes > this.#selectionBytes) return 'sortExceedsMemory';
+    return bytes > 0 && this.pins.heldBytes + bytes > this.#selectionBytes ? 'tooManyRequests' : undefined;
   }
 
   /** The error if `revision` cannot be read now. 0 and below mean the newest revision. */

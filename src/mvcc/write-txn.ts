@@ -117,7 +117,7 @@ export class WriteTxn {
       copy.set(name);
       keys.push(copy);
       leased.push(state.lease !== noLease);
-      budget.left -= cost.change;
+      budget.left -= cost.change + name.length * cost.keyByte;
       meet(state);
       return true;
     };

@@ -5,6 +5,7 @@
  * the call if the member can serve it right away. Otherwise its bytes are kept until the read index is confirmed.
  */
 
+import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Outcome } from '../apply/outcome.js';
 import { plainPutRefusal, txnRefusal } from '../apply/permissions.js';
 import { putCost, txnCost } from '../apply/quota.js';
@@ -132,6 +133,7 @@ class TxnMethod extends WriteMethod {
   protected readonly field = requestField.txn;
   readonly #maxTxnOps: number;
   readonly #counters: ServerCounters;
+  readonly #cursor = new RangeCursor(this.parts.store);
   readonly #reads: ReadTxns;
   readonly #kvParts: KvParts;
   #request = new TxnRequest();
@@ -150,7 +152,21 @@ class TxnMethod extends WriteMethod {
   }
 
   protected validate(): ErrorName | undefined {
-    return validateTxn(this.#request, this.#maxTxnOps) ?? leaseFault(this.#request, this.answers.internalLeases);
+    return validateTxn(this.#request, this.#maxTxnOps) ?? leaseFault(this.#request, this.answers.internalLeases) ?? this.#memoryRefusal(this.#request);
+  }
+
+  /** A range is judged before the transaction is proposed, because nothing may refuse it afterwards. */
+  #memoryRefusal(op: RequestOp): ErrorName | undefined {
+    const { store } = this.parts;
+    if (op.kind === 'range' && op.rangeEndEnd > op.rangeEndStart) {
+      this.#cursor.openAt(op, store.revision);
+      return store.memoryRefusal(this.#cursor.heldBytes);
+    }
+    if (op.kind !== 'txn') return undefined;
+    let refusal: ErrorName | undefined;
+    for (const inner of op.success) refusal ??= this.#memoryRefusal(inner);
+    for (const inner of op.failure) refusal ??= this.#memoryRefusal(inner);
+    return refusal;
   }
 
   protected override cost(): number {

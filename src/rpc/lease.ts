@@ -1,4 +1,5 @@
 /** `etcdserverpb.Lease`: grants, revokes, renews and lists leases, and tells their time to live. */
+import { noBytes } from '../base/bytes.js';
 import { toBinary } from '@bufbuild/protobuf';
 import { leaseRefusal } from '../apply/permissions.js';
 import { leaseGrantCost } from '../apply/quota.js';
@@ -92,6 +93,8 @@ function revokeMethod({ answers }: LeaseParts): Method {
   });
 }
 
+const partBytes = 1 << 16;
+
 function timeToLiveMethod(parts: LeaseParts): Method {
   const { answers, lessor } = parts;
   const { guard } = answers;
@@ -110,8 +113,14 @@ function timeToLiveMethod(parts: LeaseParts): Method {
             if (request.keys && !guard.isOpen && guard.revision !== revision) return reply.refuse('authOldRevision');
             const writer = answers.begin(answers.front.revision);
             answers.header.write(writer);
-            writeLeaseTimeToLive(writer, id, found);
-            reply.call.reply(writer.bytes, 0, writer.at);
+            const isLarge = found.keys.length > partBytes;
+            writeLeaseTimeToLive(writer, id, isLarge ? { ...found, keys: noBytes } : found);
+            if (!isLarge) return reply.call.reply(writer.bytes, 0, writer.at);
+            // The keys are the last fields, and are sent without another copy.
+            reply.call.beginMessage(writer.at + found.keys.length);
+            reply.call.sendPart(writer.copy());
+            reply.call.sendPart(found.keys);
+            reply.call.end();
           },
           failed: (error) => reply.refuse(error),
         });

@@ -14,6 +14,8 @@ export interface MemoryBudget {
   readonly grantedBytes: number;
   /** All watchers. */
   readonly watcherBytes: number;
+  /** All sorted and filtered ranges in progress. */
+  readonly selectionBytes: number;
   /** One response that has to be built whole, such as the events of one revision. */
   readonly responseBytes: number;
   /** The part of a write's response that is built at once. Further values are read as it is sent. */
@@ -32,6 +34,7 @@ export function memoryBudgetOf(limitBytes = Number.POSITIVE_INFINITY): MemoryBud
     stateBytes: Math.floor(Math.max(0.75 * limitBytes - baseBytes, limitBytes / 4)),
     grantedBytes: limitBytes / 64,
     watcherBytes: limitBytes / 4,
+    selectionBytes: limitBytes / 4,
     responseBytes: limitBytes / 8,
     heldResponseBytes: limitBytes / 4096,
     unwrittenBytes: limitBytes / 16,

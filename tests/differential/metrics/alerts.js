@@ -30,6 +30,7 @@ const constant = new Set([
   'process_max_fds',
   'etcd_server_quota_backend_bytes',
   'quorate_heap_limit_bytes',
+  'quorate_state_memory_budget_bytes',
   'etcd_debugging_mvcc_slow_watcher_total',
   'etcd_debugging_server_alarms',
   'quorate_process_memory_limit_bytes',
@@ -45,6 +46,7 @@ const constant = new Set([
 /** Only `promtool` tests these. They need a member near its end, a small disk, service discovery, or much time. */
 const uncaused = [
   'QuorateHeapAlmostFull',
+  'QuorateDataOutgrowsMemory',
   'QuorateMemoryAlmostFull',
   'QuorateDiskAlmostFull',
   'EtcdClusterMissing',

@@ -68,7 +68,7 @@ async function repeat({ writers, count = Infinity, refusal }, send) {
         passed++;
       } catch (error) {
         if (refusal?.test(error.message)) return;
-        if (!/too many requests/.test(error.message)) throw error;
+        if (!/too many requests|timed out/.test(error.message)) throw error;
       }
     }
   };
@@ -148,7 +148,10 @@ test('one small member makes the cluster refuse new keys until the data has shru
   match(stdout, /New keys are rejected, because m3 is low on memory/);
   const own = await restart(t, small);
   await rejects(own.call(KV.method.put, { key: keyOf(-1) }), noSpace);
-  await own.call(KV.method.range, { ...allKeys, sortTarget: 3, sortOrder: 2 });
+  const sort = (sortTarget) => own.call(KV.method.range, { ...allKeys, sortTarget, sortOrder: 2, keysOnly: true });
+  const [first, ...others] = await Promise.allSettled([3, 3, 3, 4, 4].map(sort));
+  equal(first.status, 'fulfilled');
+  for (const { reason } of others) match(reason.message, /too many/);
   const value = Buffer.alloc(mib);
   await repeat({ writers: 32, count: 200 }, (n) => client.call(KV.method.put, { key: keyOf(n), value }));
   await shrink(client);

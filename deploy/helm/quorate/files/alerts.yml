@@ -144,6 +144,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its heap. It ends when that is full."
 
+      - alert: QuorateDataOutgrowsMemory
+        expr: quorate_state_memory_bytes / (quorate_state_memory_budget_bytes > 0) > 0.8
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The data of {{ $labels.instance }} needs {{ $value | humanizePercentage }} of its memory budget."
+
       - alert: QuorateMemoryAlmostFull
         expr: process_resident_memory_bytes / (quorate_process_memory_limit_bytes > 0) >= 0.9
         for: 5m

@@ -3,6 +3,9 @@
  * state machine that applies entries to them. It changes only as entries are applied.
  */
 
+import { printBytes } from '../base/go-text.js';
+import { Unservable } from '../base/unservable.js';
+import type { MemoryBudget } from './resources/memory-budget.js';
 import { AlarmStore } from '../apply/alarm-store.js';
 import { KvApplier } from '../apply/kv-applier.js';
 import { answerBytesMax } from '../apply/outcome.js';
@@ -78,7 +81,7 @@ export class ReplicatedState {
     );
     this.leases.load(Number.POSITIVE_INFINITY);
     const loader = new StoreLoader(this.store, savedIndex?.revision);
-    while (!loader.step(Number.POSITIVE_INFINITY));
+    while (!loader.step(4000)) refuseTooLarge(this.store.index, budget);
     countLeases(this.leases, counters.lease);
     this.members = new MembershipStore(learnersMax);
     loadMembers(values, this.members);
@@ -88,13 +91,7 @@ export class ReplicatedState {
     while (!this.loadV2(Number.POSITIVE_INFINITY));
     // The records of the store exist as long as the lease that says so.
     openWithLease(this.leases, this.v2);
-    this.kv = new KvApplier(
-      this.store,
-      options.quotaBytes,
-      answerBytesMax,
-      options.sliceCost,
-      budget,
-    );
+    this.kv = new KvApplier(this.store, options.quotaBytes, answerBytesMax, options.sliceCost, budget);
     this.machine = new StateMachine({ ...this, persistCheckpoints: options.leaseCheckpointPersist });
   }
 
@@ -108,6 +105,15 @@ export class ReplicatedState {
   newIndex(): KeyIndex {
     return this.#options.plainIndex ? new PlainIndex() : new PagedKeyIndex(this.#indexOptions);
   }
+}
+
+/** The limit was lowered, or the data came from a larger member. The kernel would kill this one without a word. */
+function refuseTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryBudget): void {
+  if (!(index instanceof PagedKeyIndex) || index.sizeBytes <= indexBytes) return;
+  throw new Unservable(
+    `the keys and revisions do not fit in the memory limit of ${printBytes(limitBytes)}`,
+    'raise the memory limit; the data is intact',
+  );
 }
 
 /** `--max-learners` also applies to the learners that the cluster already has. */

@@ -206,7 +206,7 @@ export class Compactor {
     // when a transaction at an earlier target deleted a key and put it again: it stayed in the values, but not in the
     // index.
     const drop = tombstone ? main < job.revision : this.#dropped.has(main, sub);
-    if (drop) this.#gone.push(main, sub, tombstone ? 1 : 0);
+    if (drop) this.#gone.push(main, sub, tombstone ? 1 : 0, value.length);
     if (main > job.previous || !drop || !this.#anyKept) this.#hasher.add(main, sub, tombstone, value);
     return true;
   };
@@ -219,8 +219,8 @@ export class Compactor {
     const [main, sub] = [this.#nextMain, this.#nextSub];
     values.scan(main, sub, job.revision + 1, this.#visit);
     const gone = this.#gone;
-    for (let i = 0; i < gone.length; i += 3) values.drop(gone[i] as number, gone[i + 1] as number, gone[i + 2] === 1);
-    this.droppedTotal += gone.length / 3;
+    for (let i = 0; i < gone.length; i += 4) values.drop(gone[i] as number, gone[i + 1] as number, gone[i + 2] === 1, gone[i + 3]);
+    this.droppedTotal += gone.length / 4;
     const more = this.#nextMain !== main || this.#nextSub !== sub;
     if (!more) this.#finish(job, nowMs);
     // etcd sleeps after a full batch. A slice that ended early because of its bytes continues at once.

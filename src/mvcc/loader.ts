@@ -16,6 +16,9 @@ import { KeyState, type KeyVisitor } from './key-index.js';
 import type { Store } from './store.js';
 import type { ValueVisitor } from './value-store.js';
 
+/** Each 4 KiB count as one more revision. */
+const bytesPerStepLog2 = 12;
+
 export class StoreLoader {
   readonly #store: Store;
   readonly #kv = new KeyValue();
@@ -57,12 +60,13 @@ export class StoreLoader {
   }
 
   readonly #visit: ValueVisitor = (main, sub, tombstone, value) => {
-    if (this.#budget-- === 0) {
+    if (this.#budget-- <= 0) {
       this.#main = main;
       this.#sub = sub;
       this.#cut = true;
       return false;
     }
+    this.#budget -= value.length >>> bytesPerStepLog2;
     const kv = this.#kv;
     const state = this.#state;
     check(kv.decode(value, 0, value.length) === decodeFailure.none, 'a stored value is a KeyValue');
@@ -84,6 +88,7 @@ export class StoreLoader {
       this.#cut = true;
       return false;
     }
+    this.#budget -= key.length >>> bytesPerStepLog2;
     if (lease !== noLease) this.#store.leases.attach(lease, key);
     return true;
   };

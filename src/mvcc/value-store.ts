@@ -59,8 +59,8 @@ export interface ValueStore {
    * reached.
    */
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void;
-  /** Removes a revision. Only compaction does this. */
-  drop(main: number, sub: number, tombstone: boolean): void;
+  /** Removes a revision. Only compaction does this. Knowing the `length` of its value may save a read. */
+  drop(main: number, sub: number, tombstone: boolean, length?: number): void;
 
   /** A named record. Bucket and key are those of etcd's backend (`meta`/`consistent_index`, `lease`/8 bytes...). */
   getRecord(bucket: string, key: Bytes): Bytes | undefined;

@@ -248,7 +248,9 @@ class AuthService {
   }
 
   #propose<Response extends DescMessage>(field: RequestField, bytes: Uint8Array, reply: Reply<Response>): void {
-    if (growingFields.has(field) && this.#resources?.admitsAuth(bytes.length) === false) return reply.refuse('noSpace');
+    // A client may send a hash of any length.
+    const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);
+    if (grows && this.#resources?.admitsAuth(bytes.length) === false) return reply.refuse('noSpace');
     const answer = whenApplied(reply, ({ revision }) => this.#answers.headerOnly(reply.call, revision));
     this.#answers.front.propose(field, bytes, 0, bytes.length, answer);
   }

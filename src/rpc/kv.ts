@@ -5,7 +5,6 @@
  * the call if the member can serve it right away. Otherwise its bytes are kept until the read index is confirmed.
  */
 
-import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Outcome } from '../apply/outcome.js';
 import { plainPutRefusal, txnRefusal } from '../apply/permissions.js';
 import { putCost, txnCost } from '../apply/quota.js';
@@ -19,6 +18,7 @@ import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import { Budget, finish } from '../base/work.js';
 import type { LeaseStore } from '../lease/store.js';
+import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { InternalLeases } from '../v2/internal-leases.js';
 import { markBits } from '../v2/marker-leases.js';
 import type { ErrorName } from '../wire/errors.js';
@@ -152,7 +152,11 @@ class TxnMethod extends WriteMethod {
   }
 
   protected validate(): ErrorName | undefined {
-    return validateTxn(this.#request, this.#maxTxnOps) ?? leaseFault(this.#request, this.answers.internalLeases) ?? this.#memoryRefusal(this.#request);
+    return (
+      validateTxn(this.#request, this.#maxTxnOps) ??
+      leaseFault(this.#request, this.answers.internalLeases) ??
+      this.#memoryRefusal(this.#request)
+    );
   }
 
   /** A range is judged before the transaction is proposed, because nothing may refuse it afterwards. */

@@ -66,7 +66,9 @@ export class LargeAnswer implements BackgroundTask {
 
   step(): number {
     const call = this.#call;
-    const refusal = this.#ranges?.isLost === true ? 'compacted' : this.#permission?.refusal;
+    // For a write, `compacted` would mean that it was not applied.
+    const lost = this.#permission === undefined ? 'responseExceedsMemory' : 'compacted';
+    const refusal = this.#ranges?.isLost === true ? lost : this.#permission?.refusal;
     if (refusal !== undefined) refuse(call, refusal);
     for (let count = 0; count < piecesPerSlice && call.writable && !call.ended; count++) this.#sendPart();
     if (call.ended) this.drop();

@@ -1,8 +1,9 @@
 /** `etcdserverpb.Lease`: grants, revokes, renews and lists leases, and tells their time to live. */
-import { noBytes } from '../base/bytes.js';
+
 import { toBinary } from '@bufbuild/protobuf';
 import { leaseRefusal } from '../apply/permissions.js';
 import { leaseGrantCost } from '../apply/quota.js';
+import { noBytes } from '../base/bytes.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { inSlices } from '../base/in-slices.js';
 import type { TaskQueue } from '../base/task-queue.js';
@@ -32,7 +33,8 @@ import { checkLease } from './lease-permission.js';
 
 /** Free space in the value store: see `apply/quota.ts`. */
 export interface SpaceQuota {
-  hasRoom(cost: number): boolean;
+  /** An update may use the reserve: see `member/resources/pressure.ts`. */
+  hasRoom(cost: number, isUpdate?: boolean): boolean;
   /** Raises the alarm that this member is out of space. */
   outOfSpace(): void;
 }
@@ -58,10 +60,13 @@ export function leaseMethods(parts: LeaseParts): [string, Method][] {
   ];
 }
 
+/** kube-apiserver keeps its own key alive by putting it with a new, short lease. */
+const renewalTtlMax = 30n;
+
 function grantMethod(parts: LeaseParts): Method {
   const { answers, room } = parts;
   return unguardedMethod(answers, LeaseGrantRequestSchema, LeaseGrantResponseSchema, (request, reply) => {
-    if (!room.hasRoom(leaseGrantCost)) {
+    if (!room.hasRoom(leaseGrantCost, request.TTL <= renewalTtlMax)) {
       room.outOfSpace();
       reply.refuse('noSpace');
       return;

@@ -98,8 +98,8 @@ class ClientWatch implements WatchSink {
     return this.#forbidden.get(watcher);
   }
 
-  compacted(watcher: Watcher, compactRevision: number): void {
-    this.answers.control(this.call, 0, watcher.id, { canceled: true, compactRevision });
+  compacted(watcher: Watcher, compactRevision: number, cancelReason?: string): void {
+    this.answers.control(this.call, 0, watcher.id, { canceled: true, compactRevision, ...(cancelReason && { cancelReason }) });
   }
 }
 

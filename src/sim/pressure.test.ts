@@ -74,6 +74,10 @@ test('one member that is low on memory makes all refuse growth, until Kubernetes
   equal(replica.committed, committed);
   for (const number of all) equal(cluster.put(number, keyOf(number)), '');
   equal(cluster.request(2, KV.method.deleteRange, { key: utf8('pods/'), rangeEnd: utf8('pods0') }).refusal, '');
+  const update = { request: { case: 'requestPut', value: { key: utf8(keyOf(1)) } } } as const;
+  const guard = { key: utf8(keyOf(1)), target: 2, targetUnion: { case: 'modRevision', value: 3n } } as const;
+  equal(cluster.request(2, KV.method.txn, { compare: [guard], success: [update] }).answers[0]?.succeeded, false);
+  equal(cluster.request(2, Lease.method.leaseGrant, { TTL: 15n }).refusal, '');
   equal(cluster.put(1, 'compact_rev_key'), '');
   equal(cluster.request(1, KV.method.compact, { revision: BigInt(replica.revision) }).refusal, '');
   cluster.wait(300);
@@ -128,4 +132,18 @@ test('a full disk stops the cluster only if no quorum has room', () => {
   equal(cluster.hasAlarm, false);
   cluster.setDiskHeadroom(2, 0);
   deepEqual([cluster.put(2, 'a1'), cluster.hasAlarm], [noSpace, true]);
+});
+
+test('a follower whose value store is stuck takes a bounded number of entries, and catches up afterwards', () => {
+  const cluster = new MemoryServers(3, { bufferScale: 1 / 4096 });
+  const leader = all.find((number) => cluster.member(number).replica.isLeader) ?? 0;
+  const { store, storage } = cluster.member((leader % 3) + 1).parts;
+  const { commit } = store.values;
+  const stuck: (() => void)[] = [];
+  store.values.commit = (done) => stuck.push(done);
+  for (let n = 0; n < 300; n++) equal(cluster.request(leader, KV.method.put, { key: utf8(keyOf(n)) }).refusal, '');
+  ok(storage.dataBytes < 200_000, `${storage.dataBytes}`);
+  store.values.commit = commit;
+  for (const done of stuck) store.values.commit(done);
+  cluster.until(() => store.revision === 301, 'the follower');
 });

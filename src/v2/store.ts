@@ -310,6 +310,10 @@ export class V2Store {
     return event;
   }
 
+  has(path: string): boolean {
+    return this.#tree.find(path) instanceof Node;
+  }
+
   /** Objects in the heap need as much again for their garbage. */
   get memoryBytes(): number {
     return 2 * this.#tree.bytes + this.#history.bytes;

@@ -43,11 +43,14 @@ export const errors = {
   // Watches. The last two are reasons of a canceled watch, never a status.
   watchCanceled: { code: canceled, text: 'etcdserver: watch canceled' },
   watchRangeEmpty: { code: unknown, text: 'mvcc: watcher range is empty' },
-  sortExceedsMemory: { code: resourceExhausted, text: "etcdserver: too many keys to sort or filter within the member's memory limit; set a limit" },
+  sortExceedsMemory: {
+    code: resourceExhausted,
+    text: "etcdserver: too many keys to sort or filter within the member's memory limit; set a limit",
+  },
   tooManyWatchers: { code: resourceExhausted, text: "etcdserver: too many watchers for the member's memory limit" },
   responseExceedsMemory: {
     code: resourceExhausted,
-    text: "etcdserver: the transaction was applied, but its response is too large for the member's memory limit",
+    text: "etcdserver: the request was applied, but its response is too large for the member's memory limit",
   },
   watchIdDuplicate: { code: unknown, text: 'mvcc: duplicate watch ID provided on the WatchStream' },
 

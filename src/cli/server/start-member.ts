@@ -33,7 +33,7 @@ import { tracingOf } from './tracing.js';
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
   const faults = startFaults(config);
   if (faults.length > 0) throw new Error(faults.join('\n'));
-  const limitBytes = memoryLimitBytes();
+  const limitBytes = config.memoryLimitBytes > 0 ? config.memoryLimitBytes : memoryLimitBytes();
   tuneCollector(limitBytes);
   const sizes = memorySizes(limitBytes, config.maxRequestBytes);
   logMemorySizes(limitBytes, sizes, log);
@@ -45,7 +45,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const localAddress = localAddressOf(config, log);
   const tracing = tracingOf(config, log);
   const settings: HostSettings = {
-    member: { ...memberOptions(config), ...sizes.member, memoryLimitBytes: limitBytes },
+    member: { ...memberOptions(config), ...sizes.member, memoryLimitBytes: config.memoryLimitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes },
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
     cluster: () => ({

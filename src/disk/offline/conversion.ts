@@ -10,6 +10,7 @@
  * any point. Ours then begins again, because etcd may have run in between.
  */
 
+import { unreservedShare } from '../../member/resources/pressure.js';
 import { existsSync, linkSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { uint64Of } from '../../base/bytes.js';
@@ -202,7 +203,7 @@ async function fill(
 }
 
 function refuseTooLarge(values: StoredValues, { dataDir, budget }: Conversion): void {
-  if (stateFits(values, budget.stateBytes)) return;
+  if (stateFits(values, unreservedShare * budget.stateBytes)) return;
   throw new Unservable(
     `the keys, revisions and leases in ${dataDir} do not fit in the memory limit of ${printBytes(budget.limitBytes)}; nothing was changed`,
     'raise the memory limit, or delete keys and compact the history with etcd first',

@@ -512,3 +512,13 @@ test('values beyond the memory limit are written early, and count only once they
     deepEqual(store.get(main, 0)?.slice(), main > 150 ? undefined : contentOf(main));
   await store.close();
 });
+
+test('a large row that is dropped among small ones frees its own size', async () => {
+  const store = openSmall(newFolder());
+  for (let main = 1; main <= 16; main++) store.append(main, 0, false, new Uint8Array(main === 5 ? 3000 : 40));
+  await committed(store);
+  store.drop(5, 0, false, 3000);
+  ok(store.sizeBytes() - store.sizeInUseBytes() >= 3000);
+  deepEqual([4, 5, 6].map((main) => store.get(main, 0)?.length), [40, undefined, 40]);
+  await store.close();
+});

@@ -19,7 +19,7 @@ import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from '../../
 import { checksum } from '../checksum.js';
 import { canMoveOpenFiles } from '../platform.js';
 import type { Room } from '../space/room.js';
-import { Block, BlockWriter, rowHeaderBytes } from './block.js';
+import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
 import { BlockCache } from './block-cache.js';
 import { packedEntryBytes } from './block-index.js';
 import { Catalog, catalogIn } from './catalog.js';
@@ -222,8 +222,8 @@ export class StoredValues implements ValueStore {
     }
   }
 
-  drop(main: number, sub: number, _tombstone: boolean): void {
-    if (this.#dropDense(main, sub)) return;
+  drop(main: number, sub: number, _tombstone: boolean, length?: number): void {
+    if (length !== undefined && this.#dropDense(main, sub, length)) return;
     const valueFile = this.#locate(main, sub);
     if (valueFile === undefined || !this.#block.find(main, sub)) return;
     const bytes = rowHeaderBytes + this.#block.valueLength;
@@ -419,11 +419,8 @@ export class StoredValues implements ValueStore {
     return valueFile;
   }
 
-  /**
-   * In a dense block, a row's position follows from its revision, so the block need not be read. The row counts with
-   * the block's average row length.
-   */
-  #dropDense(main: number, sub: number): boolean {
+  /** In a dense block, a row's position follows from its revision, so the block need not be read. */
+  #dropDense(main: number, sub: number, length: number): boolean {
     const { valueFiles, changes } = this.#content;
     const valueFile = valueFileOf(valueFiles.all, main, sub);
     if (valueFile === undefined || sub !== 0) return false;
@@ -432,7 +429,7 @@ export class StoredValues implements ValueStore {
     const position = main - index.mainOf(block);
     const rows = valueFile.rowsOf(block);
     if (!index.isDense(block) || position >= rows) return false;
-    const bytes = (valueFile.endOf(block) - index.offsetOf(block)) / rows;
+    const bytes = rowHeaderBytes + length + blockHeaderBytes / rows;
     changes.drop(valueFile, index.rowsBefore(block) + position, bytes);
     return true;
   }

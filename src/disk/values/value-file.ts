@@ -21,7 +21,7 @@ export class ValueFile {
   writtenBytes = 0;
   rows = 0;
   droppedRows = 0;
-  /** Size of the dropped rows. Rows dropped without being read count with the average of their block. */
+  /** Size of the dropped rows. */
   droppedBytes = 0;
   /** Number of lists of dropped rows that the catalog has for this file. */
   dropLists = 0;

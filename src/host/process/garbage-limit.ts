@@ -25,16 +25,16 @@ function collect(): void {
   collector?.();
 }
 
-/** Collects whenever heap and buffers have grown by an eighth of the limit. With much memory, the heap must be large too. */
+/** Collects whenever heap and buffers have grown by an eighth of the limit. With much memory, they must be large too. */
 export function limitGarbage(limitBytes: number): void {
   const isSmall = limitBytes <= smallLimitBytes;
   let lastBytes = 0;
   let lowestBytes = Number.POSITIVE_INFINITY;
   const look = () => {
     const { external_memory, used_heap_size } = getHeapStatistics();
-    const bytes = used_heap_size + (isSmall ? external_memory : 0);
+    const bytes = used_heap_size + external_memory;
     lowestBytes = Math.min(lowestBytes, bytes);
-    if (bytes - lowestBytes > limitBytes / 8 && (isSmall || bytes > limitBytes / 3)) {
+    if (bytes - lowestBytes > limitBytes / 8 && (isSmall || used_heap_size > limitBytes / 3 || bytes > 0.7 * limitBytes)) {
       collect();
       // V8 frees the buffers in the background, so later looks find the new low.
       lowestBytes = bytes;

@@ -67,7 +67,7 @@ const rows: Rows<ProcessStats> = [
   ],
   ['quorate_heap_used_bytes', 'gauge', 'heapUsedBytes', 'JavaScript heap in use.'],
   ['quorate_heap_total_bytes', 'gauge', 'heapTotalBytes', 'JavaScript heap held.'],
-  ['quorate_heap_limit_bytes', 'gauge', 'heapLimitBytes', 'Size at which the JavaScript heap ends the process.'],
+  ['quorate_heap_limit_bytes', 'gauge', 'heapLimitBytes', 'Size that the JavaScript heap should stay below.'],
   ['quorate_external_bytes', 'gauge', 'externalBytes', 'Memory of buffers outside the JavaScript heap.'],
   [
     'quorate_loop_delay_seconds',

@@ -25,7 +25,7 @@ export interface V2Parts {
   /** `--client-cert-auth` */
   readonly usersByCertificate: boolean;
   /** The space that writes need. `outOfSpace` is called if one is refused. */
-  readonly room: { hasRoom(cost: number): boolean; outOfSpace(): void };
+  readonly room: { hasRoom(cost: number, isUpdate: boolean): boolean; outOfSpace(): void };
   /** True while a snapshot replaces the state. */
   isRestoring(): boolean;
   wallMs(): number;

@@ -56,8 +56,8 @@ export class Writes {
 
   #propose(write: Write): void {
     const { request } = write;
-    const { member, room } = this.#parts;
-    if (!room.hasRoom(v2Cost(request))) {
+    const { member, room, v2 } = this.#parts;
+    if (!room.hasRoom(v2Cost(request), request.method === 'PUT' && v2.has(request.path))) {
       room.outOfSpace();
       return write.answered(failure('noSpace'));
     }

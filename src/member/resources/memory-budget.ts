@@ -10,6 +10,8 @@ export interface MemoryBudget {
   readonly limitBytes: number;
   /** The replicated state, as `state-size.ts` counts it. */
   readonly stateBytes: number;
+  /** A member with a larger key index could not run at all. */
+  readonly indexBytes: number;
   /** The permissions of one role, or the roles of one user. Each change copies them several times. */
   readonly grantedBytes: number;
   /** All watchers. */
@@ -32,6 +34,7 @@ export function memoryBudgetOf(limitBytes = Number.POSITIVE_INFINITY): MemoryBud
   return {
     limitBytes,
     stateBytes: Math.floor(Math.max(0.75 * limitBytes - baseBytes, limitBytes / 4)),
+    indexBytes: Math.max(limitBytes - baseBytes, limitBytes / 2),
     grantedBytes: limitBytes / 64,
     watcherBytes: limitBytes / 4,
     selectionBytes: limitBytes / 4,

@@ -23,8 +23,10 @@ export function levelOf(headroom: number, before: Level): Level {
   return headroom < (before === 'ok' ? 2 : 2 + hysteresis) ? 'warning' : 'ok';
 }
 
-/** The reserve is a tenth of the budget. */
-export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number => 10 * (1 - usedBytes / budgetBytes);
+/** The share of the memory budget that comes before the reserve. */
+export const unreservedShare = 0.9;
+
+export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number => (1 - usedBytes / budgetBytes) / (1 - unreservedShare);
 
 /** What a member tells the others. `short`: do not count on its disk. `low`: refuse growth. */
 export type Report = 'ok' | 'short' | 'low';
@@ -55,7 +57,8 @@ export function decide(pressure: Pressure): { readonly admitted: Admitted; reado
 function admittedUnder(pressure: Pressure): Admitted {
   const { memory, isPeerLow, hasOldPeer, hasQuorumWithRoom } = pressure;
   const disk = hasQuorumWithRoom && pressure.diskLowMs >= reportMs ? 'ok' : pressure.disk;
-  if (memory === 'full') return 'alarm';
   if (disk === 'full') return hasQuorumWithRoom ? 'none' : 'alarm';
+  // The alarm follows when the state grows. Until then, Kubernetes can write its marker and compact.
+  if (memory === 'full') return 'updates';
   return (memory === 'low' || disk === 'low' || isPeerLow) && !hasOldPeer ? 'updates' : 'all';
 }

@@ -39,6 +39,8 @@ export class ResourceMonitor {
   readonly #levels: Record<Resource, Level> = { memory: 'ok', disk: 'ok' };
   #admitted: Admitted = 'all';
   #unmeasuredCost = Number.POSITIVE_INFINITY;
+  /** Whether a refusal of the last request in `hasRoom` calls for NOSPACE. */
+  #wantsAlarm = false;
   #stateBytes = 0;
   #diskLowSinceMs: number | undefined;
   #atLastTick = { stateBytes: Number.POSITIVE_INFINITY, keys: 0 };
@@ -57,14 +59,17 @@ export class ResourceMonitor {
     return this.#admitted;
   }
 
-  /** Whether a request that adds something new may be proposed. If not, the caller calls `outOfSpace`. */
-  hasRoom(cost: number): boolean {
-    return cost === 0 || (this.admitted(cost) === 'all' && this.#parts.kv.admits(cost));
+  /** Whether a request that adds data may be proposed. If not, the caller calls `outOfSpace`. */
+  hasRoom(cost: number, isUpdate = false): boolean {
+    if (cost === 0) return true;
+    const admitted = this.admitted(cost);
+    this.#wantsAlarm = admitted !== 'none' && (admitted !== 'updates' || isUpdate);
+    return this.#wantsAlarm && admitted !== 'alarm' && this.#parts.kv.admits(cost);
   }
 
   /** Raises NOSPACE, unless the request was refused only to protect the reserve. */
   outOfSpace(): void {
-    if (this.#admitted === 'all' || this.#admitted === 'alarm') this.raiseAlarm();
+    if (this.#wantsAlarm) this.raiseAlarm();
   }
 
   raiseAlarm(): void {

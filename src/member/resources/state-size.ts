@@ -2,7 +2,7 @@
  * The memory that the replicated state needs. It is counted from the state and not measured on the process, so garbage
  * and requests in flight are never taken for growth, and it falls as soon as a compaction has run.
  */
-import type { AuthStore } from '../../auth/store.js';
+import { AuthStore } from '../../auth/store.js';
 import { LeaseStore } from '../../lease/store.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { StoreLoader } from '../../mvcc/loader.js';
@@ -23,15 +23,16 @@ export function stateBytesOf({ store, leases, auth, v2 }: SizedState): number {
 
 /** No key or lease takes more memory than this multiple of its size on disk. */
 const memoryPerStoredByte = 10;
-const sliceRevisions = 256;
+const sliceRevisions = 1000;
 
-/** Whether the keys and leases in `values` fit in `bytesMax`. Finding out takes little more memory than that. */
+/** Whether the keys, leases and users in `values` fit in `bytesMax`. Finding out takes little more memory than that. */
 export function stateFits(values: ValueStore, bytesMax: number): boolean {
   if (values.sizeBytes() * memoryPerStoredByte < bytesMax) return true;
   const leases = new LeaseStore(values, 0);
   const store = new Store({ index: new PagedKeyIndex(), values, leases });
+  const auth = new AuthStore(values, { revoke() {}, revokeAll() {} });
   const loader = new StoreLoader(store);
-  const fits = () => stateBytesOf({ store, leases }) < bytesMax;
+  const fits = () => stateBytesOf({ store, leases, auth }) < bytesMax;
   while (fits() && !leases.load(4000));
   while (fits() && !loader.step(sliceRevisions));
   return fits();

@@ -17,6 +17,7 @@
  * No call here takes long. History is read in slices, and the number of bytes that one call sends is limited. Watchers
  * beyond that limit fall behind and catch up in slices.
  */
+import { UnreadResponses } from './unread-responses.js';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { Int64 } from '../../wire/proto/int64.js';
@@ -63,6 +64,7 @@ const usualLimits: HubLimits = {
   sentBytesMax: 8 << 20,
   responseBytes: Number.POSITIVE_INFINITY,
 };
+const tooLargeReason = "the events of one revision do not fit in the member's memory limit";
 const bytesPerWatcher = 512;
 /** Estimates of the memory that these take in the heap. A stream includes its call. */
 const heapBytes = { stream: 2048, watcher: 256, group: 1024 } as const;
@@ -89,6 +91,7 @@ export type Watched =
 export class WatchHub implements ChangeListener {
   readonly #history: History;
   readonly #limits: HubLimits;
+  readonly #unread = new UnreadResponses();
   readonly #ranges = new Ranges();
   /** Events of the current transaction. */
   readonly #news: EventCollector;
@@ -161,6 +164,7 @@ export class WatchHub implements ChangeListener {
   close(stream: WatchStream): void {
     for (const watcher of stream.watchers.values()) this.#end(watcher);
     stream.watchers.clear();
+    this.#unread.forget(stream);
     this.#streams--;
   }
 
@@ -200,6 +204,7 @@ export class WatchHub implements ChangeListener {
 
   /** Called when the stream accepts data again. The watchers that waited for it catch up. */
   drained(stream: WatchStream): void {
+    this.#unread.forget(stream);
     for (let watcher = stream.parked.first; watcher !== undefined; watcher = stream.parked.first) {
       stream.parked.remove(watcher);
       this.#queue(watcher);
@@ -310,13 +315,19 @@ export class WatchHub implements ChangeListener {
     if (!scan.isWhole) {
       this.#roundSlices++;
       scan.step(this.#subscribers());
-      if (!scan.isWhole && scan.events.batch.heldBytes > this.#limits.responseBytes) return this.#dropLargest();
+      if (!scan.isWhole && this.#isTooLarge(scan.events.batch)) return this.#dropLargest();
     }
     if (!scan.isWhole || !this.#sendSome(scan.events)) return true;
     scan.sent();
     this.#group = this.#variant = 0;
     this.#settleRound();
     return this.isBehind;
+  }
+
+  /** Clients that do not read can keep others only from revisions that are unusually large. */
+  #isTooLarge({ heldBytes }: EventBatch): boolean {
+    const { responseBytes } = this.#limits;
+    return heldBytes > responseBytes / 4 && heldBytes + this.#unread.bytes / 2 > responseBytes;
   }
 
   /**
@@ -331,7 +342,7 @@ export class WatchHub implements ChangeListener {
     // Those that begin after this revision go first, or a round would collect it for them again.
     for (const watcher of this.#round.splice(0).sort((a, b) => Number(b.next > cursor) - Number(a.next > cursor))) {
       if (watcher.state !== 'catching') continue;
-      if (watcher.group === largest && watcher.next <= cursor) this.#dropIfCompacted(watcher, cursor + 1);
+      if (watcher.group === largest && watcher.next <= cursor) this.#dropIfCompacted(watcher, cursor + 1, tooLargeReason);
       else {
         watcher.group.catching.remove(watcher);
         this.#queue(watcher);
@@ -471,6 +482,7 @@ export class WatchHub implements ChangeListener {
       this.#eventsSent += batch.encoded;
       watcher.quiet = false;
       watcher.stream.sink.events(watcher, batch);
+      this.#unread.sent(watcher.stream, batch);
     }
   }
 
@@ -506,11 +518,11 @@ export class WatchHub implements ChangeListener {
     this.#suspended?.add(watcher.group);
   }
 
-  #dropIfCompacted(watcher: Watcher, compacted: number): void {
+  #dropIfCompacted(watcher: Watcher, compacted: number, reason?: string): void {
     if (watcher.next >= compacted) return;
     this.#end(watcher);
     watcher.state = 'compacted';
-    watcher.stream.sink.compacted(watcher, compacted);
+    watcher.stream.sink.compacted(watcher, compacted, reason);
   }
 
   /** Removes the watcher from wherever it is. */

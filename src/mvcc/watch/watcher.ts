@@ -99,7 +99,7 @@ export interface WatchSink {
   /** The batch's bytes are valid only during the call. */
   events(watcher: Watcher, batch: EventBatch): void;
   /** The watcher has ended, because the next revision that it needs is older than the compacted one. */
-  compacted(watcher: Watcher, compactedRevision: number): void;
+  compacted(watcher: Watcher, compactedRevision: number, reason?: string): void;
 }
 
 /** All watchers of one client stream. */

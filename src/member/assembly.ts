@@ -7,6 +7,7 @@
  *
  * Raft starts with the membership as of the applied index, and delivers only the entries after it.
  */
+
 import type { AlarmStore } from '../apply/alarm-store.js';
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Guard } from '../auth/guard.js';
@@ -46,6 +47,8 @@ import { Repair } from './repair/repair.js';
 import { Replica } from './replica.js';
 import { ReplicatedState, type ReplicatedStateParts } from './replicated-state.js';
 import { RequestIds } from './request-ids.js';
+import { memoryBudgetOf } from './resources/memory-budget.js';
+import { ResourceMonitor } from './resources/resource-monitor.js';
 import { RetainedLog } from './retained-log.js';
 import { SkippedEntries } from './skipped-entries.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
@@ -101,6 +104,7 @@ interface MemberTasks {
   readonly transfer: LeaderTransfer;
   readonly downgrades: Downgrades;
   readonly background: BackgroundTasks;
+  readonly resources: ResourceMonitor;
 }
 
 export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'counters' | 'tokens'> {
@@ -202,7 +206,7 @@ function coreOf(
     neededAfter: () => Math.min(member.neededAfter(), snapshotSends.neededAfter()),
     raftApplied: () => node.basicStatus().applied,
   });
-  const hub = new WatchHub(store);
+  const hub = new WatchHub(store, { responseBytes: memoryBudgetOf(options.memoryLimitBytes).responseBytes });
   store.listener = new WatchTimes(hub, counters.server, nowMs);
   const shared = { world, log, committer, applier, members, departure, counters: counters.server };
   const { guard, auth, leases, alarms, kv, v2 } = state;
@@ -277,7 +281,11 @@ function backgroundTasksOf(
     v2: new V2Tasks({ guard, member, world, log, leases, members, v2 }, options.servesV2),
     autoCompactor: autoCompactor(options.autoCompaction),
   });
+  const watched = { ...core, peers: world.peers, background, log, counters: counters.server };
+  const resources = new ResourceMonitor(options.memoryLimitBytes, watched);
+  member.onTick(() => resources.tick());
   return {
+    resources,
     deadlines,
     leaseTasks,
     reconfiguration,

@@ -110,6 +110,8 @@ export class Replica implements MemberApi {
   #stopped = false;
   #driving = false;
   #campaigned = false;
+  /** Too many entries wait in memory for the value store. More are dropped, and the leader sends them again later. */
+  #isBacklogged = false;
   readonly #leader: KnownLeader;
   readonly #entries: CommittedEntries;
 
@@ -399,7 +401,11 @@ export class Replica implements MemberApi {
     const now = this.#world.nowMs();
     this.#expire(now);
     this.#admission.tick(now);
-    this.#admission.isStoreBehind = this.#parts.committer.lagsBy(this.#admission.bytesMax);
+    const { committer } = this.#parts;
+    const { bytesMax } = this.#admission;
+    this.#admission.isStoreBehind = committer.lagsBy(bytesMax);
+    // Uncommitted entries alone must not count: it may take a new leader's entry to commit them.
+    this.#isBacklogged = this.#committed > committer.durable && committer.lagsBy(3 * bytesMax);
     this.#reads.tick(now, this.leader !== noMember);
     this.endTurn();
     this.#parts.committer.tick(now);
@@ -437,6 +443,7 @@ export class Replica implements MemberApi {
     // A snapshot without a term was requested for a repair that has ended since.
     if (this.#stopped || (message.type === messageType.snap && message.term === 0)) return;
     if (!this.#peerMessages.accepts(message) || this.historyGuard?.admits(message) === false) return;
+    if (this.#isBacklogged && message.type === messageType.app) return;
     if (message.type === messageType.prop) return this.#forwarding.received(message);
     if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
       this.#leader.transferMs = this.#world.nowMs();

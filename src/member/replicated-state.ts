@@ -3,9 +3,6 @@
  * state machine that applies entries to them. It changes only as entries are applied.
  */
 
-import { printBytes } from '../base/go-text.js';
-import { Unservable } from '../base/unservable.js';
-import type { MemoryBudget } from './resources/memory-budget.js';
 import { AlarmStore } from '../apply/alarm-store.js';
 import { KvApplier } from '../apply/kv-applier.js';
 import { answerBytesMax } from '../apply/outcome.js';
@@ -15,7 +12,9 @@ import { AuthStore } from '../auth/store.js';
 import type { Tokens } from '../auth/tokens.js';
 import { UserGuard } from '../auth/user-guard.js';
 import type { Counters, LeaseCounters } from '../base/counters.js';
+import { printBytes } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
+import { Unservable } from '../base/unservable.js';
 import { MembershipStore } from '../cluster/store.js';
 import { membershipTexts } from '../cluster/texts.js';
 import { LeaseStore, ttlSecondsMin } from '../lease/store.js';
@@ -31,6 +30,7 @@ import { storeLease } from '../v2/marker-leases.js';
 import { V2Store } from '../v2/store.js';
 import type { MemberOptions } from './options.js';
 import { loadMembers } from './recorded-members.js';
+import type { MemoryBudget } from './resources/memory-budget.js';
 import { memoryBudgetOf } from './resources/memory-budget.js';
 
 export interface ReplicatedStateParts {
@@ -109,7 +109,7 @@ export class ReplicatedState {
 
 /** The limit was lowered, or the data came from a larger member. The kernel would kill this one without a word. */
 function refuseTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryBudget): void {
-  if (!(index instanceof PagedKeyIndex) || index.sizeBytes <= indexBytes) return;
+  if (!(index instanceof PagedKeyIndex) || index.usedBytes <= indexBytes) return;
   throw new Unservable(
     `the keys and revisions do not fit in the memory limit of ${printBytes(limitBytes)}`,
     'raise the memory limit; the data is intact',

@@ -219,7 +219,8 @@ export class Compactor {
     const [main, sub] = [this.#nextMain, this.#nextSub];
     values.scan(main, sub, job.revision + 1, this.#visit);
     const gone = this.#gone;
-    for (let i = 0; i < gone.length; i += 4) values.drop(gone[i] as number, gone[i + 1] as number, gone[i + 2] === 1, gone[i + 3]);
+    for (let i = 0; i < gone.length; i += 4)
+      values.drop(gone[i] as number, gone[i + 1] as number, gone[i + 2] === 1, gone[i + 3]);
     this.droppedTotal += gone.length / 4;
     const more = this.#nextMain !== main || this.#nextSub !== sub;
     if (!more) this.#finish(job, nowMs);

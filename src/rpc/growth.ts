@@ -4,7 +4,13 @@
  */
 import { equalBytes, utf8 } from '../base/bytes.js';
 import { type KeyIndex, KeyState } from '../mvcc/key-index.js';
-import { type Compare, compareOperand, compareResult, compareTarget, type RequestOp } from '../wire/messages/txn-request.js';
+import {
+  type Compare,
+  compareOperand,
+  compareResult,
+  compareTarget,
+  type RequestOp,
+} from '../wire/messages/txn-request.js';
 
 /** It does not exist before the first compaction. */
 const compactionMarker = utf8('compact_rev_key');
@@ -16,9 +22,15 @@ export function createsKey(op: RequestOp, index: KeyIndex): boolean {
   if (op.kind !== 'txn') return false;
   const creates = (inner: RequestOp) => createsKey(inner, index);
   // If another client has just deleted the key, a guarded update must fail as a conflict.
-  const isGuarded = op.compare.some((each) => needsKey(each) && op.success.every((inner) => inner.kind === 'put' && equalBytes(inner.key, each.key)));
+  const isGuarded = op.compare.some(
+    (each) => needsKey(each) && op.success.every((inner) => inner.kind === 'put' && equalBytes(inner.key, each.key)),
+  );
   return (!isGuarded && op.success.some(creates)) || op.failure.some(creates);
 }
 
 const needsKey = ({ result, target, operand, number, rangeEnd }: Compare): boolean =>
-  result === compareResult.equal && target === compareTarget.mod && operand === compareOperand.mod && number > 0 && rangeEnd.length === 0;
+  result === compareResult.equal &&
+  target === compareTarget.mod &&
+  operand === compareOperand.mod &&
+  number > 0 &&
+  rangeEnd.length === 0;

@@ -99,7 +99,11 @@ class ClientWatch implements WatchSink {
   }
 
   compacted(watcher: Watcher, compactRevision: number, cancelReason?: string): void {
-    this.answers.control(this.call, 0, watcher.id, { canceled: true, compactRevision, ...(cancelReason && { cancelReason }) });
+    this.answers.control(this.call, 0, watcher.id, {
+      canceled: true,
+      compactRevision,
+      ...(cancelReason && { cancelReason }),
+    });
   }
 }
 

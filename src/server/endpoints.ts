@@ -19,6 +19,7 @@ import { etcdFamilies } from '../http/metrics/etcd-metrics.js';
 import { type ProcessStats, processFamilies } from '../http/metrics/process-metrics.js';
 import type { Gzip } from '../http/metrics/scrape.js';
 import { peerRoutes } from '../http/peer-port.js';
+import { pressureRoute } from '../http/pressure.js';
 import { repairFamilies, repairPeerRoute, revisionsRoute, withinBoundary } from '../http/repair.js';
 import { bodilessRoutes, portRouter, type Routes, wholeRoutes } from '../http/router.js';
 import { type Page, pageRoutes } from '../http/ui-api/page.js';
@@ -143,6 +144,7 @@ export function endpointsOf(
       wholeRoutes(
         withinBoundary(assembled.boundary, [
           versionRoute(port),
+          pressureRoute(member.clusterId, assembled.resources),
           backupStatusRoute(counters.backup, assembled.wallMs),
           repairPeerRoute(assembled.repair),
           revisionsRoute(assembled.repair),
@@ -166,8 +168,7 @@ export function endpointsOf(
 }
 
 function v2RoutesOf(assembled: Assembled, requests: KeyRequests, { taskQueue, passwords }: EndpointParts): Routes {
-  const { kv, background, reconfiguration, restoring, wallMs } = assembled;
-  const room = { hasRoom: (cost: number) => kv.admits(cost), outOfSpace: () => background.outOfSpace() };
+  const { resources: room, reconfiguration, restoring, wallMs } = assembled;
   const isRestoring = () => restoring.active;
   const { usersByCertificate } = assembled.options;
   const own = {

@@ -59,7 +59,7 @@ export function memberServices(
   maintenance: StoreMaintenance,
   options: ServiceOptions,
 ): MemberServices {
-  const { guard, auth, tokens, member, store, kv, hub, members, background, alarms, leases, deadlines, ids, counters } =
+  const { guard, auth, tokens, member, store, kv, hub, members, resources, alarms, leases, deadlines, ids, counters } =
     assembled;
   const { maxRequestBytes } = assembled.options;
   const { log, reconfiguration, transfer, downgrades } = assembled;
@@ -69,16 +69,16 @@ export function memberServices(
   const answers = new Answers(member, guard, internalLeases(assembled), localLogins);
   const watch = new WatchMethod(
     { answers, hub, counters: counters.server, random },
-    { maxRequestBytes, progressNotifyMs },
+    { maxRequestBytes, progressNotifyMs, watcherBytes: resources.budget.watcherBytes },
   );
-  const outOfSpace = () => background.outOfSpace();
-  const room = { hasRoom: (cost: number) => kv.admits(cost), outOfSpace };
+  const outOfSpace = () => resources.raiseAlarm();
+  const room = resources;
   const nextLeaseId = () => ids.nextLeaseId();
   const lessor = lessorOf(assembled, taskQueue);
   const acquisition = { answers, store, hub, room, taskQueue, nextLeaseId };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const services = new Map([
-    ...authMethods({ answers, store: auth, passwords }),
+    ...authMethods({ answers, store: auth, passwords, resources }),
     ...loginMethods({ answers, store: auth, tokens, localLogins, passwords, log }),
     ...kvMethods({
       answers,
@@ -90,6 +90,7 @@ export function memberServices(
       maxTxnOps,
       maxRequestBytes,
       outOfSpace,
+      resources,
       counters: counters.server,
     }),
     ...watchMethods(watch),

@@ -59,7 +59,7 @@ class Cluster extends MemoryServers {
 test('one member that is low on memory makes all refuse growth, until Kubernetes has shrunk its data', () => {
   const cluster = new Cluster();
   cluster.fill();
-  cluster.wait(20_000);
+  cluster.wait(8000);
   const { replica } = cluster.member(1);
   const { committed } = replica;
   const creation = { request: { case: 'requestPut', value: { key: utf8('new') } } } as const;
@@ -135,15 +135,16 @@ test('a full disk stops the cluster only if no quorum has room', () => {
 });
 
 test('a follower whose value store is stuck takes a bounded number of entries, and catches up afterwards', () => {
-  const cluster = new MemoryServers(3, { bufferScale: 1 / 4096 });
+  const cluster = new MemoryServers(3, { bufferScale: 1 / 64 });
   const leader = all.find((number) => cluster.member(number).replica.isLeader) ?? 0;
   const { store, storage } = cluster.member((leader % 3) + 1).parts;
   const { commit } = store.values;
   const stuck: (() => void)[] = [];
   store.values.commit = (done) => stuck.push(done);
-  for (let n = 0; n < 300; n++) equal(cluster.request(leader, KV.method.put, { key: utf8(keyOf(n)) }).refusal, '');
-  ok(storage.dataBytes < 200_000, `${storage.dataBytes}`);
+  const value = new Uint8Array(200_000);
+  for (let n = 0; n < 120; n++) equal(cluster.request(leader, KV.method.put, { key: utf8('k'), value }).refusal, '');
+  ok(storage.dataBytes < 15e6, `${storage.dataBytes}`);
   store.values.commit = commit;
   for (const done of stuck) store.values.commit(done);
-  cluster.until(() => store.revision === 301, 'the follower');
+  cluster.until(() => store.revision === 121, 'the follower');
 });

@@ -311,7 +311,7 @@ export class V2Store {
   }
 
   has(path: string): boolean {
-    return this.#tree.find(path) instanceof Node;
+    return this.#tree.find(path, this.index) instanceof Node;
   }
 
   /** Objects in the heap need as much again for their garbage. */

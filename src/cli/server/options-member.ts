@@ -59,7 +59,12 @@ export const member = {
     int64,
     'Database size at which writes are refused. 0 means 2 GiB, a negative number means no limit.',
   ),
-  memoryLimitBytes: option('memory-limit-bytes', 0, int64, 'Memory that the member plans with. 0 means the limit of its cgroup or machine, a negative number lets the data grow without a limit.'),
+  memoryLimitBytes: option(
+    'memory-limit-bytes',
+    0,
+    int64,
+    'Memory that the member plans with. 0 means the limit of its cgroup or machine, a negative number lets the data grow without a limit.',
+  ),
   diskReserveBytes: option(
     'disk-reserve-bytes',
     0,

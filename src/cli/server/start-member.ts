@@ -45,7 +45,11 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   const localAddress = localAddressOf(config, log);
   const tracing = tracingOf(config, log);
   const settings: HostSettings = {
-    member: { ...memberOptions(config), ...sizes.member, memoryLimitBytes: config.memoryLimitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes },
+    member: {
+      ...memberOptions(config),
+      ...sizes.member,
+      memoryLimitBytes: config.memoryLimitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes,
+    },
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
     cluster: () => ({

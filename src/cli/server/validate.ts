@@ -39,6 +39,8 @@ export function* faultsOf(config: Config, notes: Note[]): Faults {
   yield* tlsFaults(config);
   yield* backupFlagFaults(config);
   yield* replacementFaults(config);
+  if (config.memoryLimitBytes > 0 && config.memoryLimitBytes < 64 << 20)
+    yield `--memory-limit-bytes is in bytes, and ${config.memoryLimitBytes} is less than 64 MiB`;
 }
 
 function* bindFaults(config: Config, notes: Note[]): Faults {

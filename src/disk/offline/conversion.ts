@@ -10,7 +10,6 @@
  * any point. Ours then begins again, because etcd may have run in between.
  */
 
-import { unreservedShare } from '../../member/resources/pressure.js';
 import { existsSync, linkSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { uint64Of } from '../../base/bytes.js';
@@ -22,6 +21,7 @@ import { Unservable } from '../../base/unservable.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { loadMembers } from '../../member/recorded-members.js';
 import type { MemoryBudget } from '../../member/resources/memory-budget.js';
+import { unreservedShare } from '../../member/resources/pressure.js';
 import { stateFits } from '../../member/resources/state-size.js';
 import { replayMembers } from '../../member/trusted-members.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';

@@ -90,7 +90,8 @@ class Pair {
   drop(): void {
     const [row] = this.rows.splice(this.random.below(this.rows.length), 1);
     if (row === undefined) return;
-    for (const store of [this.plain, this.stored]) store.drop(row.main, row.sub, row.tombstone);
+    this.stored.drop(row.main, row.sub, row.tombstone, this.plain.get(row.main, row.sub)?.length);
+    this.plain.drop(row.main, row.sub, row.tombstone);
     equal(this.stored.get(row.main, row.sub), undefined);
   }
 
@@ -444,7 +445,7 @@ test('damaged data is never served, neither by reads nor after a start', async (
   equal(damaged.get(50, 0)?.length, 200);
   throws(() => contents(damaged), DamagedFile);
   // A scan skips blocks without remaining rows, so later scans do not repeat the work of a compaction.
-  for (let main = 2; main < 30; main++) damaged.drop(main, 0, false);
+  for (let main = 2; main < 30; main++) damaged.drop(main, 0, false, 200);
   equal(contents(damaged).length, 30);
   await damaged.close();
   ftruncateSync(file, statSync(path).size - 1);
@@ -519,6 +520,9 @@ test('a large row that is dropped among small ones frees its own size', async ()
   await committed(store);
   store.drop(5, 0, false, 3000);
   ok(store.sizeBytes() - store.sizeInUseBytes() >= 3000);
-  deepEqual([4, 5, 6].map((main) => store.get(main, 0)?.length), [40, undefined, 40]);
+  deepEqual(
+    [4, 5, 6].map((main) => store.get(main, 0)?.length),
+    [40, undefined, 40],
+  );
   await store.close();
 });

@@ -34,7 +34,10 @@ export function limitGarbage(limitBytes: number): void {
     const { external_memory, used_heap_size } = getHeapStatistics();
     const bytes = used_heap_size + external_memory;
     lowestBytes = Math.min(lowestBytes, bytes);
-    if (bytes - lowestBytes > limitBytes / 8 && (isSmall || used_heap_size > limitBytes / 3 || bytes > 0.7 * limitBytes)) {
+    if (
+      bytes - lowestBytes > limitBytes / 8 &&
+      (isSmall || used_heap_size > limitBytes / 3 || bytes > 0.7 * limitBytes)
+    ) {
       collect();
       // V8 frees the buffers in the background, so later looks find the new low.
       lowestBytes = bytes;

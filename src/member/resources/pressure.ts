@@ -26,7 +26,8 @@ export function levelOf(headroom: number, before: Level): Level {
 /** The share of the memory budget that comes before the reserve. */
 export const unreservedShare = 0.9;
 
-export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number => (1 - usedBytes / budgetBytes) / (1 - unreservedShare);
+export const memoryHeadroomOf = (usedBytes: number, budgetBytes: number): number =>
+  (1 - usedBytes / budgetBytes) / (1 - unreservedShare);
 
 /** What a member tells the others. `short`: do not count on its disk. `low`: refuse growth. */
 export type Report = 'ok' | 'short' | 'low';

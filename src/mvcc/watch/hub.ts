@@ -17,7 +17,7 @@
  * No call here takes long. History is read in slices, and the number of bytes that one call sends is limited. Watchers
  * beyond that limit fall behind and catch up in slices.
  */
-import { UnreadResponses } from './unread-responses.js';
+
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { Int64 } from '../../wire/proto/int64.js';
@@ -26,6 +26,7 @@ import type { EventBatch } from './event-batch.js';
 import { EventCollector } from './event-collector.js';
 import { HistoryScan, type ScanLimits, type Subscribers } from './history-scan.js';
 import { Ranges } from './ranges.js';
+import { UnreadResponses } from './unread-responses.js';
 import { variantBit, Watcher, type WatcherGroup, type WatcherList, type WatchSink, WatchStream } from './watcher.js';
 
 /** Limits for the work of one call. */
@@ -67,7 +68,7 @@ const usualLimits: HubLimits = {
 const tooLargeReason = "the events of one revision do not fit in the member's memory limit";
 const bytesPerWatcher = 512;
 /** Estimates of the memory that these take in the heap. A stream includes its call. */
-const heapBytes = { stream: 2048, watcher: 256, group: 1024 } as const;
+const heapBytes = { stream: 2048, watcher: 256, group: 512 } as const;
 const groupBytesOf = ({ key, end }: WatcherGroup): number => heapBytes.group + 2 * (key.length + (end?.length ?? 0));
 
 export type WatchWanted = {
@@ -342,7 +343,8 @@ export class WatchHub implements ChangeListener {
     // Those that begin after this revision go first, or a round would collect it for them again.
     for (const watcher of this.#round.splice(0).sort((a, b) => Number(b.next > cursor) - Number(a.next > cursor))) {
       if (watcher.state !== 'catching') continue;
-      if (watcher.group === largest && watcher.next <= cursor) this.#dropIfCompacted(watcher, cursor + 1, tooLargeReason);
+      if (watcher.group === largest && watcher.next <= cursor)
+        this.#dropIfCompacted(watcher, cursor + 1, tooLargeReason);
       else {
         watcher.group.catching.remove(watcher);
         this.#queue(watcher);

@@ -12,6 +12,7 @@ const own = new Set([
   'discovery',
   'discoveryProxy',
   'diskReserveBytes',
+  'memoryLimitBytes',
   'enableV2',
   'ui',
 ]);

@@ -54,7 +54,12 @@ function notePeak(t, member) {
 async function restart(t, member) {
   notePeak(t, member);
   await member.stop('SIGKILL');
-  await member.start().ready();
+  member.start();
+  // `/health` fails under NOSPACE.
+  await waitFor('the restart', () => {
+    ok(member.process.isRunning, member.process.tail);
+    return fetch(`http://127.0.0.1:${member.port}/version`).catch(() => false);
+  });
   return connect(t, member);
 }
 

@@ -124,6 +124,7 @@ export const routeDemands = {
     '/quorate/history': 'user',
     '/quorate/locks': 'user',
     '/quorate/backups': 'root',
+    '/quorate/backups/chain': 'user',
     '/quorate/backups/snapshot': 'root',
     '/quorate/slow': 'root',
     '/quorate/configuration': 'root',

@@ -20,6 +20,8 @@ export interface Chain extends NamedChain {
   readonly tail: Run | undefined;
   /** Undefined in format 1, which does not record it. */
   readonly coverage: readonly Span[] | undefined;
+  /** None of the newest files could be read, so `coverage` is empty for now. */
+  readonly isCoverageUnread?: boolean;
   /** Why the chain's folders cannot be listed, if that is so. */
   readonly unreadable?: string;
 }
@@ -98,33 +100,48 @@ async function readEnd(repository: Repository, chain: NamedChain, foreign?: Fore
   const snapshots = await repository.snapshots(chain.name, foreign);
   const newest = snapshots.at(-1);
   const tail = newest && new Run(newest);
-  const heads: StoredChanges[] = [];
+  let heads = await newestFiles(repository.changes(chain, newest?.index), tail);
+  let back = 1;
+  const fromEarlier = () => newestFiles(repository.changes(chain, snapshots.at(-++back)?.index));
   // The changes may not have reached the newest snapshots yet.
-  for (let back = 1; heads.length === 0 && back <= snapshots.length + 1; back++) {
-    for await (const file of repository.changes(chain, snapshots.at(-back)?.index)) {
-      tail?.add(file);
-      if (heads.push(file) > 100 * headsKept) heads.sort(newestFirst).splice(headsKept);
-    }
+  while (heads.length === 0 && back <= snapshots.length) heads = await fromEarlier();
+  const end = { ...chain, snapshots, head: heads[0], tail };
+  if (chain.info?.format === 1) return { ...end, coverage: undefined };
+  const found = await coverageIn(repository, heads);
+  if (found === 'none' && chain.info === undefined && heads.every(({ sequence }) => sequence === 0))
+    return { ...end, coverage: undefined };
+  const coverage =
+    typeof found === 'string' && heads.length < headsKept ? await coverageIn(repository, await fromEarlier()) : found;
+  return typeof coverage === 'string' ? { ...end, coverage: [], isCoverageUnread: true } : { ...end, coverage };
+}
+
+/** The last few files, newest first. All are added to `run`. */
+export async function newestFiles(files: AsyncIterable<StoredChanges>, run?: Run): Promise<StoredChanges[]> {
+  const heads: StoredChanges[] = [];
+  for await (const file of files) {
+    run?.add(file);
+    if (heads.push(file) > 100 * headsKept) heads.sort(newestFirst).splice(headsKept);
   }
-  heads.sort(newestFirst).splice(headsKept);
-  return { ...chain, snapshots, head: heads[0], tail, coverage: await coverageIn(repository, chain, heads) };
+  return heads.sort(newestFirst).slice(0, headsKept);
 }
 
 const newestFirst = (a: StoredChanges, b: StoredChanges): number => b.index - a.index || b.sequence - a.sequence;
 
-async function coverageIn(repository: Repository, { info }: NamedChain, heads: readonly StoredChanges[]) {
-  if (info?.format === 1) return undefined;
-  let mayBeFormat1 = info === undefined;
+export async function coverageIn(repository: Repository, heads: readonly StoredChanges[]) {
+  let failure: 'none' | 'damaged' = 'none';
   for (const file of heads) {
     const coverage = await repository.readCoverage(file).catch(onlyDamage);
-    if (coverage instanceof Damage) mayBeFormat1 = false;
+    if (coverage instanceof Damage) failure = 'damaged';
     else if (coverage !== undefined) return coverage;
   }
-  return mayBeFormat1 && heads.every(({ sequence }) => sequence === 0) ? undefined : [];
+  return failure;
 }
 
 export const newestRevisionOf = ({ snapshots, head }: Pick<Chain, 'snapshots' | 'head'>): number =>
   Math.max(snapshots.at(-1)?.revision ?? 0, head?.revision ?? 0);
+
+/** Part of the stored reason for a new chain, if a verification of the previous one gave other data. */
+export const differsText = 'it differs from this member';
 
 export const gapText = ({ first, last, before }: Gap): string =>
   `a file is missing before ${before}: none has the log entries ${first} to ${last}`;

@@ -73,6 +73,30 @@ function addMark(spans: Span[], { index, revision, timeMs, untilMs }: TimedMark,
   return true;
 }
 
+/** Unites the summaries of two members that wrote one chain at once. A record of a clock that was set back is never united away. */
+export function mergeCoverage(own: readonly Span[], other: readonly Span[]): readonly Span[] {
+  const [ownJump, otherJump] = [lastJumpBack(own), lastJumpBack(other)];
+  const [ownIndex, otherIndex] = [own[ownJump]?.from.index ?? 0, other[otherJump]?.from.index ?? 0];
+  if (ownIndex !== otherIndex) return ownIndex > otherIndex ? own : other;
+  const recent = [...own.slice(Math.max(0, ownJump)), ...other.slice(Math.max(0, otherJump))];
+  const united: Span[] = [];
+  for (const span of recent.sort((a, b) => a.from.timeMs - b.from.timeMs)) {
+    const last = united.at(-1);
+    if (last === undefined || span.from.timeMs > last.to.timeMs + 1) united.push(span);
+    else {
+      const to = {
+        ...(span.to.index > last.to.index ? span.to : last.to),
+        timeMs: Math.max(span.to.timeMs, last.to.timeMs),
+      };
+      united[united.length - 1] = { from: last.from, to, shortGaps: Math.max(last.shortGaps, span.shortGaps) };
+    }
+  }
+  return shortened([...own.slice(0, Math.max(0, ownJump)), ...united]);
+}
+
+const lastJumpBack = (spans: readonly Span[]): number =>
+  spans.findLastIndex(({ from }, i) => from.timeMs <= (spans[i - 1]?.to.timeMs ?? -Infinity));
+
 /** Joins spans across the shortest gaps. Spans that overlap stay apart, because they record a jump of the clock. */
 function shortened(spans: readonly Span[]): readonly Span[] {
   if (spans.length <= spansMax) return spans;

@@ -99,13 +99,18 @@ export const format1Warning =
 
 export type Row = readonly [label: string, text: string];
 
-export function coverageRows(chain: Chain, { ranges }: Inventory, all: readonly Chain[]): Row[] {
+export function coverageRows(chain: Chain, { ranges, unlisted }: Inventory, all: readonly Chain[]): Row[] {
   if (chain.unreadable !== undefined) return [['BROKEN', chain.unreadable]];
   if (ranges.length === 0) return [['restores', 'nothing, because it has no snapshot']];
   const rows = ranges.flatMap(({ snapshot, end, gap }): Row[] => [
     ['restores', `${markText(snapshot)} to ${markText(end)}`],
     ...(gap === undefined ? [] : [['BROKEN', gapText(gap)] as const]),
   ]);
+  if (unlisted)
+    rows.push([
+      'not checked',
+      `the files of revisions ${unlisted.from.revision} to ${unlisted.to.revision}: use backup list --all-files`,
+    ]);
   if (chain.coverage === undefined) return [...rows, ['times', `not exact: the chain ${format1Warning}`]];
   const { spans, gaps } = timesOf(chain, ranges, all);
   const times = [

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import type { Span } from './coverage.js';
-import { BackupError, Damage, Missing } from './errors.js';
+import { BackupError, Damage, Missing, Unreadable } from './errors.js';
 import { type Changes, decodeChanges, encodeChanges, isFormat1 } from './format/change-file.js';
 import { coverageTrailer, splitTrailer } from './format/coverage-trailer.js';
 import { EncryptionKey } from './format/encryption.js';
@@ -92,12 +92,14 @@ export class Repository {
     return names.sort();
   }
 
-  async beginChain(chain: string, origin: Pick<ChainInfo, 'follows' | 'reason'>): Promise<void> {
+  async beginChain(chain: string, origin: Pick<ChainInfo, 'follows' | 'reason'>): Promise<ChainInfo> {
     await this.store.makeFolder(snapshotsFolder(chain));
     await this.store.makeFolder(changesFolder(chain));
-    await this.putInfo(chain, { format: backupFormat, keyId: this.key?.id ?? '', ...origin });
+    const info = { format: backupFormat, keyId: this.key?.id ?? '', ...origin };
+    await this.putInfo(chain, info);
     // If nothing can be read back, each new chain would count as broken and be followed by another.
     await wholeOf(this.store.get(infoPath(chain)));
+    return info;
   }
 
   putInfo(chain: string, info: ChainInfo): Promise<void> {
@@ -149,12 +151,22 @@ export class Repository {
     foreign?: ForeignListener,
   ): AsyncIterable<StoredChanges> {
     const folder = changesFolder(chain);
-    for await (const { name, sizeBytes } of this.store.walk(folder, listingStart(info, fromIndex))) {
+    let closed: string | undefined;
+    for await (const { name, isFolder, sizeBytes } of this.store.walk(folder, listingStart(info, fromIndex))) {
       const path = folder + name;
+      if (isFolder && /^[\d/]{16,}$/.test(name)) {
+        closed = path;
+        continue;
+      }
       const span = parseChangesName(name.replace(/^(\d{16}\/)+/, ''));
       if (span === undefined) foreign?.(path);
-      else if (span.index >= fromIndex) yield Object.assign(span, { path, sizeBytes });
+      else if (span.index >= fromIndex) {
+        closed = undefined;
+        yield Object.assign(span, { path, sizeBytes });
+      }
     }
+    // Without a later file, no gap would show that the chain goes on.
+    if (closed !== undefined) throw new Unreadable(closed, 'the folder cannot be listed');
   }
 
   /** `coverage` is that of the whole chain, including this file. */
@@ -202,6 +214,11 @@ export class Repository {
     // The digest inside does not tell this file from another valid snapshot. Encryption does.
     if (this.key === undefined) await this.#putText(checksumPath(path), `${sum.digest('hex')}  ${basename(path)}\n`);
     return path;
+  }
+
+  /** Throws if a file is missing or archived. */
+  async probe({ path }: StoredFile): Promise<void> {
+    for await (const _ of this.store.get(path)) return;
   }
 
   /** Yields a plain snapshot file. It is intact only if this ends without an error. */

@@ -1,5 +1,5 @@
 // Proves: under faults of members, clocks and the store, each restore is exact or refused, and the checker finds planted bugs.
-import { deepEqual, ok, rejects } from 'node:assert/strict';
+import { deepEqual, fail, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { simulateBackups } from './fixtures/simulation/run.js';
 
@@ -27,8 +27,9 @@ for (const [plant, finding] of [
   ['foreignChain', /a state that this cluster never had/],
   ['clearText', /is in clear text/],
 ] as const) {
-  test(`a planted bug is found: ${plant}`, () =>
-    rejects(async () => {
-      for (let seed = 1; seed <= 300; seed++) await simulateBackups(seed, { plant });
-    }, finding));
+  test(`a planted bug is found: ${plant}`, async () => {
+    for (let seed = 1; seed <= 300; seed++)
+      if (finding.test(await simulateBackups(seed, { plant }).then(() => '', String))) return;
+    fail(`no seed reports ${finding}`);
+  });
 }

@@ -6,7 +6,7 @@
  *       chain.json
  *       verified.json
  *       snapshots/0000000000001200-r560-20261226T130012.400Z.db               index, revision, time
- *       changes/0000000000001234-1201-r594-20261226T130014.345Z-1234.694d9b5a3c01e207-t7.changes
+ *       changes/0000000000001234-0000000000001201-r594-20261226T130014.345Z-1234.694d9b5a3c01e207-t7.changes
  *               last index, first index, revision, time, anchor, sequence
  *
  * The name of an encrypted file ends with `.enc`.
@@ -82,7 +82,7 @@ export function parseSnapshotName(name: string): Mark | undefined {
 }
 
 export const changesName = ({ index, first, revision, timeMs, anchor, sequence }: ChangeSpan): string =>
-  `${padded(index)}-${first}-r${revision}-${stamp(timeMs)}-${anchor.index}.${anchor.id}${sequence > 0 ? `-t${sequence}` : ''}.changes`;
+  `${padded(index)}-${padded(first)}-r${revision}-${stamp(timeMs)}-${anchor.index}.${anchor.id}${sequence > 0 ? `-t${sequence}` : ''}.changes`;
 
 /**
  * The subfolder of `changes/` for files that end at `index`, so that no folder grows with the retention. Each level is

@@ -61,9 +61,12 @@ export class LiveSource implements MemberSource {
   }
 
   get clock(): ClockVerdict {
+    return this.#clocks.verdict(readClocks(), this.#isOnlyVoter);
+  }
+
+  get #isOnlyVoter(): boolean {
     const { member, members } = this.#assembled;
-    const isOnlyVoter = members.list().every(({ id, isLearner }) => isLearner || id === member.memberId);
-    return this.#clocks.verdict(readClocks(), isOnlyVoter);
+    return members.list().every(({ id, isLearner }) => isLearner || id === member.memberId);
   }
 
   /** The newest entry for which any member was asked for a snapshot, once this member has applied it. */
@@ -81,26 +84,37 @@ export class LiveSource implements MemberSource {
     const term = this.#assembled.storage.term(this.#marked);
     if (typeof term !== 'number') throw new BackupError(receiving);
     const mark = { index: this.#marked, revision: this.#markedRevision, timeMs: this.clock.latestMs };
+    if (this.#isOnlyVoter) this.timeline.clockChecked(mark.index, this.clock.isTrusted);
+    // One answer is enough, and another member may hang.
+    else await new Promise<void>((heard) => void Promise.all(this.#askAll(heard)).then(() => heard()));
     return { ...mark, term, marks: this.timeline.copy(readClocks()), confirmedMs: isConfirmed ? askedMs : 0 };
   }
 
   async survey(): Promise<Survey> {
-    const { members, peers, counters } = this.#assembled;
     this.#surveyedMs = performance.now();
-    const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-    this.peers = (await Promise.all(connected.map(({ id }) => this.#ask(id)))).filter((status) => status !== undefined);
-    const { backup } = counters;
+    this.peers = (await Promise.all(this.#askAll(() => {}))).filter((status) => status !== undefined);
+    const { backup } = this.#assembled.counters;
     backup.suspectIndex = Math.max(backup.suspectIndex, ...this.peers.map(({ suspectIndex }) => suspectIndex));
     return { peers: this.peers, recordsTimes: this.timeline.isRecording(readClocks()) };
   }
 
-  #ask(id: MemberId): Promise<PeerStatus | undefined> {
+  #askAll(heard: () => void): Promise<PeerStatus | undefined>[] {
+    const { members, peers } = this.#assembled;
     const askedMs = performance.now();
+    const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
+    return connected.map(({ id }) => this.#ask(id, askedMs, heard));
+  }
+
+  #ask(id: MemberId, askedMs: number, heard: () => void): Promise<PeerStatus | undefined> {
+    const index = this.#marked;
     return new Promise((resolve) =>
       this.#assembled.peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => {
         const { nowMs, wantedIndex, snapshotRequests } = basicsIn(answer);
-        if (answer !== undefined && answer.status < 500)
+        if (answer !== undefined && answer.status < 500) {
           this.#clocks.heard(idToHex(id), askedMs, performance.now(), nowMs);
+          this.timeline.clockChecked(index, this.clock.isTrusted);
+          heard();
+        }
         const { backup } = this.#assembled.counters;
         backup.wantedIndex = Math.max(backup.wantedIndex, wantedIndex);
         backup.snapshotRequests = Math.max(backup.snapshotRequests, snapshotRequests);

@@ -1,5 +1,5 @@
 /** Compares this member's clock with those of the others. etcd and older releases do not tell theirs. */
-import { clockDifferenceMsMax, roundTripMsMax } from '../coverage.js';
+import { clockDifferenceMsMax, clockStepMsMax, roundTripMsMax } from '../coverage.js';
 import type { Now } from './source.js';
 
 export interface ClockVerdict {
@@ -15,15 +15,20 @@ const rememberMs = 3_600_000;
 
 export class PeerClocks {
   /** Each clock is kept as its offset from the monotonic one, so a jump of this member's clock shows at once. */
-  readonly #clocks = new Map<string, { readonly offsetMs: number; readonly heardMs: number }>();
+  readonly #clocks = new Map<string, { readonly offsetMs: number; readonly askedMs: number }>();
   #isInformed = false;
 
   /** A member has answered a request. The first two times are monotonic. */
   heard(id: string, askedMs: number, heardMs: number, wallMs: number | undefined): void {
-    for (const [other, clock] of this.#clocks) if (heardMs - clock.heardMs > rememberMs) this.#clocks.delete(other);
+    for (const [other, clock] of this.#clocks) if (heardMs - clock.askedMs > rememberMs) this.#clocks.delete(other);
     if (wallMs === undefined) this.#clocks.delete(id);
-    else if (heardMs - askedMs > roundTripMsMax) return;
-    else this.#clocks.set(id, { offsetMs: wallMs - (askedMs + heardMs) / 2, heardMs });
+    else {
+      // If this machine was frozen, both of its clocks have stopped, and all that it knows of the others is out of date.
+      const hasLeapt = wallMs - heardMs > (this.#clocks.get(id)?.offsetMs ?? Infinity) + clockStepMsMax;
+      if (hasLeapt) for (const [other, clock] of this.#clocks) if (clock.askedMs < askedMs) this.#clocks.delete(other);
+      if (heardMs - askedMs > roundTripMsMax && !hasLeapt) return;
+      this.#clocks.set(id, { offsetMs: wallMs - (askedMs + heardMs) / 2, askedMs });
+    }
     this.#isInformed = true;
   }
 

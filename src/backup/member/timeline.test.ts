@@ -7,6 +7,7 @@ import { marksIn, Timeline } from './timeline.js';
 
 function member(marksMax?: number) {
   const timeline = new Timeline(marksMax);
+  timeline.clockChecked(Infinity, true);
   const clock = { wallMs: 100_000, monotonicMs: 0 };
   let index = 0;
   let stored: readonly Span[] = [];

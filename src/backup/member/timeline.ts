@@ -24,6 +24,7 @@ export class Timeline {
   /** Monotonic. Reads that began before the last jump of the clock confirm nothing. */
   #steadySinceMs = never;
   #wasTrusted = false;
+  #checkedIndex = 0;
 
   constructor(marksMax = 65_536) {
     this.#numbers = new Float64Array(marksMax * width);
@@ -48,6 +49,24 @@ export class Timeline {
     this.#numbers[this.#end - width + untilAt] = this.#validUntilMs;
   }
 
+  /**
+   * The clock was compared with another member's after `index` had been applied. Later marks do not count yet: a machine that
+   * was frozen applies its backlog before it can notice that its clock is behind.
+   */
+  clockChecked(index: number, isTrusted: boolean): void {
+    if (isTrusted) this.#checkedIndex = Math.max(this.#checkedIndex, index);
+    else {
+      this.#validUntilMs = never;
+      this.#wasTrusted = false;
+      this.#voidUnchecked(this.#numbers);
+    }
+  }
+
+  #voidUnchecked(numbers: Float64Array): void {
+    for (let at = this.#end - width; at >= 0 && this.#at(at + indexAt) > this.#checkedIndex; at -= width)
+      numbers[at + untilAt] = never;
+  }
+
   /** Whether the present time is being recorded. */
   isRecording(now: Now): boolean {
     this.#observe(now);
@@ -59,6 +78,7 @@ export class Timeline {
     this.#observe(now);
     const numbers = this.#numbers.slice(0, this.#end);
     numbers[this.#end - width + untilAt] = Math.min(this.#newest(untilAt), now.wallMs);
+    this.#voidUnchecked(numbers);
     return numbers;
   }
 

@@ -22,7 +22,7 @@ export type History = readonly Chain[];
 
 export const severalClusters = 'this place has the backups of several clusters: choose one with --chain';
 
-/** Returns the reason for a refusal, or histories. There are several only if each took the place of the one before. */
+/** Returns the reason for a refusal, or histories. There are several only if each began after the one before had ended. */
 export function eligibleHistories(all: readonly Chain[], { chain: part, cluster }: ClusterChoice): History[] | string {
   let histories = historiesOf(all);
   if (part) {
@@ -43,16 +43,17 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
   const rivals = histories.filter(
     (history) => usable.includes(history) || usable.every((other) => idOf(other) !== idOf(history)),
   );
-  return rivals.every((history, i) => i === 0 || succeeds(history, rivals[i - 1] ?? [])) ? rivals : severalClusters;
+  const isSeries = rivals.every((history, i) => i === 0 || beganAfter(history, rivals[i - 1] ?? []));
+  return rivals.length === 1 || (isSeries && cluster === undefined) ? rivals : severalClusters;
 }
 
 const idOf = ([first]: History) => clusterOf(first?.name ?? '');
 
-/** Whether `later` began after `earlier` had ended, as the same cluster or as one that was restored. */
-function succeeds(later: History, earlier: History): boolean {
-  const [first] = later;
-  const revision = (first?.snapshots[0] ?? first?.head)?.revision ?? 0;
-  const hasEnded = (chain: Chain) =>
-    newestRevisionOf(chain) <= revision && (chain.head?.timeMs ?? 0) <= beganMsOf(first?.name ?? '') + skewMs;
-  return earlier.every(hasEnded) && (idOf(later) === idOf(earlier) || revision >= bumpStep);
+const beganAfter = ([first]: History, earlier: History): boolean =>
+  earlier.every(({ head }) => (head?.timeMs ?? 0) <= beganMsOf(first?.name ?? '') + skewMs);
+
+/** Whether all later clusters are so far ahead, as after a restore, that a revision of `history` can mean none of them. */
+export function ownsItsRevisions(history: History, later: readonly History[]): boolean {
+  const newest = Math.max(...history.map(newestRevisionOf));
+  return later.every(([first]) => ((first?.snapshots[0] ?? first?.head)?.revision ?? 0) >= newest + bumpStep / 2);
 }

@@ -66,7 +66,8 @@ export async function withFileSets<T>(
     // An older snapshot needs all the change files that a newer one does.
     hasChanges &&= chain.snapshots.some(({ path }) => path === damaged);
     if (!hasChanges && distanceTo(target, snapshot) > 0) continue;
-    if ((await probe(repository, snapshot).catch(onlyDamage)) instanceof Damage) continue;
+    // A lifecycle rule archives all old snapshots, and their changes need not be listed to find that out.
+    if ((await repository.probe(snapshot).catch(onlyDamage)) instanceof Damage) continue;
     const others = await fileSetFrom(repository, chain, snapshot, target);
     if (others === undefined) hasChanges = false;
     else {
@@ -76,11 +77,6 @@ export async function withFileSets<T>(
   }
   if (outcome instanceof Damage) throw outcome;
   return outcome.result;
-}
-
-/** A lifecycle rule archives all old snapshots, and their changes need not be listed to find that out. */
-async function probe({ store }: Repository, { path }: StoredFile): Promise<void> {
-  for await (const _ of store.get(path)) return;
 }
 
 export interface Replayed extends Mark {

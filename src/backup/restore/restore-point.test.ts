@@ -117,3 +117,29 @@ test('the number of listed files does not grow with the retention', async (t) =>
   };
   equal(await costOf(40), await costOf(4));
 });
+
+test('an earlier cluster needs --chain, except for a revision that no later one can have had', async () => {
+  for (const [files, isBumped] of [
+    ['S30 31-40', false],
+    ['S1000000015', true],
+  ] as const) {
+    const { repository, bases } = place();
+    await putChain(repository, 'S10 11-20');
+    await putChain(repository, files, { beganMs: 25_000 });
+    await rejects(bases(time(15)), /several clusters/);
+    await rejects(bases(revision(15), { cluster: { id: 'c1', chains: [] } }), /several clusters/);
+    if (isBumped) deepEqual(await bases(revision(15)), [10]);
+    else await rejects(bases(revision(15)), /several clusters/);
+  }
+});
+
+test('a chain that failed its verification comes with a warning', async () => {
+  const { repository } = place();
+  const follows = await putChain(repository, 'S10 11-20');
+  await repository.beginChain(await putChain(repository, 'S30'), {
+    follows,
+    reason: 'it differs from this member: hash',
+  });
+  const { warning } = await choosePoint(repository, await readChains(repository), { target: revision(15) });
+  ok(warning?.includes('had wrong data'));
+});

@@ -1,5 +1,6 @@
 /** Turns what a user asks for into one state of one cluster, or refuses. */
-import { type Chain, gapText } from '../chain.js';
+import { visibleText } from '../../base/visible-text.js';
+import { type Chain, differsText, gapText } from '../chain.js';
 import { covers, repeatedTimes } from '../coverage.js';
 import { BackupError } from '../errors.js';
 import { newerFormat } from '../format/change-file.js';
@@ -7,7 +8,13 @@ import { requireKey } from '../format/encryption.js';
 import { clusterOf, infoPath, timeText } from '../format/names.js';
 import { format1Warning, overviewOf } from '../inventory.js';
 import { backupFormat, type Repository } from '../repository.js';
-import { type ClusterChoice, eligibleHistories, type History, severalClusters } from './cluster-choice.js';
+import {
+  type ClusterChoice,
+  eligibleHistories,
+  type History,
+  ownsItsRevisions,
+  severalClusters,
+} from './cluster-choice.js';
 import { bestFileSet, type FileSet, type LogTarget } from './file-set.js';
 import { format1IndexAt, indexAt } from './time-lookup.js';
 
@@ -47,26 +54,29 @@ export async function choosePoint(
     const rivals = choice.chain ? chains : all;
     const latest = histories.length > 1 ? severalClusters : await latestPoint(repository, chains, rivals);
     if (typeof latest === 'string') throw await refusal(latest);
-    return latest;
+    return withVerdict(latest, all);
   }
   if (target.kind === 'time' && isRepeated(chains, target.timeMs))
     throw await refusal(
       `the time ${timeText(target.timeMs)} is ambiguous, because a clock was set back: use --revision`,
     );
   const points: RestorePoint[] = [];
-  for (const history of histories) {
+  for (const [at, history] of histories.entries()) {
+    const later = histories.slice(at + 1);
     for (const chain of history.toReversed()) {
       const point = await (target.kind === 'time'
-        ? pointAtTime(repository, chain, target.timeMs, all)
+        ? pointAtTime(repository, chain, target.timeMs, chains)
         : pointAt(repository, chain, target));
       if (point === undefined) continue;
+      if (later.length > 0 && !(target.kind === 'revision' && ownsItsRevisions(history, later)))
+        throw await refusal(severalClusters);
       points.push(point);
       break;
     }
   }
   const [point, ...others] = points;
   if (others.length > 0) throw await refusal(severalClusters);
-  if (point !== undefined) return point;
+  if (point !== undefined) return withVerdict(point, all);
   const where =
     chains.length === all.length
       ? 'the backup'
@@ -76,6 +86,15 @@ export async function choosePoint(
   if (chains.some(({ tail }) => tail !== undefined && target.timeMs <= tail.end.timeMs))
     throw await refusal(`${missing}: choose another time, or use --revision`);
   throw await refusal(`${missing}: it ends before that. For its newest state, leave out --time`, NotSavedYet);
+}
+
+/** The chain that follows one says why that one was given up. */
+function withVerdict(point: RestorePoint, all: readonly Chain[]): RestorePoint {
+  const reason = all.find(({ info }) => info?.follows === point.chain.name && info.reason.includes(differsText))?.info
+    ?.reason;
+  if (reason === undefined) return point;
+  const warning = `either this chain or the member that verified it had wrong data (${visibleText(reason)})`;
+  return { ...point, warning: point.warning === undefined ? warning : `${point.warning}. Also, ${warning}` };
 }
 
 const isRepeated = (chains: History, timeMs: number): boolean =>
@@ -121,11 +140,11 @@ async function latestPoint(
   );
 }
 
-async function pointAtTime(repository: Repository, chain: Chain, timeMs: number, all: readonly Chain[]) {
+async function pointAtTime(repository: Repository, chain: Chain, timeMs: number, chosen: readonly Chain[]) {
   const { name, coverage, snapshots, tail } = chain;
   const span = coverage?.find((each) => covers(each, timeMs));
   if (tail === undefined) return undefined;
-  const isOpen = chain === all.at(-1);
+  const isOpen = chain === chosen.at(-1);
   const isBeyond = timeMs > tail.end.timeMs;
   if (coverage ? !span : snapshots.every((each) => each.timeMs > timeMs) || (isBeyond && !isOpen)) return undefined;
   requireReadable(repository, { chain });

@@ -22,8 +22,9 @@ export async function indexAt(
   );
   let damage: Damage | undefined;
   for (const start of new Set([hint?.index ?? first, first])) {
-    let reads = 0;
+    let [reads, isEarlyEnough] = [0, false];
     for await (const file of repository.changes(chain, start)) {
+      isEarlyEnough ||= file.sequence > 0 && span.from.timeMs <= file.timeMs && file.timeMs < timeMs - skewMs;
       if (file.sequence === 0 || file.timeMs < timeMs) continue;
       const changes = await repository.readChanges(file).catch(onlyDamage);
       if (changes instanceof Damage) damage ??= changes;
@@ -33,6 +34,7 @@ export async function indexAt(
       }
       if (++reads === readsMax) break;
     }
+    if (isEarlyEnough) break;
   }
   if (damage !== undefined) throw damage;
   return undefined;

@@ -62,17 +62,36 @@ export class FolderStore implements ObjectStore {
   *#filesBelow(folder: string, after: string): Iterable<Listed> {
     const [first = '', ...rest] = after.split('/');
     for (const entry of this.#entriesIn(folder, first)) {
-      if (entry.isFolder)
-        for (const file of this.#filesBelow(`${folder}${entry.name}/`, entry.name === first ? rest.join('/') : ''))
-          yield { ...file, name: `${entry.name}/${file.name}` };
+      if (entry.isFolder) yield* this.#filesInSubfolder(folder, entry.name, entry.name === first ? rest.join('/') : '');
       else if (entry.name > after) yield entry;
+    }
+  }
+
+  /** A subfolder that cannot be read is listed in place of its files, which then count as missing. */
+  *#filesInSubfolder(folder: string, name: string, after: string): Iterable<Listed> {
+    try {
+      for (const file of this.#filesBelow(`${folder}${name}/`, after)) yield { ...file, name: `${name}/${file.name}` };
+    } catch (cause) {
+      if (!(cause instanceof Unreadable)) throw cause;
+      yield { name, isFolder: true, sizeBytes: 0 };
     }
   }
 
   *#entriesIn(folder: string, from: string): Iterable<Listed> {
     for (const name of this.#namesIn(folder, from)) {
-      const found = unfinished.test(name) ? undefined : this.#read(folder + name, (path) => statSync(path));
-      if (found !== undefined) yield { name, isFolder: found.isDirectory(), sizeBytes: found.size };
+      const entry = unfinished.test(name) ? undefined : this.#entry(folder, name);
+      if (entry !== undefined) yield entry;
+    }
+  }
+
+  /** An entry that cannot be examined matters only to whoever opens it. Its name tells whether it is one of our folders. */
+  #entry(folder: string, name: string): Listed | undefined {
+    try {
+      const found = this.#read(folder + name, (path) => statSync(path));
+      return found && { name, isFolder: found.isDirectory(), sizeBytes: found.size };
+    } catch (cause) {
+      if (!(cause instanceof Unreadable)) throw cause;
+      return { name, isFolder: /^\d{16}$|Z-[\da-f-]+$/.test(name), sizeBytes: 0 };
     }
   }
 

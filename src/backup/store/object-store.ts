@@ -22,7 +22,7 @@ export interface ObjectStore {
    * slash. A folder that does not exist is empty, but a place that does not exist is an error.
    */
   list(folder: string): AsyncIterable<Listed>;
-  /** Lists the files in a folder and in its subfolders whose paths from there sort after `after`, in that order. */
+  /** Lists the files in a folder and in its subfolders whose paths from there sort after `after`, in that order. An unreadable subfolder is listed itself. */
   walk(folder: string, after: string): AsyncIterable<Listed>;
   /** Throws `Missing` if there is no such file, and `Unreadable` if the store refuses only this one. */
   get(path: string): AsyncIterable<Uint8Array>;

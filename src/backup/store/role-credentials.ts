@@ -57,7 +57,7 @@ export class RoleCredentials {
       const reasons = [...this.#reasons, serviceCodeOf(cause) + faultText(cause)].filter(
         (reason) => !notConfigured.test(reason),
       );
-      const why = visibleText([...new Set(reasons)].join('; ').slice(0, 600)) || 'none was found';
+      const why = visibleText([...new Set(reasons.map(withoutCommand))].join('; ').slice(0, 600)) || 'none was found';
       this.forget();
       throw new BackupError(
         `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role (${why})`,
@@ -112,6 +112,10 @@ export class RoleCredentials {
 /** An error of STS or SSO has the service's code as its name. */
 const serviceCodeOf = (cause: unknown): string =>
   cause instanceof Error && '$fault' in cause ? `${cause.name}: ` : '';
+
+/** The command line and the output of a program may contain secrets. */
+const withoutCommand = (reason: string): string =>
+  reason.replace(/Command failed:.*/s, "the profile's credential_process has failed");
 
 const notConfigured =
   /skipping|environment variable credentials|not specified|did not contain|could not be found|\[default\]|from any providers/i;

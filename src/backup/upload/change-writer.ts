@@ -4,9 +4,11 @@ import { noBytes } from '../../base/bytes.js';
 import { entryMark } from '../../member/entry-mark.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
-import { extendCoverage, isTimed, type Span, type TimedMark, untimed } from '../coverage.js';
+import { coverageIn, newestFiles } from '../chain.js';
+import { extendCoverage, isTimed, mergeCoverage, type Span, type TimedMark, untimed } from '../coverage.js';
 import type { ChangeSpan } from '../format/names.js';
 import type { Position } from '../member/source.js';
+import type { ChainInfo, NamedChain } from '../repository.js';
 import { marksIn } from '../member/timeline.js';
 import type { UploadResult } from '../uploader/protocol.js';
 import { anchorAfter } from './log-reader.js';
@@ -18,6 +20,8 @@ const confirmMs = 500;
 
 export class ChangeWriter {
   readonly chain: string;
+  /** As it was last read. */
+  info: ChainInfo | undefined;
   /** The newest file. */
   head: ChangeSpan;
   /** The chain restores nothing before this entry, so older coverage is dropped. */
@@ -30,9 +34,10 @@ export class ChangeWriter {
   readonly #request = new InternalRaftRequest();
   readonly #skipped: ReadonlyMap<number, string>;
 
-  constructor(parts: UploadParts, chain: string, head: ChangeSpan, coverage: readonly Span[]) {
+  constructor(parts: UploadParts, { name, info }: NamedChain, head: ChangeSpan, coverage: readonly Span[]) {
     this.#parts = parts;
-    this.chain = chain;
+    this.chain = name;
+    this.info = info;
     this.head = head;
     this.#coverage = coverage;
     this.#reader = parts.readLog(head.index);
@@ -69,6 +74,11 @@ export class ChangeWriter {
     const kept = this.#coverage.filter(({ to }, at, all) => to.index >= this.oldestIndex || at === all.length - 1);
     const { spans, added } = extendCoverage(kept, offered);
     if (entries.length === 0 && added.size === 0) return false;
+    // Where this member has no times, another may have taken over and stored them. The newest file must not hide those.
+    const isSeamless = spans.at(-1)?.from === kept.at(-1)?.from && spans.at(-1)?.to.index === offered.at(-1)?.index;
+    const others = isSeamless ? [] : await this.#filesOfOthers();
+    const theirs = await coverageIn(repository, others);
+    const coverage = typeof theirs === 'string' ? spans : mergeCoverage(spans, theirs);
     const marks = offered
       .filter((mark) => added.has(mark) || mark.index >= first)
       .map((mark) => (added.has(mark) ? mark : untimed(mark)));
@@ -80,13 +90,19 @@ export class ChangeWriter {
       timeMs:
         added.size === 0 ? appliedMs : marks.filter(isTimed).reduce((ms, { untilMs }) => Math.max(ms, untilMs), 0),
       anchor: anchorAfter(head.anchor, entries),
-      sequence: added.size === 0 ? 0 : head.sequence + 1,
+      sequence: added.size === 0 ? 0 : Math.max(head.sequence, others[0]?.sequence ?? 0) + 1,
     };
     const stored = entries.map((entry) => (this.#isLeftOut(entry) ? { ...entry, data: noBytes } : entry));
-    await repository.putChanges(this.chain, span, { settings: settings.apply, entries: stored, marks }, spans);
+    await repository.putChanges(this.chain, span, { settings: settings.apply, entries: stored, marks }, coverage);
     this.head = span;
-    this.#coverage = spans;
+    this.#coverage = coverage;
     return true;
+  }
+
+  async #filesOfOthers() {
+    const { index, sequence } = this.head;
+    const files = await newestFiles(this.#parts.repository.changes({ name: this.chain, info: this.info }, index));
+    return files.filter((file) => file.index > index || file.sequence > sequence);
   }
 
   /** A login changes nothing that is stored, and its entry contains a token that is valid in the running cluster. */

@@ -106,7 +106,12 @@ export class Operations {
   async #inspect(name: string): Promise<Inspection> {
     const { member, repository } = this.#parts;
     const chain = await readChain(repository, name);
-    if (this.#writer?.chain === name) this.#writer.oldestIndex = chain.snapshots[0]?.index ?? 0;
+    if (this.#writer?.chain === name) {
+      this.#writer.oldestIndex = chain.snapshots[0]?.index ?? 0;
+      this.#writer.info = chain.info ?? this.#writer.info;
+    }
+    // The chain ends all the same, but the file links it to those before it.
+    if (chain.info === undefined && chain.head !== undefined) await this.#rewriteInfo(name);
     let isSuperseded = false;
     for (const other of await repository.chainNames())
       if (clusterOf(other) === clusterOf(name) && other !== name && other !== chain.info?.follows)
@@ -115,12 +120,21 @@ export class Operations {
     return { chain, isSuperseded, verifiedMs, contents: contentsOf(chain), demands: await member.demands() };
   }
 
+  /** A store may refuse to overwrite a file. */
+  async #rewriteInfo(chain: string): Promise<void> {
+    const { repository } = this.#parts;
+    const info = (await repository.info(chain)) ?? (this.#writer?.chain === chain ? this.#writer.info : undefined);
+    if (info !== undefined) await repository.putInfo(chain, info).catch(() => {});
+  }
+
   async #snapshot(chain: string, nowMs: number): Promise<MaintenanceResult> {
     const { member, repository } = this.#parts;
     async function* pieces() {
       for (let piece = await member.readSnapshot(); piece !== undefined; piece = await member.readSnapshot())
         yield piece;
     }
+    // Otherwise a lifecycle rule of any age would reach this file in the end.
+    if (this.#writer?.oldestIndex !== 0) await this.#rewriteInfo(chain);
     await removeUnfinished(repository, chain, this.#writer?.head.index ?? 0, nowMs).catch(() => {});
     try {
       const { sizeBytes, ...mark } = await member.openSnapshot();

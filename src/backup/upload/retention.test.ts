@@ -7,7 +7,7 @@ import { retentionBase } from '../uploader/retention-plan.js';
 import { Retention } from './retention.js';
 
 const prune = (repository: Repository, chain: string, keepFromMs: number) =>
-  new Retention(repository).prune(chain, { keepFromMs, nowMs: Infinity });
+  new Retention(repository).prune(chain, { keepFromMs, nowMs: 1e9, snapshotIntervalMs: Infinity, coverage: [] });
 
 const contentOf = async (repository: Repository) =>
   (await chainFiles(repository)).map(({ snapshots, changes }) =>
@@ -44,7 +44,7 @@ test('a file that cannot be deleted keeps no other, and goes once it can', async
   const follows = await putChain(repository, 'S1 2-3 4-5');
   const chain = await putChain(repository, 'S10 11-20 21-25 S28 26-30', { follows });
   const locked = t.mock.method(store, 'remove', async (path: string) => {
-    if (/-(2|11)-r/.test(path)) throw new Error('locked');
+    if (/-0+(2|11)-r/.test(path)) throw new Error('locked');
     store.files.delete(path);
   });
   await rejects(prune(repository, chain, 99_000), /locked/);
@@ -58,8 +58,44 @@ test('a snapshot that a wrong clock has dated neither hastens nor stops retentio
   const baseOf = (...times: number[]) =>
     retentionBase(
       times.map((timeMs, index) => ({ index, revision: index, timeMs, path: '', sizeBytes: 0 })),
-      { keepFromMs: 50, nowMs: 100 },
+      { keepFromMs: 50, nowMs: 100, snapshotIntervalMs: 100, coverage: [] },
     )?.index;
   equal(baseOf(10, 60, 1, 70), 0);
   equal(baseOf(10, 1e9, 20, 70), 2);
+});
+
+test('a start with a clock that is far ahead ages the backup by one snapshot interval, but covered time counts fully', () => {
+  const snapshots = [0, 10, 20, 30, 40, 50].map((timeMs) => ({
+    index: timeMs,
+    revision: 1,
+    timeMs,
+    path: '',
+    sizeBytes: 0,
+  }));
+  const period = { keepFromMs: 950, nowMs: 1000, snapshotIntervalMs: 10, coverage: [] };
+  equal(retentionBase(snapshots, period)?.timeMs, 10);
+  const idle = {
+    from: { index: 50, revision: 1, timeMs: 50 },
+    to: { index: 50, revision: 1, timeMs: 1000 },
+    shortGaps: 0,
+  };
+  equal(retentionBase(snapshots, { ...period, coverage: [idle] })?.timeMs, 50);
+});
+
+test('a read-only chain does not stop retention, and an archived snapshot replaces none', async (t) => {
+  const store = new MemoryStore();
+  const repository = new Repository(store, undefined);
+  const follows = await putChain(
+    repository,
+    `S1 ${Array.from({ length: 60 }, (_, i) => `${i + 2}-${i + 2}`).join(' ')}`,
+  );
+  const chain = await putChain(repository, 'S70 71-75 S78 76-80', { follows });
+  store.unreadable.add((await repository.snapshots(chain))[1]?.path ?? '');
+  equal(await prune(repository, chain, 99_000), 0);
+  store.unreadable.clear();
+  t.mock.method(store, 'remove', async (path: string) =>
+    ok(!path.startsWith(follows) && store.files.delete(path), 'read-only'),
+  );
+  await rejects(prune(repository, chain, 99_000), /read-only/);
+  equal((await contentOf(repository))[1], 'S78 76-80');
 });

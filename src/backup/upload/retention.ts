@@ -16,8 +16,9 @@ import { backupFormat, type NamedChain, type Repository } from '../repository.js
 import { type RetentionPeriod, retentionBase } from '../uploader/retention-plan.js';
 
 const removalsAtOnce = 8;
-/** After this many failures in a row, the store probably refuses all deletions. */
-const failuresMax = 32;
+/** After this many failures in a row, the rest of a folder is skipped. After many more, the store refuses all deletions. */
+const folderFailuresMax = 16;
+const failuresMax = 4096;
 /** No upload that is still running has begun this long ago. */
 const dayMs = 24 * 3_600_000;
 
@@ -44,11 +45,15 @@ export class Retention {
     );
     const chain = base && lineage.find(({ snapshots }) => snapshots.includes(base));
     if (base === undefined || chain === undefined) return 0;
+    const isFirst = chain === lineage.find(({ snapshots }) => snapshots.length > 0) && base === chain.snapshots[0];
+    // Older snapshots stay until one that can be read replaces them.
+    if (!isFirst && (await repository.probe(base).catch(onlyDamage)) instanceof Damage) return 0;
     const removal = new Removal(repository);
     // The oldest goes first, so that an interruption leaves the links intact.
-    for (const older of lineage.slice(0, lineage.indexOf(chain))) await removal.chain(older);
+    for (const older of lineage.slice(0, lineage.indexOf(chain)))
+      await removal.chain(older).catch((cause: unknown) => removal.failed(cause));
     await removal.snapshots(chain.snapshots.slice(0, chain.snapshots.indexOf(base)));
-    // An idle cluster takes no snapshots, and each of its files repeats what the one before it has recorded.
+    // Each file of an idle cluster repeats what the one before it has recorded.
     const isOld = ({ index, timeMs }: StoredChanges) =>
       index < base.index || (index === base.index && timeMs < period.keepFromMs - dayMs);
     const oldestIndex = chain.snapshots[0]?.index ?? 0;
@@ -100,7 +105,8 @@ export class Removal {
   files = 0;
   readonly #repository: Repository;
   #failure: unknown;
-  #failuresInRow = 0;
+  #failures = 0;
+  readonly #failuresInRow = new Map<string, number>();
 
   constructor(repository: Repository) {
     this.#repository = repository;
@@ -117,7 +123,7 @@ export class Removal {
     const snapshots = await repository.snapshots(name);
     await this.snapshots(snapshots);
     for (const index of new Set([snapshots[0]?.index ?? 0, 0]))
-      await this.changes(repository.changes(chain, index)).catch((cause: unknown) => this.#failed(cause));
+      await this.changes(repository.changes(chain, index)).catch((cause: unknown) => this.failed(cause));
     // The links stay, so that the next attempt finds what is left.
     if (this.#failure !== undefined) return;
     await removeUnfinished(repository, name, 0, Infinity);
@@ -144,26 +150,31 @@ export class Removal {
       if (batch.push(path) === removalsAtOnce) await flush();
     }
     await flush();
-    for (const folder of [...subfolders].reverse()) await this.#repository.store.removeFolder(folder);
+    for (const folder of [...subfolders].reverse())
+      await this.#repository.store.removeFolder(folder).catch((cause: unknown) => this.failed(cause));
   }
 
   throwFailure(): void {
     if (this.#failure !== undefined) throw this.#failure;
   }
 
-  async #remove(path: string): Promise<boolean> {
-    try {
-      await this.#repository.store.remove(path);
-      this.#failuresInRow = 0;
-      return true;
-    } catch (cause) {
-      this.#failed(cause);
-      return false;
-    }
+  failed(cause: unknown): void {
+    this.#failure ??= cause;
+    if (++this.#failures >= failuresMax) this.throwFailure();
   }
 
-  #failed(cause: unknown): void {
-    this.#failure ??= cause;
-    if (++this.#failuresInRow >= failuresMax) this.throwFailure();
+  async #remove(path: string): Promise<boolean> {
+    const folder = path.slice(0, path.lastIndexOf('/'));
+    const inRow = () => this.#failuresInRow.get(folder) ?? 0;
+    if (inRow() >= folderFailuresMax) return false;
+    try {
+      await this.#repository.store.remove(path);
+      this.#failuresInRow.delete(folder);
+      return true;
+    } catch (cause) {
+      this.#failuresInRow.set(folder, inRow() + 1);
+      this.failed(cause);
+      return false;
+    }
   }
 }

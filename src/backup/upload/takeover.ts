@@ -9,7 +9,7 @@ import { type Chain, historiesOf, readChain } from '../chain.js';
 import { BackupError } from '../errors.js';
 import { type Anchor, type ChangeSpan, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
-import { backupFormat, type Repository } from '../repository.js';
+import { backupFormat, type NamedChain, type Repository } from '../repository.js';
 import type { Broken, NoChain } from '../uploader/protocol.js';
 import { ChangeWriter } from './change-writer.js';
 import { anchorAfter } from './log-reader.js';
@@ -85,16 +85,17 @@ async function tryToContinue(parts: UploadParts, chain: Chain, isKnown: boolean)
   if (unfit !== undefined) return refusal(unfit, true);
   return {
     hasSnapshot: chain.tail !== undefined,
-    writer: new ChangeWriter(parts, chain.name, head, chain.coverage ?? []),
+    writer: new ChangeWriter(parts, chain, head, chain.coverage ?? []),
   };
 }
 
 const otherHistory = 'it belongs to another cluster with the same id, or predates a loss of data in this one';
 const noLeader = () => new BackupError('no leader confirms that this member is up to date');
 
-function whyUnfit({ repository }: UploadParts, { info }: Chain): string | undefined {
+function whyUnfit({ repository }: UploadParts, { info, isCoverageUnread }: Chain): string | undefined {
   if (info === undefined) return 'its chain.json is missing or damaged';
   if (info.format !== backupFormat) return `it has backup format ${info.format}`;
+  if (isCoverageUnread) return 'its newest files cannot be read';
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
 }
 
@@ -118,33 +119,42 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
   const name = chainName(timeMs, settings.clusterId, parts.chainSuffix());
   const head = { first: index + 1, index, revision, timeMs, anchor: recentAnchor(parts, position), sequence: 0 };
   try {
-    await repository.beginChain(name, {
+    const info = await repository.beginChain(name, {
       follows: isOurs ? previous : '',
       reason: previous && `${previous}: ${reason}`,
     });
     await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
+    return { hasSnapshot: false, writer: new ChangeWriter(parts, { name, info }, head, []) };
   } catch (cause) {
     // On a full disk, each attempt would leave folders behind.
     await new Removal(repository).chain({ name, info: undefined }).catch(() => {});
     throw cause;
   }
-  return { hasSnapshot: false, writer: new ChangeWriter(parts, name, head, []) };
 }
 
 /**
  * The ID of the key with which the backup has been encrypted so far, or empty. A cluster without a chain may have been
- * restored from the newest one in the place.
+ * restored from any other in the place.
  */
 export async function keyIdBefore({ repository }: UploadParts, { previous }: NoChain): Promise<string> {
-  const names = (await repository.chainNames()).reverse();
-  for (const name of previous === '' ? names : [previous, ...names]) {
-    const info = await repository.info(name);
-    if (info !== undefined) return info.keyId;
-    const { head, snapshots } = await readChain(repository, name);
-    const file = head ?? snapshots[0];
-    if (file !== undefined) return file.path.endsWith(encryptedSuffix) ? 'unknown' : '';
+  const own = previous === '' ? undefined : await keyIdOf(repository, previous);
+  if (own !== undefined) return own;
+  const chains: NamedChain[] = [];
+  for (const name of await repository.chainNames()) chains.push({ name, info: await repository.info(name) });
+  for (const { name } of historiesOf(chains).flatMap((history) => history.slice(-1))) {
+    const keyId = await keyIdOf(repository, name);
+    if (keyId) return keyId;
   }
   return '';
+}
+
+/** Undefined if the chain has no files. */
+async function keyIdOf(repository: Repository, name: string): Promise<string | undefined> {
+  const info = await repository.info(name);
+  if (info !== undefined) return info.keyId;
+  const { head, snapshots } = await readChain(repository, name);
+  const file = head ?? snapshots[0];
+  return file && (file.path.endsWith(encryptedSuffix) ? 'unknown' : '');
 }
 
 /**

@@ -7,7 +7,7 @@
  */
 import { check } from '../../base/check.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
-import { type Chain, gapText } from '../chain.js';
+import { type Chain, differsText, gapText } from '../chain.js';
 import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';
 import type { Now } from '../member/source.js';
@@ -151,14 +151,10 @@ export class Maintenance {
     session.hasSnapshot = chain.tail !== undefined;
     this.#status.update({ contents, ...(verifiedMs > 0 && { verifiedMs }) });
     const keepFromMs = demands.clock.earliestMs - this.#peers.retentionMs - this.#jumpedMs(now);
+    const { snapshotIntervalMs } = this.#schedule;
+    const period = { keepFromMs, nowMs: demands.clock.latestMs, snapshotIntervalMs, coverage: chain.coverage ?? [] };
     if (keepFromMs <= 0 || !this.#mayTry('retention', now)) this.#snapshotIfDue(session, found, now);
-    else
-      this.#start(
-        session,
-        { kind: 'retention', found },
-        { kind: 'prune', chain: chain.name, keepFromMs, nowMs: demands.clock.latestMs },
-        now,
-      );
+    else this.#start(session, { kind: 'retention', found }, { kind: 'prune', chain: chain.name, ...period }, now);
     return undefined;
   }
 
@@ -187,10 +183,7 @@ export class Maintenance {
     if (result.kind !== 'restored') return this.#foundBroken(result.why, now);
     const difference = differenceOf(live.fingerprint, result.fingerprint);
     if (difference !== undefined)
-      return this.#foundBroken(
-        `restored to revision ${live.revision}, it differs from this member: ${difference}`,
-        now,
-      );
+      return this.#foundBroken(`restored to revision ${live.revision}, ${differsText}: ${difference}`, now);
     const { chain } = session;
     const { revision, hash } = live.fingerprint;
     const cost = { took: tookSince(beganMs, now), memory: printBytes(result.peakBytes) };
@@ -259,12 +252,14 @@ function faultIn(
   return (head?.index ?? -1) < savedIndex ? `the change file with entry ${savedIndex} is missing` : undefined;
 }
 
-function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotIntervalMs }: Schedule): boolean {
+function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotIntervalMs, retentionMs }: Schedule): boolean {
   const { tail } = found.chain;
   const { suspectIndex, wantedIndex } = found.demands;
   if (tail === undefined || tail.snapshot.index < wantedIndex) return true;
   const { index, sizeBytes, timeMs } = tail.snapshot;
-  if (savedIndex <= index) return false;
+  // An idle cluster renews its snapshot before a lifecycle rule can reach it.
+  if (savedIndex <= index)
+    return found.demands.clock.earliestMs - timeMs >= Math.max(retentionMs || Infinity, snapshotIntervalMs);
   if (index < suspectIndex && suspectIndex <= savedIndex) return true;
   const replayBytes = tail.sizeBytes + entryBytes * (savedIndex - index);
   return replayBytes > Math.max(replayBytesMin, sizeBytes) || ageOf(timeMs, found) >= snapshotIntervalMs;

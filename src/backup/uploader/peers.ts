@@ -64,9 +64,14 @@ export class Peers {
     return compareIds(id, memberId) < 0;
   }
 
-  /** Whether the backup gets gaps under this uploader that it would not get under this member. */
-  needsRelief({ settings, isActive, recordsTimes }: PeerStatus): boolean {
-    return isActive && !recordsTimes && this.#recordsTimes && settings?.keyId === this.#settings.keyId;
+  /** Whether this uploader writes clear text, or leaves gaps, where this member would not. */
+  needsRelief(peer: PeerStatus): boolean {
+    const leavesGaps = !peer.recordsTimes && this.#recordsTimes && peer.settings?.keyId === this.#settings.keyId;
+    return peer.isActive && (leavesGaps || this.lacksKey(peer));
+  }
+
+  lacksKey({ settings }: PeerStatus): boolean {
+    return settings?.keyId === '' && this.#settings.keyId !== '';
   }
 
   /** Explains why this member must not begin a chain, if the backup so far has the key `previousKeyId`. */

@@ -6,6 +6,7 @@ import type { Fingerprint } from '../fingerprint.js';
 import type { Mark } from '../format/names.js';
 import type { Demands, Progress, Report, Survey } from '../member/source.js';
 import type { VerifyResult } from '../upload/verification.js';
+import type { RetentionPeriod } from './retention-plan.js';
 
 /** A chain whose newest state cannot be restored. */
 export interface Broken {
@@ -53,7 +54,7 @@ export type UploadResult =
 /** One of these runs at a time, beside the upload. */
 export type MaintenanceOperation =
   | { readonly kind: 'inspect'; readonly chain: string }
-  | { readonly kind: 'prune'; readonly chain: string; readonly keepFromMs: number; readonly nowMs: number }
+  | ({ readonly kind: 'prune'; readonly chain: string } & RetentionPeriod)
   | { readonly kind: 'snapshot'; readonly chain: string; readonly nowMs: number }
   | { readonly kind: 'fingerprint' }
   | { readonly kind: 'verify'; readonly chain: string; readonly index: number }

@@ -52,7 +52,7 @@ interface Attempts {
 const backoffMax = 4;
 /** Polls that a member waits for one whose log reaches back further, before it gives up a chain. */
 const deferredPolls = 15;
-/** Polls that a member waits for an uploader that records no times. */
+/** Polls that a member waits before it relieves an uploader. */
 const reliefPolls = 3;
 /** A member that begins a chain keeps its claim this much longer, so that a slow store does not get two chains. */
 const beginningMs = 30_000;
@@ -221,7 +221,10 @@ export class Uploader {
   }
 
   #beginIfAlone(why: NoChain, now: Now): void {
-    if (this.#peers.working.length > 0) {
+    const peers = this.#peers;
+    const refusal = peers.keyRefusal('');
+    if (refusal !== undefined) return this.#fail(refusal, now);
+    if (peers.working.some((peer) => !peers.lacksKey(peer))) {
       this.#attempts.vacantPolls = 0;
       return this.#standDown(now);
     }

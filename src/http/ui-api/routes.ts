@@ -65,6 +65,10 @@ export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules
       '/quorate/events',
       forReaders((_, respond) => respond(viewResponse(jsonText({ events: recorder.events.newest })))),
     ],
+    [
+      '/quorate/backups/chain',
+      forReaders((_, respond) => respond(viewResponse(jsonText({ chain: assembled.counters.backup.chain })))),
+    ],
     ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(assembled, respond), onlyPost)],
     ...Object.entries(keyViews).map(
       ([name, view]): HttpRoute => [

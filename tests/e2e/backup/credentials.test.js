@@ -119,6 +119,10 @@ test('a source that fails is named', async (t) => {
   const { base, sources, file } = await startCloud(t);
   for (const [variables, why] of [
     [{}, /Metadata Service access disabled/],
+    [
+      { AWS_CONFIG_FILE: file('failing', '[default]\ncredential_process=false --token hidden\n') },
+      /credential_process has failed/,
+    ],
     [{ AWS_PROFILE: 'typo' }, /\[typo\]/],
     [{ ...sources.web, AWS_WEB_IDENTITY_TOKEN_FILE: file('other', 'other') }, /AccessDenied: refused/],
     [{ ...sources.pod, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file('other', 'other') }, /403/],
@@ -127,7 +131,7 @@ test('a source that fails is named', async (t) => {
     equal(code, 1);
     match(stderr, /^Error: no credentials for S3: .*\n$/);
     match(stderr, why);
-    t.diagnostic(stderr);
+    doesNotMatch(stderr, /hidden/);
   }
 });
 

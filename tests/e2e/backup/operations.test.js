@@ -61,7 +61,12 @@ test('the times of an outage are restored, unless a crash has lost them', async 
   ok((await place.chains())[0].gaps.some(({ from, to }) => from < lost && lost < to));
   await putAndPause(member, 'e');
   match((await fetchAt(place, 'now')).stdout, /revision 6 /);
-  t.diagnostic(refused.stderr + (await place.tool('list')).stdout);
+
+  await member.stop();
+  member.flags = [];
+  await member.start().ready();
+  const unconfirmed = await ctl(member, 'backup', 'restore', place.name, '--prefix=', '--revision=2', '--delete');
+  match(unconfirmed.stderr, /^Error: the cluster does not confirm/);
 });
 
 test('a member without the key uploads nothing and fails doctor, and a rotation begins one new chain', async (t) => {
@@ -99,6 +104,8 @@ test('a member without the key uploads nothing and fails doctor, and a rotation 
   await restart(first, [...plain, '--backup-allow-unencrypted']);
   await untilSaved(first);
   await restoresLike(place, first);
+  await restart(second, [...plain, withNew]);
+  await waitFor('the member with a key to take over', async () => (await activeOf([first, second])) === second);
 });
 
 test('any member takes the request for a snapshot from root, and a restore drops alarms', async (t) => {

@@ -56,15 +56,14 @@ async function restorePrefix(session: Session): Promise<void> {
   // This fails before the download if the cluster cannot be reached.
   const key = prefix.length > 0 ? prefix : Uint8Array.of(0);
   const { header } = await session.call(kvService.range, { key, countOnly: true });
-  // If the cluster does not name its chains, for example to a user other than root, its ID has to do.
-  const reports = choice.value.chain ? [] : await new BackupApi(session).reports().catch(() => []);
-  const chains = reports.map(({ chain }) => chain).filter((chain) => chain !== '');
+  const chains = choice.value.chain ? [] : await new BackupApi(session).chains();
   const wanted = { ...choice.value, cluster: { id: idToHex(header?.clusterId ?? 0n), chains } };
   const restore = new PrefixRestore(session);
   try {
     const { withBackup } = await backupReading();
     await withBackup(source.value, wanted, session.output, async (state, description) => {
       session.print(`From ${description}:\n`);
+      if (!choice.value.chain && chains.length === 0) unconfirmedChain(session);
       await restore.run(prefix, state.pairs(prefix));
     });
   } catch (cause) {
@@ -79,6 +78,14 @@ async function restorePrefix(session: Session): Promise<void> {
       'That is the newest state in the backup. To undo a change, name a point before it with --time or --revision.\n',
     );
   if (session.isOn('dry-run')) session.print('This was a dry run: nothing has changed.\n');
+}
+
+/** The chain has the cluster's ID, but so has that of any cluster with the same peer URLs. */
+function unconfirmedChain(session: Session): void {
+  const doubt = 'the cluster does not confirm that this chain is its own, and another cluster may have had the same ID';
+  if ((session.isOn('overwrite') || session.isOn('delete')) && !session.isOn('dry-run'))
+    throw new Failure(`${doubt}: to overwrite or delete keys, name the chain with --chain`, exitCode.error);
+  session.output.err(`Warning: ${doubt}\n`);
 }
 
 type BackupReading = typeof import('../../backup-reading.js');

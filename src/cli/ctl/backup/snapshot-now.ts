@@ -52,7 +52,8 @@ async function untilSaved(session: Session, api: BackupApi): Promise<NamedReport
     const nowMs = performance.now();
     if (active.length > 0) activeMs = nowMs;
     if ((active.length > 0 ? active : reports).every(hasFailed)) throw failure('the snapshot was not saved', reports);
-    if (nowMs - activeMs > vacantMsMax) throw failure('no member is writing the backup', reports);
+    if (nowMs - activeMs > vacantMsMax)
+      throw failure('no member is writing the backup, or only one of release 0.2.0', reports);
     if (nowMs - beganMs > timeoutMs) throw failure('the snapshot was not saved within --command-timeout', reports);
     // The member that was asked may have restarted before any other heard of the request.
     if (reports.every(({ wantedIndex }) => wantedIndex < index) && nowMs - beganMs > spreadMs)

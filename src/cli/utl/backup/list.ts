@@ -73,24 +73,16 @@ function chainText({ chain, inventory, verifiedMs, all }: Listed): string {
     ['verified', verifiedMs === 0 ? 'never' : timeText(verifiedMs)],
     ...snapshots.map((snapshot) => ['snapshot', `${markText(snapshot)}, ${printBytes(snapshot.sizeBytes)}`]),
     ['changes', `${unlisted ? 'about ' : ''}${countText(files, 'file')}, ${printBytes(sizeBytes)}`],
-    ...(unlisted
-      ? [
-          [
-            'not checked',
-            `the files of revisions ${unlisted.from.revision} to ${unlisted.to.revision}: use --all-files`,
-          ],
-        ]
-      : []),
   ];
   return `chain ${name}\n${rows.map(([label = '', text]) => `  ${label.padEnd(12)} ${text}\n`).join('')}`;
 }
 
 function chainTable(chains: readonly Listed[]): string {
-  const rows = chains.flatMap(({ chain, inventory: { ranges }, all }) => [
+  const rows = chains.flatMap(({ chain, inventory: { ranges, unlisted }, all }) => [
     ...ranges.map(({ snapshot, end, gap }) => [
       chain.name,
       ...[snapshot, end].flatMap(({ revision, timeMs }) => [String(revision), timeText(timeMs)]),
-      gap === undefined ? '' : 'a file is missing',
+      gap === undefined ? (unlisted ? 'not all files were checked' : '') : 'a file is missing',
     ]),
     ...timesOf(chain, ranges, all).gaps.map(({ fromMs, toMs, reason }) => [
       chain.name,

@@ -38,7 +38,8 @@ const load = { clients: 200, connections: 20, 'value-bytes': options['value-byte
 const roomy = ['--quota-backend-bytes=8589934592'];
 
 await comparePuts();
-for (const keys of options.keys.split(',').map(Number)) await inScope((scope) => measureSize(scope, keys));
+for (const keys of options.keys.split(',').filter(Boolean).map(Number))
+  await inScope((scope) => measureSize(scope, keys));
 
 async function comparePuts() {
   /** @type {{ rate: number, p99Ms: number }[][]} */
@@ -55,6 +56,7 @@ async function comparePuts() {
     console.log(
       `${name}: ${off.toFixed(1)} without backups, ${on.toFixed(1)} with them, ratio ${(on / off).toFixed(2)}`,
     );
+    console.log(`  each pair: ${withBackups.map((run, i) => (run[figure] / without[i][figure]).toFixed(2)).join(' ')}`);
   }
 }
 

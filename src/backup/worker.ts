@@ -8,12 +8,16 @@ import type { FromWorker, MemberSource, SourceMethod, ToWorker, WorkerSettings }
 import { openRepository } from './repository.js';
 import { LogReader } from './upload/log-reader.js';
 import { Operations } from './upload/operations.js';
+import { Pacer } from './upload/pacer.js';
 import { verifyInChild } from './upload/verification.js';
 import type { UploaderEvent } from './uploader/protocol.js';
 import { Uploader } from './uploader/uploader.js';
 
 const settings: WorkerSettings = workerData;
 const send = (message: FromWorker) => parentPort?.postMessage(message);
+
+/** Pauses delay the backup by this much at most. */
+const pacedMsMax = 1500;
 
 const calls = new Map<number, { resolve(value: never): void; reject(error: Error): void }>();
 let lastId = 0;
@@ -40,12 +44,14 @@ const member: MemberSource = {
 rmSync(settings.scratch, { recursive: true, force: true });
 const repository = openRepository(settings.access);
 const stopping = new AbortController();
+const pacer = new Pacer();
 const uploader = new Uploader(settings);
 const operations = new Operations({
   settings,
   member,
   repository,
   readLog: (afterIndex) => new LogReader(settings.logFolder, afterIndex),
+  pause: pacer.pause,
   chainSuffix: () => randomBytes(2).toString('hex'),
   verify(chain, index) {
     const { access, scratch, memoryLimitBytes } = settings;
@@ -59,6 +65,8 @@ function step(event: UploaderEvent): void {
     if (action.kind === 'upload' || action.kind === 'maintain') void operations.run(action).then(step);
     else if (action.kind === 'setTimer') {
       clearTimeout(timer);
+      // The less time this round has left, the less the next one may pause.
+      pacer.allow(action.afterMs + Math.min(2 * action.afterMs, 0.75 * settings.schedule.intervalMs, pacedMsMax));
       timer = setTimeout(step, action.afterMs, { kind: 'wake' });
     } else send(action);
     if (action.kind === 'finished') repository.close();
@@ -67,7 +75,10 @@ function step(event: UploaderEvent): void {
 
 parentPort?.on('message', (message: ToWorker) => {
   if (message.kind === 'finish') stopping.abort();
-  if (!('id' in message)) return step(message);
+  if (!('id' in message)) {
+    pacer.allow(0);
+    return step(message);
+  }
   const call = calls.get(message.id);
   calls.delete(message.id);
   if (message.kind === 'result') call?.resolve(message.value as never);

@@ -1,7 +1,7 @@
 // Proves: only confirmed times are covered, jumps of the clock are gaps, and a full timeline gets coarser but stays right.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { extendCoverage, lagMsMax, repeatedTimes, type Span, skewMs } from '../coverage.js';
+import { extendCoverage, isTimed, lagMsMax, mergeCoverage, repeatedTimes, type Span, skewMs } from '../coverage.js';
 import { PeerClocks } from './peer-clocks.js';
 import { marksIn, Timeline } from './timeline.js';
 
@@ -90,4 +90,31 @@ test('a clock is trusted while most clocks agree with it', () => {
   equal(trusts(5000), false);
   clocks.heard('b', 0, 0, 5900);
   deepEqual([trusts(5000), trusts(4000)], [true, false]);
+});
+
+test('the backlog of a frozen machine gets no times, even if only one member answers, and slowly', () => {
+  const [timeline, clocks] = [new Timeline(), new PeerClocks()];
+  const at = (ms: number) => ({ wallMs: ms, monotonicMs: ms });
+  const timed = (ms: number) =>
+    marksIn(timeline.copy(at(ms)))
+      .filter(isTimed)
+      .map(({ index }) => index);
+  for (const id of ['a', 'b']) clocks.heard(id, 0, 0, 0);
+  timeline.applied(1, 1, at(0));
+  timeline.clockChecked(1, true);
+  timeline.confirmed(0, at(0), true);
+  // Ten minutes pass for the others.
+  timeline.applied(900, 900, at(100));
+  deepEqual(timed(200), [1]);
+  clocks.heard('a', 200, 900, 600_500);
+  timeline.clockChecked(900, clocks.verdict(at(900), false).isTrusted);
+  timeline.clockChecked(900, true);
+  deepEqual(timed(950), [1]);
+});
+
+test("another uploader's times fill a gap, but hide no repeated times", () => {
+  const at = (timeMs: number) => ({ index: timeMs, revision: 1, timeMs });
+  const span = (fromMs: number, toMs: number) => ({ from: at(fromMs), to: at(toMs), shortGaps: 0 });
+  deepEqual(mergeCoverage([span(1, 10), span(50, 60)], [span(1, 55)]), [span(1, 60)]);
+  deepEqual(mergeCoverage([span(1, 10)], [span(1, 20), span(15, 30)]), [span(1, 20), span(15, 30)]);
 });

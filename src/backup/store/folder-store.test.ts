@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { chainFiles, putChain } from '../fixtures/memory-store.js';
 import { readChain } from '../chain.js';
+import { chainFiles, putChain } from '../fixtures/memory-store.js';
 import { Repository } from '../repository.js';
 import { FolderStore } from './folder-store.js';
 

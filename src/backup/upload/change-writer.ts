@@ -6,15 +6,16 @@ import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { coverageIn, newestFiles } from '../chain.js';
 import { extendCoverage, isTimed, mergeCoverage, type Span, type TimedMark, untimed } from '../coverage.js';
-import type { ChangeSpan } from '../format/names.js';
+import type { Anchor, ChangeSpan } from '../format/names.js';
 import type { Position } from '../member/source.js';
-import type { ChainInfo, NamedChain } from '../repository.js';
 import { marksIn } from '../member/timeline.js';
+import type { ChainInfo, NamedChain } from '../repository.js';
 import type { UploadResult } from '../uploader/protocol.js';
 import { anchorAfter } from './log-reader.js';
 import type { EntryReader, UploadParts } from './parts.js';
 
 const fileBytes = 4 << 20;
+const sliceBytes = 64 << 10;
 /** Without a quorum, what the member has applied is saved all the same. */
 const confirmMs = 500;
 
@@ -48,8 +49,8 @@ export class ChangeWriter {
   async save(evenIfIdle: boolean): Promise<UploadResult> {
     const position = this.#backlog?.position ?? (await this.#parts.member.position(confirmMs));
     const marks = this.#backlog?.marks ?? marksIn(position.marks);
-    const entries = this.head.index < position.index ? this.#reader.read(position, position.index, fileBytes) : [];
-    const hasWritten = (entries.length > 0 || evenIfIdle) && (await this.#write(entries, marks));
+    const { entries, anchor } = await this.#read(position);
+    const hasWritten = (entries.length > 0 || evenIfIdle) && (await this.#write(entries, anchor, marks));
     const savedIndex = this.head.index;
     const hasMore = savedIndex < position.index;
     this.#backlog = hasMore ? { position, marks } : undefined;
@@ -65,8 +66,29 @@ export class ChangeWriter {
     };
   }
 
+  /** The entries of the next file, as they are stored. */
+  async #read(position: Position): Promise<{ readonly entries: Entry[]; readonly anchor: Anchor }> {
+    const { slicesPerFile = fileBytes / sliceBytes } = this.#parts;
+    const entries: Entry[] = [];
+    let { anchor } = this.head;
+    for (
+      let slices = 0, bytes = 0;
+      slices < slicesPerFile && bytes < fileBytes && this.#reader.index < position.index;
+      slices++
+    ) {
+      const slice = this.#reader.read(position, position.index, sliceBytes);
+      anchor = anchorAfter(anchor, slice);
+      for (const entry of slice) {
+        entries.push(this.#isLeftOut(entry) ? { ...entry, data: noBytes } : entry);
+        bytes += entry.data.length;
+      }
+      await this.#parts.pause();
+    }
+    return { entries, anchor };
+  }
+
   /** Returns false if the file would say nothing new. */
-  async #write(entries: readonly Entry[], timeline: readonly TimedMark[]): Promise<boolean> {
+  async #write(entries: readonly Entry[], anchor: Anchor, timeline: readonly TimedMark[]): Promise<boolean> {
     const { repository, settings } = this.#parts;
     const { head } = this;
     const [first, index] = [head.index + 1, head.index + entries.length];
@@ -89,11 +111,10 @@ export class ChangeWriter {
       revision: Math.max(head.revision, marks.at(-1)?.revision ?? 0),
       timeMs:
         added.size === 0 ? appliedMs : marks.filter(isTimed).reduce((ms, { untilMs }) => Math.max(ms, untilMs), 0),
-      anchor: anchorAfter(head.anchor, entries),
+      anchor,
       sequence: added.size === 0 ? 0 : Math.max(head.sequence, others[0]?.sequence ?? 0) + 1,
     };
-    const stored = entries.map((entry) => (this.#isLeftOut(entry) ? { ...entry, data: noBytes } : entry));
-    await repository.putChanges(this.chain, span, { settings: settings.apply, entries: stored, marks }, coverage);
+    await repository.putChanges(this.chain, span, { settings: settings.apply, entries, marks }, coverage);
     this.head = span;
     this.#coverage = coverage;
     return true;

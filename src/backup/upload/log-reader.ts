@@ -32,6 +32,7 @@ export class LogReader {
   /** The entries after `index`, as far as they were read. */
   #pending: Entry[] = [];
   #committed = 0;
+  #appliedIndex = 0;
 
   constructor(folder: string, afterIndex: number) {
     this.#folder = folder;
@@ -55,7 +56,9 @@ export class LogReader {
 
   #read(applied: Applied, lastIndex: number, bytesMax: number): Entry[] {
     this.#records ??= new SegmentRecords(this.#folder, this.index + 1);
-    this.#records.refresh();
+    // What was read ahead is valid as far as the log had been applied by then.
+    if (applied.index !== this.#appliedIndex) this.#records.refresh();
+    this.#appliedIndex = applied.index;
     let count = 0;
     for (let bytes = 0; bytes < bytesMax && this.index + count < lastIndex; count++) {
       while (!this.#isCertain(count, applied)) this.#readRecord(this.#records, applied);

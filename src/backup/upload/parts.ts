@@ -13,6 +13,10 @@ export interface UploadParts {
   readLog(afterIndex: number): EntryReader;
   /** Restores a chain up to an entry. */
   verify(chain: string, index: number): Promise<VerifyResult>;
+  /** The simulation makes its files smaller. */
+  readonly slicesPerFile?: number;
+  /** Called between slices of work. */
+  pause(): Promise<void>;
   /** Four random hex digits. */
   chainSuffix(): string;
 }

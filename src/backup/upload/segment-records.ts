@@ -22,7 +22,7 @@ export class LogGap extends BackupError {
 type Segment = SegmentName & { readonly name: string };
 
 const chunkBytesMin = 16 << 10;
-const chunkBytesMax = 1 << 20;
+const chunkBytesMax = 256 << 10;
 const recordBytesMax = 1 << 30;
 
 export class SegmentRecords {

@@ -94,7 +94,7 @@ test('two active members across a partition keep one chain, also when one then r
   await cluster.links.heal();
   await untilSaved(isolated);
   await activeOf(cluster.members);
-  ok(isolated.process.stderr.includes('applied snapshot'), 'the member has received a snapshot');
+  await waitFor('the member to receive a snapshot', () => isolated.process.stderr.includes('applied snapshot'));
   await second.stop('SIGKILL');
   await untilSaved(isolated);
   await putSome(isolated, 'last');

@@ -7,13 +7,15 @@ import { BackupApi, problemLines } from '../backup/backup-reports.js';
 import { colored } from '../color.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
+import { pageAt } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
 import { compareData } from './data-comparison.js';
 import { diagnose, type Examined, stateOf } from './diagnosis.js';
 import { ownCertificatesOf } from './expirations.js';
-import { backupLine } from './finding-text.js';
+import { backupLine, type Finding } from './finding-text.js';
 import { findMembers, infoOf } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
+import { readinessFindings } from './readiness.js';
 
 const timeoutMsMin = 2_000;
 const betweenLooksMs = 1_000;
@@ -31,7 +33,7 @@ It exits with 1 if something is broken.`,
     if (session.args.length > 0) throw badArguments('doctor takes no arguments');
     const examined = await examine(session);
     const { members } = examined;
-    const findings = diagnose(examined);
+    const findings = await findingsOf(session, examined);
     for (const { level, text, remedy } of findings) {
       session.print([colored(level === 'broken' ? 'red' : 'yellow', text), '\n']);
       session.print(remedy.map((line) => `    ${line}\n`));
@@ -56,9 +58,20 @@ async function backupProblems(session: Session, { members }: Examined): Promise<
     .then(problemLines, () => []);
 }
 
+async function findingsOf(session: Session, examined: Examined): Promise<readonly Finding[]> {
+  const findings = diagnose(examined);
+  // What is broken already explains why a member is not ready.
+  if (findings.some(({ level }) => level === 'broken')) return findings;
+  const readyzAt = (endpoint: string) => pageAt(session, endpoint, '/readyz', timeoutMsOf(session));
+  const answering = examined.members.filter(({ status }) => status !== undefined);
+  return [...(await readinessFindings(answering, readyzAt)), ...findings];
+}
+
+const timeoutMsOf = (session: Session): number => Math.max(timeoutMsMin, session.durationMs('dial-timeout'));
+
 async function examine(session: Session): Promise<Examined> {
   session.configure();
-  const timeoutMs = Math.max(timeoutMsMin, session.durationMs('dial-timeout'));
+  const timeoutMs = timeoutMsOf(session);
   const collector = new MetricsCollector(session, timeoutMs);
   const facts = await infoOf(session, await findMembers(session, timeoutMs), timeoutMs);
   const first = { members: await collector.all(facts), atMs: performance.now() };

@@ -1,0 +1,55 @@
+// Proves: the matrix fails each bad outcome that etcd does not share, and lost data or a wrong probe in any case.
+import { deepEqual } from 'node:assert/strict';
+import { test } from 'node:test';
+import { everyone, requests } from './recording.js';
+import { problemsOf } from './verdict.js';
+
+const event = (kind, member, atMs, error) => ({ kind, member, atMs, tookMs: 1, ...(error && { error }) });
+
+/** A fault from 2 to 14 s that nobody notices, except as the arguments say. */
+function recording({ without = () => false, plus = [], isBroken = false } = {}) {
+  const events = everyone.flatMap((member) => [
+    ...[...requests, 'readyz', 'livez'].flatMap((kind) =>
+      Array.from({ length: 32 }, (_, i) => event(kind, member, i * 500)),
+    ),
+    event('lock', member, 6000),
+    event('audit', member, 17_000),
+  ]);
+  const times = { beganMs: 2000, holdersDiedMs: 3000, endedMs: 14_000, stoppedMs: 16_000 };
+  const doctor = { doctorDuring: { isBroken }, doctorAfter: { isBroken: false } };
+  return { ...times, ...doctor, events: [...events.filter((each) => !without(each)), ...plus] };
+}
+
+const during =
+  (...kinds) =>
+  ({ kind, member, atMs }) =>
+    kinds.includes(kind) && member === 1 && atMs > 2000 && atMs < 14_000;
+const cell = { role: 'follower', fault: { isPlanned: true } };
+
+for (const [problem, change, isExcusable] of [
+  ['no write', { without: during('write', 'readyz'), isBroken: true }, true],
+  ['leases lost', { plus: [event('leaseLost', 2, 9000)] }, true],
+  ['victim: exits', { plus: [event('exit', 0, 9000, '1')] }, true],
+  ['lock late', { without: during('lock'), plus: [event('lock', 1, 15_000)] }, true],
+  ['/livez fails', { without: during('livez') }, true],
+  ['/readyz wrong', { without: during('readyz'), plus: [event('readyz', 1, 13_000, 'status 503')] }, false],
+  ['requests failed', { plus: [event('write', 1, 7000, 'timeout')] }, false],
+  ['m1: lost', { plus: [event('violation', 0, 17_000, 'lost')] }, false],
+  ['a lock had two holders', { plus: [event('lock', 1, 2500)] }, false],
+  ['the data could not be audited', { without: ({ kind }) => kind === 'audit' }, false],
+  ['doctor raised a false alarm', { isBroken: true }, false],
+]) {
+  test(problem, () => {
+    const quorate = recording(change);
+    deepEqual(problemsOf(cell, { etcd: recording(), quorate }), [`quorate: ${problem}`]);
+    deepEqual(problemsOf(cell, { etcd: quorate, quorate }), isExcusable ? [] : [`quorate: ${problem}`]);
+  });
+}
+
+test('a member that stays down unnoticed fails, although etcd does the same', () => {
+  const quorate = recording({ without: ({ kind, member, atMs }) => kind === 'renewal' && member === 0 && atMs > 2000 });
+  deepEqual(
+    problemsOf(cell, { etcd: quorate, quorate }).map((text) => text.slice('quorate: '.length)),
+    ['victim: /readyz wrong', 'no recovery', 'doctor missed the fault', 'doctor was wrong after the fault'],
+  );
+});

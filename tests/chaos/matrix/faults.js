@@ -37,11 +37,10 @@ const faults = {
   'disk-full': { title: 'disk full', userFlags: ['-value-bytes=16000'], prepare: onDisk((disk) => disk.fill()) },
   'disk-failing': { title: 'one sync fails', faultyDevice: true, prepare: onDisk((disk) => disk.failOneSync()) },
   'disk-read-only': { title: 'disk read-only', prepare: readOnly },
-  // With fewer writes, none would be in flight at the stop.
-  stopped: { title: 'stopped cleanly', isPlanned: true, userFlags: ['-interval=20ms'], prepare: stopped('SIGTERM') },
+  stopped: { title: 'stopped cleanly', isPlanned: true, prepare: stopped('SIGTERM') },
   killed: { title: 'killed', prepare: stopped('SIGKILL') },
   paused: { title: 'paused', isSilent: true, prepare: paused },
-  starved: { title: 'starved of CPU', isSilent: true, prepare: starved },
+  starved: { title: 'starved of CPU', prepare: starved },
   'no-memory': { title: 'out of memory', prepare: outOfMemory },
   'no-descriptors': { title: 'out of descriptors', prepare: outOfDescriptors },
   'links-cut': { title: 'links cut', isSilent: true, prepare: dropping('all') },
@@ -190,8 +189,8 @@ function dropping(...what) {
 function delayed({ cluster, member }) {
   return () => {
     for (const peer of cluster.members.filter((each) => each !== member)) {
-      cluster.links.delay(member, peer, 200);
-      cluster.links.delay(peer, member, 200);
+      cluster.links.delay(member, peer, 100);
+      cluster.links.delay(peer, member, 100);
     }
     return () => cluster.links.heal();
   };

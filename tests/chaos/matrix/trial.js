@@ -82,6 +82,11 @@ export class Trial {
   async suffer() {
     ok((await this.#cluster.leader()) === this.#firstLeader, 'the leader changed before the fault');
     this.#watchMembers();
+    if (this.#cell.fault.isPlanned) {
+      // At the usual pace, no write would be in flight.
+      this.#users?.signal('SIGUSR2');
+      await sleep(200);
+    }
     const beganMs = Date.now();
     const ends = await Promise.all(this.#faults.map((begin) => begin()));
     const lasting = sleep((this.#cell.fault.seconds ?? faultSeconds) * 1000 - settledMs);

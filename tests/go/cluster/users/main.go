@@ -1,7 +1,7 @@
 // Command users is the workload of the fault matrix: what users do with etcd's own client, through every member.
 //
 // It prints what each user sees as lines of JSON, and leaves the verdict to its caller. SIGUSR1 makes the holders of
-// the locks die. SIGTERM ends the load and audits the members' data.
+// the locks die. SIGUSR2 starts a burst of writes. SIGTERM ends the load and audits the members' data.
 package main
 
 import (
@@ -17,7 +17,6 @@ import (
 )
 
 var (
-	interval   = flag.Duration("interval", 100*time.Millisecond, "between two writes through one member")
 	valueBytes = flag.Int("value-bytes", 1000, "the size of a value")
 	leaseTTL   = flag.Int("lease-ttl", 10, "of the leases that are kept alive, in seconds")
 	lockTTL    = flag.Int("lock-ttl", 3, "of the lease of a lock's holder, in seconds")
@@ -55,6 +54,8 @@ func main() {
 	defer stop()
 	holding, release := signal.NotifyContext(context.Background(), syscall.SIGUSR1)
 	defer release()
+	calm, cancel := signal.NotifyContext(context.Background(), syscall.SIGUSR2)
+	defer cancel()
 
 	written := &ledger{revisions: map[string]int64{}}
 	var users []*user
@@ -63,6 +64,7 @@ func main() {
 		u := newUser(member, endpoint, written)
 		users = append(users, u)
 		started.Go(func() { u.start(running, holding) })
+		context.AfterFunc(calm, u.burst)
 	}
 	started.Wait()
 	report("started", 0, 0, nil)

@@ -17,6 +17,7 @@ const (
 	requestTimeout = 5 * time.Second
 	pace           = 100 * time.Millisecond
 	leasesEach     = 5
+	burstWriters   = 3
 	// A lease with this TTL outlasts every fault.
 	longTTL = 3600
 )
@@ -47,9 +48,9 @@ func (u *user) start(running, holding context.Context) {
 	lease, err := u.client.Grant(running, longTTL)
 	must(err)
 	go u.watch(running)
-	go u.repeat(running, "write", *interval, u.write)
-	go u.repeat(running, "read", pace, u.read)
-	go u.repeat(running, "renewal", pace, func(ctx context.Context) error {
+	go u.repeat(running, "write", u.write)
+	go u.repeat(running, "read", u.read)
+	go u.repeat(running, "renewal", func(ctx context.Context) error {
 		_, err := u.client.KeepAliveOnce(ctx, lease.ID)
 		return err
 	})
@@ -66,16 +67,29 @@ func (u *user) start(running, holding context.Context) {
 }
 
 // repeat does not wait for responses, so a gap between two successes is the member's and not a timeout of ours.
-func (u *user) repeat(running context.Context, kind string, every time.Duration, call func(context.Context) error) {
-	for ticks := time.Tick(every); running.Err() == nil; <-ticks {
+func (u *user) repeat(running context.Context, kind string, call func(context.Context) error) {
+	for ticks := time.Tick(pace); running.Err() == nil; <-ticks {
+		go u.request(kind, call)
+	}
+}
+
+// burst keeps writes in flight for a second.
+func (u *user) burst() {
+	for range burstWriters {
 		go func() {
-			ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
-			defer cancel()
-			began := time.Now()
-			err := call(ctx)
-			report(kind, u.member, time.Since(began), err)
+			for began := time.Now(); time.Since(began) < time.Second; {
+				u.request("write", u.write)
+			}
 		}()
 	}
+}
+
+func (u *user) request(kind string, call func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	defer cancel()
+	began := time.Now()
+	err := call(ctx)
+	report(kind, u.member, time.Since(began), err)
 }
 
 func (u *user) write(ctx context.Context) error {

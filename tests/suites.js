@@ -125,6 +125,7 @@ export const suites = [
       ...nodeTest('tests/chaos/repair.test.js'),
       'tests/chaos/repair-embedded.test.js',
       'tests/chaos/repair-running.test.js',
+      'tests/chaos/repair-harm.test.js',
     ],
     needs: ['go'],
     proves: 'damaged members repair themselves under load, also among Go members, or refuse by name',
@@ -157,7 +158,7 @@ export const suites = [
     name: 'soak',
     args: nodeTest('tests/chaos/soak.test.js'),
     needs: [],
-    proves: 'a cluster loses nothing in two minutes of kills, partitions, damage, and wiped and full disks',
+    proves: 'a cluster loses nothing in a quarter of an hour of kills, partitions, damage, and wiped and full disks',
   },
   {
     name: 'full-disk',
@@ -316,6 +317,12 @@ export const suites = [
     args: ['tests/e2e/kubernetes/run.js'],
     needs: [...clusterTools, ...releaseTools],
     proves: "kubeadm's control plane moves from etcd 3.5 and back as its page says, and no watcher misses an event",
+  },
+  {
+    name: 'memory',
+    args: nodeTest('tests/e2e/limits/memory.test.js'),
+    needs: ['go'],
+    proves: 'under a real limit of 256 MiB, members convert, start again, and serve or refuse each request',
   },
   {
     name: 'overload',

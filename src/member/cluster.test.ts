@@ -356,6 +356,6 @@ test('a follower that installs a snapshot keeps its leader in office, but draws 
     leader.read('k');
     few.turn();
   }
-  equal(few.leader, leader);
+  equal(few.leader?.id, leader.id);
   ok((few.sent.get(messageType.app) ?? 0) <= 12);
 });

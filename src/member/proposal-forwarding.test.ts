@@ -45,7 +45,7 @@ for (const hasFeatures of [true, false]) {
     few.hasFeatures = hasFeatures;
     few.lose = ({ type }) => type === messageType.timeoutNow;
     assertNoneLost(few, few.members, () => leader.replica.transferLeader(followers[0].id));
-    equal(few.leader, leader);
+    equal(few.leader?.id, leader.id);
   });
 }
 
@@ -53,7 +53,7 @@ test('a stopping leader tries the next voter if the first does not take over', (
   const { few, leader, followers } = started();
   few.lose = ({ type, to }) => type === messageType.timeoutNow && to === followers[0].id;
   assertNoneLost(few, followers, () => leader.parts.transfer.beforeStop(() => leader.crash()));
-  equal(few.leader, followers[1]);
+  equal(few.leader?.id, followers[1].id);
 });
 
 test('proposals outlive a crash of the leader', () => {

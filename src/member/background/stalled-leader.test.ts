@@ -22,7 +22,7 @@ test('the successor is prompt, and expires leases within a second', () => {
   followers[0].diskMs = 300;
   leader.isStalled = true;
   write(450);
-  equal(few.leader, leader);
+  equal(few.leader?.id, leader.id);
   write(450);
   ok(followers.slice(1).some(({ parts }) => parts.deadlines.leading));
 });
@@ -72,7 +72,7 @@ test('short stalls that follow the leadership stop moving it, and a long one sti
   const settled = few.untilLed();
   ok(settled.replica.term <= term + 3);
   stall(2500);
-  notEqual(few.untilLed(), settled);
+  notEqual(few.untilLed().id, settled.id);
 });
 
 test('a pause of the thread is no stall of the disk', () => {
@@ -91,9 +91,9 @@ test('a leader hands over if only the disk of its values has stalled', () => {
   const { few, leader, write } = started();
   leader.values.finishCommits = () => {};
   write(4500);
-  equal(few.leader, leader);
+  equal(few.leader?.id, leader.id);
   write(1500);
-  notEqual(few.untilLed(), leader);
+  notEqual(few.untilLed().id, leader.id);
 });
 
 test('a member is not elected in a term that it has not stored', () => {
@@ -105,5 +105,5 @@ test('a member is not elected in a term that it has not stored', () => {
   equal(followers[0].replica.isLeader, false);
   followers[0].isStalled = false;
   few.pass(90);
-  equal(few.leader, followers[0]);
+  equal(few.leader?.id, followers[0].id);
 });

@@ -2,6 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { choiceOf, parseTime } from './backup-flags.js';
+import { localTimeNote } from './backup-time.js';
 
 const nowMs = Date.UTC(2026, 5, 1);
 
@@ -48,6 +49,10 @@ test('a date is its local midnight, and a local time must occur exactly once', (
   const { TZ = 'UTC' } = process.env;
   t.after(() => Object.assign(process.env, { TZ }));
   process.env.TZ = 'Europe/Berlin';
+  deepEqual(
+    ['2026-03-01', '2026-03-01Z', '-10m'].map((text) => localTimeNote(text).includes('T23:00')),
+    [true, false, false],
+  );
   deepEqual(parseTime('2026-03-01', nowMs), parseTime('2026-02-28T23:00Z', nowMs));
   deepEqual(
     ['2025-10-26 01:59', '2025-10-26 02:30', '2025-10-26 03:00', '2026-03-29 02:30'].map(

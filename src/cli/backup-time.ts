@@ -20,7 +20,16 @@ const futureMsMax = 60_000;
 
 export const isRelativeTime = (value: string): boolean => /^-| ago$|^now$/i.test(value.trim());
 
+/** Messages print UTC, which surprises whoever gave a time without a zone. Empty if there is nothing to explain. */
+export function localTimeNote(value = ''): string {
+  const [local, utc] = [calendarMs(value.trim()), calendarMs(`${value.trim()}Z`)];
+  if (!local.ok || !utc.ok || !(Math.abs(local.value - utc.value) > 0)) return '';
+  return `${quote(value)} is read as local time, which is ${new Date(local.value).toISOString()}\n`;
+}
+
 export function parseTimeMs(value: string, nowMs: number): Parsed<number> {
+  if (/^\d{13}$/.test(value))
+    return refused(`${value} looks like milliseconds: in Unix seconds, it is ${Number(value) / 1000}`);
   const [, seconds] = unixSeconds.exec(value) ?? [];
   const time = isRelativeTime(value)
     ? parsed(nowMs - agoMs(value))

@@ -143,3 +143,10 @@ test('a chain that failed its verification comes with a warning', async () => {
   const { warning } = await choosePoint(repository, await readChains(repository), { target: revision(15) });
   ok(warning?.includes('had wrong data'));
 });
+
+test('a chain that an earlier cluster only began does not hide the newest state', async () => {
+  const { repository, bases } = place();
+  await putChain(repository, '51-50');
+  const cluster = { id: 'c1', chains: [await putChain(repository, 'S10 11-20')] };
+  deepEqual(await bases(latest, { cluster }), [10]);
+});

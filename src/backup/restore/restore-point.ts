@@ -51,7 +51,7 @@ export async function choosePoint(
   if (typeof histories === 'string') throw await refusal(histories);
   const chains = histories.flat();
   if (target.kind === 'latest') {
-    const rivals = choice.chain ? chains : all;
+    const rivals = choice.chain || choice.cluster?.chains.length ? chains : all;
     const latest = histories.length > 1 ? severalClusters : await latestPoint(repository, chains, rivals);
     if (typeof latest === 'string') throw await refusal(latest);
     return withVerdict(latest, all);
@@ -124,7 +124,8 @@ async function latestPoint(
   if (gap !== undefined) return `${gapText(gap)}. ${advice}`;
   for (const other of rivals.filter(({ name }) => clusterOf(name) === clusterOf(chain.name))) {
     const { name, head, tail, info, unreadable } = other;
-    if (tail !== undefined && !history.includes(other)) continue;
+    // An unlinked chain without a snapshot may be this cluster's newest, unless it ended earlier.
+    if (!history.includes(other) && (tail !== undefined || (head?.timeMs ?? Infinity) < (end?.timeMs ?? 0))) continue;
     const isOpaque = unreadable !== undefined || (info?.format ?? 0) > backupFormat;
     if (isOpaque ? name <= chain.name : (head?.index ?? 0) <= endOf(chain)) continue;
     const why = isOpaque

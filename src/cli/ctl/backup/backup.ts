@@ -5,6 +5,7 @@ import { visibleLines } from '../../../base/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { kvService } from '../../../gen/api.js';
 import { choiceOf, pointFlags, sourceFlags, sourceOf } from '../../backup-flags.js';
+import { localTimeNote } from '../../backup-time.js';
 import { openBundle } from '../../bundle.js';
 import type { Command } from '../../command-tree.js';
 import { on, text } from '../../flags.js';
@@ -52,6 +53,7 @@ async function restorePrefix(session: Session): Promise<void> {
   const [source, choice] = [sourceOf(place, session.flags), choiceOf(session.flags, session.line.given)];
   if (!source.ok) throw badArguments(source.why);
   if (!choice.ok) throw badArguments(choice.why);
+  session.output.err(localTimeNote(session.text('time')));
   const prefix = argumentBytes(session.text('prefix'));
   // This fails before the download if the cluster cannot be reached.
   const key = prefix.length > 0 ? prefix : Uint8Array.of(0);

@@ -70,7 +70,7 @@ function chainText({ chain, inventory, verifiedMs, all }: Listed): string {
     ...(info === undefined ? [['BROKEN', 'chain.json is missing or damaged']] : []),
     ...(info?.reason ? [['began after', visibleText(info.reason)]] : []),
     ...(info?.keyId ? [['encrypted', `with the key of id ${visibleText(info.keyId)}`]] : []),
-    ['verified', verifiedMs === 0 ? 'never' : timeText(verifiedMs)],
+    ['verified', verifiedMs === 0 ? 'never' : `${timeText(verifiedMs)}, for the state at that time`],
     ...snapshots.map((snapshot) => ['snapshot', `${markText(snapshot)}, ${printBytes(snapshot.sizeBytes)}`]),
     ['changes', `${unlisted ? 'about ' : ''}${countText(files, 'file')}, ${printBytes(sizeBytes)}`],
   ];

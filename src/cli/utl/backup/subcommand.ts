@@ -9,6 +9,7 @@ import type { Parsed } from '../../../base/go-text.js';
 import { visibleLines } from '../../../base/visible-text.js';
 import { choiceOf, sourceFlags, sourceOf } from '../../backup-flags.js';
 import { withRepository } from '../../backup-reading.js';
+import { localTimeNote } from '../../backup-time.js';
 import type { Command, FlagValues, Output } from '../../command-tree.js';
 import { exitCode, failed } from '../failure.js';
 
@@ -49,6 +50,7 @@ export function backupSubcommand(
             `backup ${about.use.split(' ')[0]} requires ${names.join(' and ')}; a place is a folder or s3://BUCKET/PREFIX`,
           );
         const choice = required(choiceOf(flags, given));
+        output.err(localTimeNote(flags.get('time')));
         const source = required(sourceOf(place, flags));
         // The values of a list are joined by commas, which the name of a file may have too.
         const isList = declares('encryption-key-file') && !existsSync(source.keyFile);

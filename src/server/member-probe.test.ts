@@ -38,4 +38,8 @@ test('a follower whose requests do not reach the leader is alive, but not ready'
   deepEqual(statuses(), [503, 200, 200]);
   few.answer = (_member, _request, answered) => answered({ status: 405, body: noBytes });
   deepEqual(statuses(), [200, 200, 200]);
+  few.answer = (_member, _request, answered) => answered(undefined);
+  deepEqual(statuses(), [200, 200, 200], 'one lost request is not enough');
+  few.pass(3000);
+  deepEqual(statuses(), [503, 200, 200]);
 });

@@ -21,6 +21,7 @@ export class MemberProbe implements HealthProbe {
   readonly #assembled: Assembled;
   /** Reads that have not been answered, oldest first, with the times at which they fail. */
   readonly #waiting = new Map<Done, number>();
+  #reachedMs = Number.NEGATIVE_INFINITY;
 
   constructor(assembled: Assembled) {
     this.#assembled = assembled;
@@ -66,8 +67,15 @@ export class MemberProbe implements HealthProbe {
     const { member, peers, options } = this.#assembled;
     const { leader } = member;
     if (member.isLeader || leader === noMember) return done(undefined);
-    peers.ask(leader, getRequest(leasesPath, options.electionMs), (answer) => {
-      if (answer?.status === methodNotAllowed || member.leader !== leader) done(undefined);
+    // All followers would fail together, so a leader that is merely slow must not count as unreachable.
+    const timeoutMs = 3 * options.electionMs;
+    const isRecent = member.nowMs() - this.#reachedMs < timeoutMs;
+    if (isRecent) done(undefined);
+    peers.ask(leader, getRequest(leasesPath, timeoutMs), (answer) => {
+      const isReached = answer?.status === methodNotAllowed;
+      if (isReached) this.#reachedMs = member.nowMs();
+      if (isRecent) return;
+      if (isReached || member.leader !== leader) done(undefined);
       else done(`cannot renew leases: the leader ${idToHex(leader)} does not answer at its peer URLs`);
     });
   }

@@ -18,6 +18,8 @@ import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
 
 const timeoutMsMin = 2_000;
+/** How long a member may wait for its leader before it says that it is not ready. */
+const readyzMs = 4_000;
 const betweenLooksMs = 1_000;
 
 export const doctorCommand: Command = {
@@ -62,7 +64,7 @@ async function findingsOf(session: Session, examined: Examined): Promise<readonl
   const findings = diagnose(examined);
   // What is broken already explains why a member is not ready.
   if (findings.some(({ level }) => level === 'broken')) return findings;
-  const readyzAt = (endpoint: string) => pageAt(session, endpoint, '/readyz', timeoutMsOf(session));
+  const readyzAt = (endpoint: string) => pageAt(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));
   const answering = examined.members.filter(({ status }) => status !== undefined);
   return [...(await readinessFindings(answering, readyzAt)), ...findings];
 }

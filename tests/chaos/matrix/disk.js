@@ -1,7 +1,7 @@
 // @ts-check
 /** A member's own ext4 on a loop device. Its image is in memory, so one member's syncs do not delay another's. */
-import { ok, throws } from 'node:assert/strict';
-import { existsSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
+import { match, ok, throws } from 'node:assert/strict';
+import { existsSync, mkdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { outputOf, run, startProcess } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
@@ -73,13 +73,17 @@ export class Disk {
     return () => ok(!existsSync(`${this.#image}.fault`), 'no sync has failed');
   }
 
-  /** Takes every free block once, as another program would. */
-  async fill() {
+  /** Takes every free block, and those that are freed later, as a runaway log would. */
+  fill() {
     const file = join(this.path, 'foreign');
-    // It fails, and keeps what it got.
-    await run(['fallocate', '-l', String(diskBytes), file]);
-    ok(statfsSync(this.path).bavail < 2 ** 15, 'the disk was not filled');
-    return () => rmSync(file);
+    // fallocate fails, and keeps what it got.
+    const script = `while :; do fallocate -l ${diskBytes} "$0"; sleep 0.5; done`;
+    const filler = startProcess(this.#scope, ['sh', '-c', script, file], { group: true, env: { LC_ALL: 'C' } });
+    return async () => {
+      await filler.stop();
+      match(filler.stderr, /No space left/);
+      rmSync(file);
+    };
   }
 
   /** Reports an error to ext4, which then refuses every change. The end of this fault needs all files closed. */

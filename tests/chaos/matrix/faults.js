@@ -34,10 +34,16 @@ import { Firewall } from './firewall.js';
 const faults = {
   'disk-frozen': { title: 'disk frozen', prepare: onDisk((disk) => disk.freeze()) },
   'disk-slow': { title: 'disk slow', faultyDevice: true, prepare: onDisk((disk) => disk.delaySyncs(200)) },
-  'disk-full': { title: 'disk full', userFlags: ['-value-bytes=16000'], prepare: onDisk((disk) => disk.fill()) },
+  'disk-full': {
+    title: 'disk full',
+    seconds: 20,
+    userFlags: ['-value-bytes=16000'],
+    prepare: onDisk((disk) => disk.fill()),
+  },
   'disk-failing': { title: 'one sync fails', faultyDevice: true, prepare: onDisk((disk) => disk.failOneSync()) },
   'disk-read-only': { title: 'disk read-only', prepare: readOnly },
-  stopped: { title: 'stopped cleanly', isPlanned: true, prepare: stopped('SIGTERM') },
+  // etcd renews leases for some seconds while it stops.
+  stopped: { title: 'stopped cleanly', seconds: 18, isPlanned: true, prepare: stopped('SIGTERM') },
   killed: { title: 'killed', prepare: stopped('SIGKILL') },
   paused: { title: 'paused', isSilent: true, prepare: paused },
   starved: { title: 'starved of CPU', prepare: starved },

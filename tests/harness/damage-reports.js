@@ -6,4 +6,6 @@
  * @param {string} log
  */
 export const reportsDamage = (log) =>
-  /"msg":"(repairing this member|scrub found a damaged file|the data of members differs)/.test(log);
+  /"msg":"((repairing|halting|the history of) this member|scrub found a damaged file|the data of members differs)/.test(
+    log,
+  );

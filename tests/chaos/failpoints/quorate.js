@@ -7,10 +7,7 @@
 import './raft-points.js';
 import './request-points.js';
 import './storage-points.js';
-import { defaults } from '../../../dist/raft/config.js';
 import { startFailpoints } from './failpoint.js';
 
-const { RAFT_INFLIGHT_MESSAGES } = process.env;
-if (RAFT_INFLIGHT_MESSAGES) Object.assign(defaults, { maxInflightMessages: Number(RAFT_INFLIGHT_MESSAGES) });
 await startFailpoints(process.env);
 await import('../../../dist/cli/fixtures/program-of-modules.js');

@@ -2,15 +2,20 @@
 /**
  * Runs etcd's own robustness suite against the server with failpoints. Arguments go to Go's test program:
  *
- *     node tests/chaos/failpoints/robustness.js                                     the scenarios of etcd's past bugs
- *     node tests/chaos/failpoints/robustness.js -test.run=Exploratory -test.count=5   random failpoints and settings
+ *     node tests/chaos/failpoints/robustness.js                                       every scenario once
+ *     node tests/chaos/failpoints/robustness.js -test.run=Exploratory -test.count=5   only the random ones, five times
+ *
+ * No scenario damages a file, so a repair fails the run: it would hide what a crash has broken.
  *
  * The suite is built from Go's module proxy, in `tmp/robustness`. Reports of failed scenarios are kept there.
  */
-import { copyFileSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { copyFileSync, createReadStream, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { reportsDamage } from '../../harness/damage-reports.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { goProgram, root } from '../../harness/programs.js';
+import { shippedEnv } from '../../harness/shipped.js';
 
 const suite = { module: 'go.etcd.io/etcd/tests/v3', version: 'v3.7.4' };
 const timeoutMs = 24 * 3600_000;
@@ -32,10 +37,23 @@ const source = (await go('list', '-m', '-f', '{{.Dir}}', suite.module)).trim();
 symlinkSync(join(root, 'tests', 'chaos', 'failpoints', 'quorate.js'), join(bin, 'etcd'));
 for (const name of ['etcdctl', 'etcdutl']) symlinkSync(goProgram(name), join(bin, name));
 
-const args = [`-bin-dir=${bin}`, '-test.v', '-test.timeout=0', '-test.run=Regression', ...process.argv.slice(2)];
-// The suite's "blackhole" drops only a follower's responses, and only until its streams time out after 5 s. The follower
-// falls behind if the leader's window fills before that. With the usual 512 messages, a slow machine misses the chance.
-const env = { RESULTS_DIR: join(dir, 'results'), RAFT_INFLIGHT_MESSAGES: '64' };
+const args = [`-bin-dir=${bin}`, '-test.v', '-test.timeout=0', ...process.argv.slice(2)];
+// With EXPECT_DEBUG, the suite also prints the members' logs.
+const env = { ...shippedEnv(), RESULTS_DIR: join(dir, 'results'), EXPECT_DEBUG: 'true' };
+const logFile = join(dir, 'output.log');
+rmSync(logFile, { force: true });
+console.log(`the output goes to ${logFile}`);
 // The suite finds its certificates relative to its sources.
-const { code } = await run([program, ...args], { cwd: join(source, 'robustness'), env, echo: true, timeoutMs });
-process.exit(code === 0 ? 0 : 1);
+const { code } = await run([program, ...args], { cwd: join(source, 'robustness'), env, logFile, timeoutMs });
+
+const problems = code === 0 ? [] : [`the suite exited with ${code}`];
+let hasMemberLogs = false;
+for await (const line of createInterface({ input: createReadStream(logFile) })) {
+  if (/^ *--- (PASS|FAIL|SKIP)/.test(line)) console.log(line);
+  if (/^ *--- SKIP/.test(line)) problems.push('a scenario was skipped');
+  if (reportsDamage(line)) problems.push(`a member found damage: ${line}`);
+  hasMemberLogs ||= line.includes('"msg":"ready to serve client requests"');
+}
+if (!hasMemberLogs) problems.push('no member has logged its start, so nothing was judged');
+for (const problem of problems) console.log(problem);
+process.exit(problems.length === 0 ? 0 : 1);

@@ -57,7 +57,8 @@ export class RoleCredentials {
       const reasons = [...this.#reasons, serviceCodeOf(cause) + faultText(cause)].filter(
         (reason) => !notConfigured.test(reason),
       );
-      const why = visibleText([...new Set(reasons.map(withoutCommand))].join('; ').slice(0, 600)) || 'none was found';
+      const why =
+        visibleText([...new Set(reasons.map(withoutCommand))].join('; ').slice(0, 600)) || `${lastSource()} gave none`;
       this.forget();
       throw new BackupError(
         `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role (${why})`,
@@ -112,6 +113,14 @@ export class RoleCredentials {
 /** An error of STS or SSO has the service's code as its name. */
 const serviceCodeOf = (cause: unknown): string =>
   cause instanceof Error && '$fault' in cause ? `${cause.name}: ` : '';
+
+/** The library discards the refusals of these two. */
+function lastSource(): string {
+  const variable = ['RELATIVE', 'FULL']
+    .map((kind) => `AWS_CONTAINER_CREDENTIALS_${kind}_URI`)
+    .find((name) => process.env[name]);
+  return variable === undefined ? 'the instance metadata service' : `the agent at ${variable}`;
+}
 
 /** The command line and the output of a program may contain secrets. */
 const withoutCommand = (reason: string): string =>

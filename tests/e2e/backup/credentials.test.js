@@ -125,7 +125,10 @@ test('a source that fails is named', async (t) => {
     ],
     [{ AWS_PROFILE: 'typo' }, /\[typo\]/],
     [{ ...sources.web, AWS_WEB_IDENTITY_TOKEN_FILE: file('other', 'other') }, /AccessDenied: refused/],
-    [{ ...sources.pod, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file('other', 'other') }, /403/],
+    [
+      { ...sources.pod, AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: file('other', 'other') },
+      /agent at \w+_FULL_URI gave none/,
+    ],
   ]) {
     const { code, stderr } = await run(list, { env: { ...base, ...variables } });
     equal(code, 1);

@@ -30,5 +30,5 @@ test('coverage, a gap and the last error are shown', async (t) => {
   equal(await panel.locator('i').count(), 0);
   renameSync(`${place}.away`, place);
   await shows('Last error');
-  match(await panel.innerText(), /Z, default: the folder/);
+  match(await panel.textContent(), /Z, default: the folder/);
 });

@@ -34,3 +34,11 @@ const needsKey = ({ result, target, operand, number, rangeEnd }: Compare): boole
   operand === compareOperand.mod &&
   number > 0 &&
   rangeEnd.length === 0;
+
+/** The size of the values that a valid request stores again with `ignore_value`. The quota does not charge for them. */
+export function copiedBytes(op: RequestOp, index: KeyIndex): number {
+  if (op.kind === 'put') return op.ignoreValue && index.find(op.key, state) ? state.storedBytes : 0;
+  if (op.kind !== 'txn') return 0;
+  const add = (bytes: number, inner: RequestOp) => bytes + copiedBytes(inner, index);
+  return Math.max(op.success.reduce(add, 0), op.failure.reduce(add, 0));
+}

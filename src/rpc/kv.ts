@@ -27,7 +27,7 @@ import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messa
 import { type RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import type { DecodeFailure } from '../wire/proto/failure.js';
 import { refuse } from './answers.js';
-import { createsKey } from './growth.js';
+import { copiedBytes, createsKey } from './growth.js';
 import { PendingRead } from './pending-read.js';
 import { RangeMethod, type RangeParts } from './range.js';
 import { RangeStreamMethod } from './range-stream.js';
@@ -64,6 +64,14 @@ function leaseFault(request: RequestOp, internal: InternalLeases): ErrorName | u
   return namesInternalLease(request, internal) ? 'leaseNotFound' : undefined;
 }
 
+/** Values that find no disk space would have to wait in memory. */
+function diskFault(request: RequestOp, { store }: WriteParts): ErrorName | undefined {
+  const bytes = copiedBytes(request, store.index);
+  // The disk counts each byte twice, for the log and for the values, and these are not in the log.
+  const { space } = store.values;
+  return bytes > 0 && space?.admits(bytes / 2) === false ? 'noSpace' : undefined;
+}
+
 function namesInternalLease(op: RequestOp, internal: InternalLeases): boolean {
   if (op.kind === 'put') return op.leaseHi >>> 16 === markBits && internal.has(op.lease);
   if (op.kind !== 'txn') return false;
@@ -86,6 +94,12 @@ class PutMethod extends WriteMethod {
 
   protected override cost(): number {
     return putCost(this.#request);
+  }
+
+  protected override accepted(call: Call, bytes: Bytes, start: number, end: number): void {
+    const error = diskFault(this.#request, this.parts);
+    if (error === undefined) this.propose(call, bytes, start, end, false);
+    else refuse(call, error);
   }
 
   protected override growthRefusal(caller: Caller): Refusal {
@@ -183,6 +197,8 @@ class TxnMethod extends WriteMethod {
   }
 
   protected override accepted(call: Call, bytes: Bytes, start: number, end: number): void {
+    const error = diskFault(this.#request, this.parts);
+    if (error !== undefined) return refuse(call, error);
     if (!this.#isOnlyRead(end - start)) return this.propose(call, bytes, start, end, false);
     if (call.span !== undefined) beginRequest(call.span, this.field, bytes, start, end);
     const { front } = this.answers;

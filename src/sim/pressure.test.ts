@@ -148,3 +148,15 @@ test('a follower whose value store is stuck takes a bounded number of entries, a
   for (const done of stuck) store.values.commit(done);
   cluster.until(() => store.revision === 121, 'the follower');
 });
+
+test('a put that keeps its value needs disk space for that value', () => {
+  const cluster = new MemoryServers(1);
+  const key = utf8('k');
+  cluster.request(1, KV.method.put, { key, value: new Uint8Array(10_000) });
+  const space = { headroom: 9, admits: (bytes: number) => bytes < 1000 };
+  Object.assign(cluster.member(1).parts.store.values, { space });
+  const value = { key, ignoreValue: true };
+  equal(cluster.request(1, KV.method.put, value).refusal, noSpace);
+  equal(cluster.request(1, KV.method.txn, { success: [{ request: { case: 'requestPut', value } }] }).refusal, noSpace);
+  equal(cluster.request(1, KV.method.put, { key }).refusal, '');
+});

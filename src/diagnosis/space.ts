@@ -53,8 +53,9 @@ function stateFindings(member: MemberState): Finding[] {
   return memoryPressure >= pressure.warning ? [risky('stateHigh', stateValues(member))] : [];
 }
 
-const stateValues = ({ name, vitals = {} }: MemberState) => ({
+const stateValues = ({ name, vitals = {}, revision = 0 }: MemberState) => ({
   name,
+  revision: String(revision),
   usedBytes: vitals.stateBytes ?? 0,
   limitBytes: vitals.stateBudgetBytes ?? 0,
 });

@@ -73,7 +73,7 @@ export class DamageInjector {
       if (host !== undefined && !world.isDamaged)
         voters.push([...host.assembled.member.node.raft.tracker.configuration.voters]);
     const lacksQuorum = (ids: readonly MemberId[]) => ids.length > 0 && 2 * ids.filter(isIntact).length <= ids.length;
-    return machines.some(({ world }) => world.isDamaged) && voters.some(lacksQuorum);
+    return machines.some(({ world }) => world.isDamaged) && (living.length === 0 || voters.some(lacksQuorum));
   }
 
   /** A peer has the rows of each block whose checksum is left, or runs and has all that the member has applied. */
@@ -109,10 +109,13 @@ export class DamageInjector {
     const { machines, leader } = this.#cluster;
     const able = random.shuffle(machines.filter((machine) => this.#canRepair(machine)));
     if (random.oneIn(4)) this.#failReads(able.slice(random.below(able.length + 1)));
-    if (random.oneIn(10) && able.every((machine) => this.#damage(machine, 'flipped'))) this.counts.damagedAll++;
     const unfinished = machines.filter(({ world, retired }) => world.isDamaged && !retired).length;
+    if (unfinished === 0 && random.oneIn(6) && able.every((machine) => this.#damageBlock(machine, 'flipped'))) {
+      this.counts.damagedAll++;
+      return;
+    }
     // Otherwise most runs would end with too much damage.
-    if (2 * (unfinished + 1) >= able.length && !random.oneIn(8)) return;
+    if (2 * (unfinished + 1) >= able.length && !random.oneIn(16)) return;
     const [first, second] = leader !== undefined && random.oneIn(3) && able.includes(leader) ? [leader, ...able] : able;
     if (first === undefined) return;
     const aim = random.pick(aims);
@@ -163,10 +166,7 @@ export class DamageInjector {
     if (!this.#canRepair(machine)) return false;
     const isDuringRepair = world.isDamaged;
     if (kind === 'flipped' || kind === 'lost') {
-      const rows = rowsOf(world.values.load());
-      if (rows.length === 0) return false;
-      world.values.badBlocks.set(this.#random.pick(rows).main, kind);
-      world.isDamaged = true;
+      if (!this.#damageBlock(machine, kind)) return false;
     } else {
       machine.powerFails('tear');
       // The process may have been killed before, and have left writes that are not durable.
@@ -179,6 +179,14 @@ export class DamageInjector {
     else this.counts.damagedValues++;
     if (isDuringRepair) this.counts.damagedDuringRepair++;
     this.#followUp(machine);
+    return true;
+  }
+
+  #damageBlock({ world }: Machine, kind: 'flipped' | 'lost'): boolean {
+    const rows = rowsOf(world.values.load());
+    if (rows.length === 0) return false;
+    world.values.badBlocks.set(this.#random.pick(rows).main, kind);
+    world.isDamaged = true;
     return true;
   }
 

@@ -1,8 +1,9 @@
 // @ts-check
 /** The small files of a repair, and what members tell each other about it. */
+
 import { equal, ok } from 'node:assert/strict';
 import { statusIn } from '../../../../dist/backup/member/peer-status.js';
-import { concatBytes, text, utf8 } from '../../../../dist/base/bytes.js';
+import { concatBytes, text, uint64Bytes, utf8 } from '../../../../dist/base/bytes.js';
 import { crc32c } from '../../../../dist/base/crc32c.js';
 import { jsonText, parseJson } from '../../../../dist/base/json.js';
 import { repairIn } from '../../../../dist/diagnosis/repair.js';
@@ -11,6 +12,7 @@ import { askLearnerIndex } from '../../../../dist/member/background/learner-prog
 import { encodeLine } from '../../../../dist/member/repair/checked-line.js';
 import { decodeIdentity, encodeIdentity } from '../../../../dist/member/repair/identity-file.js';
 import { readMarker } from '../../../../dist/member/repair/marker.js';
+import { decodeRevisions, encodeRevisions } from '../../../../dist/member/repair/revisions.js';
 import { repairOf } from '../../../../dist/member/repair/status.js';
 import { askPeer, reportJson } from '../../../../dist/member/repair/survey.js';
 import { sectorBytes } from '../../../../dist/wire/wal/format.js';
@@ -142,6 +144,24 @@ const routeAnswer = {
   },
 };
 
+/** @type {Target} A page of revisions, after its checksum. */
+const revisions = {
+  valid(random) {
+    const rows = [2, 5].map((main) => ({ main, sub: 0, isTombstone: false, isDropped: false, value: random.bytes(9) }));
+    return encodeRevisions({ rows, isComplete: true, revision: 7, compacted: 0 }).subarray(8);
+  },
+  parse(input) {
+    const page = decodeRevisions(concatBytes([uint64Bytes(crc32c(input) >>> 0), input]));
+    if (page === undefined) return false;
+    equal(
+      page.rows.reduce((bytes, { value }) => bytes + 32 + value.length, 24),
+      input.length,
+      'the rows fill the page',
+    );
+    return true;
+  },
+};
+
 const peerAnswers = anyOf([
   {
     valid: () => jsonText({ isWorking: true, chain: '', savedIndex: 9, savedMs: 1, verifiedMs: 0, suspectIndex: 0 }),
@@ -166,6 +186,7 @@ const peerAnswers = anyOf([
 /** @type {Record<string, Target>} */
 export const targets = {
   'repair-files': { words: jsonTokens, ...anyOf([marker, identityHead, identityMembers, status]) },
+  'repair-revisions': revisions,
   'repair-route': { words: [...jsonTokens, '0x', 'ff'], ...anyOf([route, routeAnswer]) },
   'peer-status': { words: jsonTokens, ...peerAnswers },
 };

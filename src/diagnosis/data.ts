@@ -25,7 +25,7 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
 
 export function integrityFindings({ members, alarms }: ClusterState): Finding[] {
   // The alarm of a conflict does not say who is wrong.
-  const hasConflict = members.some(({ repair }) => repair?.isDiverged);
+  const hasConflict = members.some(({ repair }) => repair?.conflict);
   const corrupt = alarms
     .filter(({ alarm }) => alarm === 'CORRUPT' && !hasConflict)
     .map(({ member: id }): Finding => {
@@ -37,7 +37,12 @@ export function integrityFindings({ members, alarms }: ClusterState): Finding[] 
 function damageFindings(member: MemberState, members: Members): Finding[] {
   const { name, answers, repair, behindEntries = 0, vitals: { damagedFiles = 0 } = {} } = member;
   if (repair === undefined) return damagedFiles > 0 ? [risky('damaged', { name, n: damagedFiles })] : [];
-  if (repair.isDiverged) return [broken('diverged', { name, alarm: 'CORRUPT' })];
+  if (repair.conflict !== undefined) {
+    const others = revisionOf(members.filter((other) => other !== member));
+    return [
+      broken('diverged', { name, alarm: 'CORRUPT', own: String(repair.conflict.revision), others: String(others) }),
+    ];
+  }
   const { phase, detail, receivedBytes, shortage } = repair;
   const totalBytes = Math.max(receivedBytes, ...members.map(({ database }) => database?.inUseBytes ?? 0));
   // The member needs room for the database that it receives, and for the values that it makes from that.

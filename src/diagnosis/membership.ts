@@ -27,6 +27,8 @@ export function quorumAmong(members: Members, own: Members): Quorum {
 export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
   const { up, voters, needed } = quorum;
   if (up < needed) return [{ kind: 'noQuorum', level: 'broken', ...quorum }];
+  // A conflict blocks writes already.
+  if (members.some(({ repair }) => repair?.conflict)) return [];
   if (up === needed && up < voters) return [{ kind: 'noSpare', level: 'risky', ...quorum }];
   return voters === 2 && members.length === 2 ? [risky('twoMembers')] : [];
 }

@@ -14,7 +14,7 @@ export type RepairProgress = {
   readonly detail: string;
   readonly receivedBytes: number;
   /** It waits for a person, because its history conflicts with a peer's. */
-  readonly isDiverged?: true;
+  readonly conflict?: { readonly revision: number };
   /** Set if its last attempt has failed for lack of disk space. */
   readonly shortage?: { readonly freeBytes: number };
 };
@@ -31,7 +31,9 @@ export function repairIn(answer: unknown): RepairProgress | undefined {
     phase,
     detail: typeof detail === 'string' ? detail : '',
     receivedBytes: sizeOf(received),
-    ...(fieldOf(fieldOf(answer, 'repair'), 'isDiverged') === true && { isDiverged: true }),
+    ...(fieldOf(fieldOf(answer, 'repair'), 'isDiverged') === true && {
+      conflict: { revision: sizeOf(fieldOf(answer, 'revision')) },
+    }),
     ...(failure === 'no space left on device' && { shortage: { freeBytes: sizeOf(free) } }),
   };
 }

@@ -15,6 +15,7 @@ import { bodiless, type Serve, whole } from './exchange.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse, jsonResponse, textType } from './message.js';
 import type { Family, Sample } from './metrics/metrics-text.js';
 
+const conflictText = 'the history of this member conflicts with that of another; an operator must decide';
 const unavailable = errorResponse(503, 'this member is being repaired; use another one', { 'Retry-After': '1' });
 
 type RepairFigures = Pick<RepairProgress, 'status'> & { readonly counts: RepairProgress['counts'] | undefined };
@@ -122,17 +123,22 @@ export function repairingPort(report: () => RepairReport, metrics: Serve): Serve
 
 function answerOf({ path, query }: HttpHead, report: () => RepairReport): HttpResponse {
   const plain = (status: number, body: string) => ({ status, headers: { 'Content-Type': textType }, body });
+  const isDiverged = report().repair?.isDiverged === true;
   if (path === '/livez' || path.startsWith('/livez/')) return plain(200, 'ok\n');
-  if (path === '/readyz' || path.startsWith('/readyz/')) return plain(503, '[-]repair failed: in progress\n');
+  if (path === '/readyz' || path.startsWith('/readyz/'))
+    return plain(503, `[-]repair failed: ${isDiverged ? conflictText : 'in progress'}\n`);
   if (path === '/health') {
     // Older liveness probes ask like this.
     const isAlive = query.split('&').includes('serializable=true');
     return plain(
       isAlive ? 200 : 503,
-      jsonText({ health: String(isAlive), reason: isAlive ? '' : 'REPAIR IN PROGRESS' }),
+      jsonText({
+        health: String(isAlive),
+        reason: isAlive ? '' : isDiverged ? 'HISTORY CONFLICT' : 'REPAIR IN PROGRESS',
+      }),
     );
   }
-  if (path !== repairPath) return unavailable;
+  if (path !== repairPath) return isDiverged ? errorResponse(503, conflictText) : unavailable;
   // Nobody can log in now, so paths and addresses are left out. The error of the damage has them too.
   const { repair, ...rest } = report();
   const shown = repair && { ...repair, path: '', error: repair.failure, setAside: '' };

@@ -180,8 +180,9 @@ test('a survivor beside members that have bootstrapped again keeps its data, unt
     );
     equal((await fetch(`${survivor.url}/readyz`)).status, 503);
     const { stdout } = await run(commandOf('quoratectl', 'doctor', `--endpoints=${others[0].url}`));
-    match(stdout, /history of \w+ conflicts/);
-    doesNotMatch(stdout, /Replace|Wait for it/);
+    match(stdout, /history of \w+ conflicts.*revision\s+11,.*CORRUPT.*revision\s+51/s);
+    match(await (await fetch(`${survivor.url}/readyz`)).text(), /an operator must decide/);
+    doesNotMatch(stdout, /Replace|Wait for it|one more failure/);
     await survivor.stop();
     files ??= hashesOf(join(survivor.dataDir, 'member', 'wal'));
     deepEqual(hashesOf(join(survivor.dataDir, 'member', 'wal')), files);

@@ -579,8 +579,8 @@ export const chinese = {
   'The cluster rejects writes, although the database is below its quota.': '数据库未达到配额，但集群拒绝写入。',
   'Make sure that its disk has free space.': '请确保其磁盘有可用空间。',
   'The history of {name} conflicts with that of another member.': '{name} 的历史与其他成员冲突。',
-  'It has stopped serving. Each side may have acknowledged writes that the other lacks.':
-    '它已停止服务。双方都可能有对方缺少的已确认写入。',
+  'It has stopped at revision {own}, and raises CORRUPT, so the cluster rejects writes. The others are at revision {others}. Each side may have acknowledged writes that the other lacks.':
+    '它已停在修订版本 {own} 并触发 CORRUPT，因此集群拒绝写入。其他成员位于修订版本 {others}。双方都可能有对方缺少的已确认写入。',
   'Keep the files of all members, and choose which history to keep: see docs/how-to/repair.md.':
     '请保留所有成员的文件，并选择要保留的历史：参见 docs/how-to/repair.md。',
   'conflicting histories': '历史冲突',

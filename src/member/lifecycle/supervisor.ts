@@ -111,7 +111,8 @@ export class Supervisor implements LifecycleLink {
     const report = isRunning ? assembled.repair.describe() : stoppedReport(this.directory?.identity);
     const now = this.#lifecycle;
     const isProven = now.state === 'rebuilding' && this.#examination?.damage?.isReadError !== true;
-    return { ...report, mayBeIntact: !isRunning && !isProven, repair: this.#status() };
+    const revision = now.state === 'diverged' ? now.conflict.mark.revision : report.revision;
+    return { ...report, revision, mayBeIntact: !isRunning && !isProven, repair: this.#status() };
   }
 
   /** A member with damaged files still has most of what a peer may lack. One whose data differs is no witness. */

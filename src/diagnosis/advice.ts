@@ -52,7 +52,12 @@ const disarming = {
 
 const freeingMemory = [
   { text: 'Raise the memory limit of its container or service, and restart it.' },
-  { text: 'Or delete keys, and then compact up to the current revision:', command: 'quoratectl compaction REVISION' },
+  { text: 'Or delete keys. A compaction keeps those of the latest revision, so then delete or update one more key.' },
+  { text: 'If no key is left, disarm any alarm and write this one:', command: 'quoratectl put compact_rev_key 0' },
+  {
+    text: 'Deleting raises the revision, so check again for an updated command. Then compact:',
+    command: 'quoratectl compaction --physical {revision}',
+  },
 ] as const;
 
 const repairing = {
@@ -88,7 +93,7 @@ export const advice = {
   },
   diskLow: {
     title: 'The disk of {name} is nearly full.',
-    text: '{freeBytes} of {diskBytes} free. Once it is full, the cluster will reject writes.',
+    text: '{freeBytes} of {diskBytes} free. Once it is full, this member cannot write.',
     steps: freeingDisk,
   },
   repairNoSpace: {

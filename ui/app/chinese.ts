@@ -593,8 +593,8 @@ export const chinese = {
   '{freeBytes} of {diskBytes} free. The cluster rejects writes.': '共 {diskBytes}，剩余 {freeBytes}。集群拒绝写入。',
   'Then disarm the alarm to accept writes again:': '然后恢复写入：',
   'The disk of {name} is nearly full.': '{name} 的磁盘快满了。',
-  '{freeBytes} of {diskBytes} free. Once it is full, the cluster will reject writes.':
-    '共 {diskBytes}，剩余 {freeBytes}。磁盘写满后，集群将拒绝写入。',
+  '{freeBytes} of {diskBytes} free. Once it is full, this member cannot write.':
+    '可用 {freeBytes}，共 {diskBytes}。写满后，该成员将无法写入。',
   '{name} is repairing its data.': '{name} 正在修复数据。',
   'Wait for it to finish, and do not stop another member.': '请等待，不要停止其他成员。',
   'See its log for what was damaged. {detail}': '其日志记录了损坏的内容。{detail}',
@@ -608,7 +608,9 @@ export const chinese = {
   'Its log lists the files and whether they were repaired.': '其日志列出了这些文件，以及是否已修复。',
   'Check the disk, because corruption tends to recur:': '请检查磁盘，损坏过数据的磁盘往往会再次出错：',
   'Raise the memory limit of its container or service, and restart it.': '提高其容器或服务的内存上限，然后重启。',
-  'Or delete keys, and then compact up to the current revision:': '或者删除键，然后压缩到当前修订版本：',
+  'Or delete keys. A compaction keeps those of the latest revision, so then delete or update one more key.':
+    '或者删除键。压缩会保留最新修订版本中删除的键，因此之后请再删除或更新一个键。',
+  'If no key is left, disarm any alarm and write this one:': '如果已没有任何键，请解除告警并写入此键：',
   'New keys are rejected, because the disk of {name} is nearly full.': '{name} 的磁盘即将写满，新键被拒绝。',
   '{freeBytes} of {diskBytes} free. Updates and deletes still work. This ends by itself when there is room.':
     '可用 {freeBytes}，共 {diskBytes}。更新和删除仍可进行。空间充足后自动恢复。',

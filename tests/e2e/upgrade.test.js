@@ -4,6 +4,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../harness/cluster.js';
 import { Workload } from '../harness/history/workload.js';
 import { serves } from '../harness/kill-points.js';
@@ -45,8 +46,14 @@ async function handOver(cluster, leader) {
   });
 }
 
+/** A leader keeps its log for 30 s after it has sent a snapshot, and more entries for a member that it reached lately. */
+async function untilLogIsDropped(workload) {
+  await sleep(31_000);
+  await workload.writes(4 * missedWrites);
+}
+
 /** The first member is killed instead of stopped, because machines fail during upgrades too. */
-async function replaceAll(cluster, workload, program) {
+async function replaceAll(cluster, workload, program, needsSnapshot) {
   const leader = await cluster.leader();
   const order = [...cluster.members.filter((member) => member !== leader), leader];
   for (const member of order) {
@@ -54,8 +61,10 @@ async function replaceAll(cluster, workload, program) {
     await member.stop(member === order[0] ? 'SIGKILL' : 'SIGTERM');
     if (program === older) await rollBack(member);
     await workload.writes(missedWrites);
+    if (needsSnapshot) await untilLogIsDropped(workload);
     member.program = program;
     await cluster.start(member).ready();
+    if (needsSnapshot) await member.process.logged('applied snapshot');
     const values = { URL_OF_A_MEMBER: member.url };
     await waitFor('health', async () => (await documented('quoratectl endpoint health', values)).code === 0);
   }
@@ -68,17 +77,14 @@ for (const [how, flags] of Object.entries({
   test(`a cluster upgrades and rolls back under writes, and members catch up from ${how}`, async (t) => {
     const cluster = await startCluster(t, { programs: [older, older, older], flags });
     const workload = new Workload(t, cluster, { rates });
-    for (const program of [newer, ...Array.from({ length: rounds }, () => [older, newer]).flat()]) {
-      const { problems, counts } = await workload.round(() => replaceAll(cluster, workload, program));
+    const passes = [newer, ...Array.from({ length: rounds }, () => [older, newer]).flat()];
+    for (const [pass, program] of passes.entries()) {
+      // Once in each direction, because each snapshot costs 30 s.
+      const needsSnapshot = how === 'snapshots' && pass < 2;
+      const { problems, counts } = await workload.round(() => replaceAll(cluster, workload, program, needsSnapshot));
       deepEqual(problems, []);
       t.diagnostic(`to ${program}: ${JSON.stringify(counts)}`);
     }
-    // Only the first is certain, because a leader keeps its log for 30 s after it has sent a snapshot.
-    const snapshots = cluster.members.flatMap(
-      ({ logFile }) => readFileSync(logFile, 'utf8').match(/"applied snapshot"/g) ?? [],
-    );
-    t.diagnostic(`${snapshots.length} snapshots were applied`);
-    if (how === 'snapshots') ok(snapshots.length > 0);
     for (const member of cluster.members) {
       equal(await member.metric('quorate_repairs_total'), 0);
       await member.stop();

@@ -212,8 +212,10 @@ export class S3Client {
     const why = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${textOf(xml, 'Message')}`;
     const text = `${this.#describe(request)}: ${visibleText(why.slice(0, 300))}`;
     const offsetMs = Date.parse(textOf(xml, 'ServerTime') || (headers.date ?? '')) - Date.now();
-    // Stores differ in the code with which they refuse a wrong time.
-    const isSkewed = [400, 401, 403].includes(statusCode) && Math.abs(offsetMs - this.#clockOffsetMs) > clockSkewMsMax;
+    // Stores differ in the code with which they refuse a wrong time. Other refusals may come from a proxy with a clock of its own.
+    const isSkewed =
+      /Signature|RequestExpired|RequestInTheFuture/.test(code) &&
+      Math.abs(offsetMs - this.#clockOffsetMs) > clockSkewMsMax;
     if (isSkewed || code === 'RequestTimeTooSkewed') {
       this.#clockOffsetMs = offsetMs || 0;
       return new S3Error(text, code, true);

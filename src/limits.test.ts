@@ -7,6 +7,7 @@ import { options } from './cli/server/options.js';
 import { inFlightBytesMax } from './member/admission.js';
 import { memberDefaults, requestTimeoutMsOf } from './member/options.js';
 import { uncommittedBytesMax } from './member/raft-node.js';
+import { memoryBudgetOf } from './member/resources/memory-budget.js';
 import { http1Limits } from './net/http1/server.js';
 import { errors } from './wire/errors.js';
 import { grpcDefaults } from './wire/grpc/server.js';
@@ -90,8 +91,29 @@ const limits: Readonly<Record<string, number>> = {
 
 const units: Readonly<Record<string, number>> = { KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30, s: 1000 };
 
-test('each row has the number of the code', () => {
-  const rows = [...page.matchAll(/^\| (?!what +\||-)(.*?) +\| (.*?) +\|/gm)];
+const [memorySection = ''] = /^## Memory\n.*?(?=^## )/ms.exec(page) ?? [];
+
+test('each row about memory has the size that the code gives it at 256 MiB', () => {
+  const budget = memoryBudgetOf(256 << 20);
+  const rows = [...memorySection.matchAll(/^\| (?!what +\||-).*?\|.*?\| (.*?) +\|/gm)];
+  const { stateBytes, watcherBytes, selectionBytes, responseBytes, grantedBytes, unappliedLogBytes } = budget;
+  const sizes = [
+    stateBytes,
+    watcherBytes,
+    selectionBytes,
+    responseBytes,
+    responseBytes,
+    grantedBytes,
+    unappliedLogBytes,
+  ];
+  deepEqual(
+    rows.map(([, size]) => size),
+    sizes.map((bytes) => `${bytes / 2 ** 20} MiB`),
+  );
+});
+
+test('each other row has the number of the code', () => {
+  const rows = [...page.replace(memorySection, '').matchAll(/^\| (?!what +\||-)(.*?) +\| (.*?) +\|/gm)];
   const names = rows.map(([, what = '', limit = '']) => {
     const name = Object.keys(limits).find((start) => what.startsWith(start));
     ok(name !== undefined, `nothing checks the row "${what}"`);

@@ -9,7 +9,7 @@
  * @property {string[]} needs Programs that must be on the PATH.
  * @property {string} proves
  * @property {true} [parallel] No verdict depends on elections or timeouts, so it may share the machine.
- * @property {number} [node] The major version of Node. By default, the one that runs the tier.
+ * @property {number} [node] The major version of Node. By default the release's, but the user's for unit tests and npm.
  * @property {Record<string, string>} [env]
  */
 
@@ -96,8 +96,8 @@ export const suites = [
   {
     name: 'robustness',
     args: ['tests/chaos/failpoints/robustness.js'],
-    needs: ['go'],
-    proves: "the regression scenarios of etcd's own robustness suite pass",
+    needs: ['go', 'prlimit'],
+    proves: "the regression and exploratory scenarios of etcd's own robustness suite pass, without a repair",
   },
   {
     name: 'fuzzer',
@@ -367,6 +367,12 @@ export const suites = [
     args: nodeTest('tests/e2e/backup/credentials.test.js'),
     needs: ['unshare', 'ip'],
     proves: 'each source of AWS credentials works and is renewed, against mocks',
+  },
+  {
+    name: 'backup-dashboard',
+    args: nodeTest('tests/e2e/backup/dashboard.test.js'),
+    needs: ['chromium'],
+    proves: 'the dashboard shows what the backups cover, and their last error',
   },
   {
     name: 'backup-simulation',

@@ -96,7 +96,7 @@ export class PeerMessages {
     if (this.#ended || members.isRemoved(message.to)) return;
     if (message.type === messageType.snap) return snapshotSends.send(message);
     if (message.type === messageType.heartbeatResp && this.#parts.isInstalling()) {
-      // The leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
+      // A Go leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
       if (world.nowMs() < this.#respondAtMs) return;
       this.#respondAtMs = world.nowMs() + this.#parts.electionMs / 3;
     }

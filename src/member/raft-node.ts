@@ -41,6 +41,7 @@ export function raftNode(options: MemberOptions, { storage, applied, world, log 
     maxMessageBytes: 1 << 20,
     maxInflightBytes: Math.floor(inflightBytesMax * options.bufferScale),
     maxUncommittedBytes: Math.floor(uncommittedBytesMax * options.bufferScale),
+    paceProbes: true,
     checkQuorum: true,
     preVote: options.preVote,
     logger: raftLogger(log.named('raft')),

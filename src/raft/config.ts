@@ -40,6 +40,11 @@ export interface Config {
   /** Limit on the payload bytes in flight to one follower; 0: no limit. */
   readonly maxInflightBytes: number;
   /**
+   * Repeat an unanswered probe at most once per heartbeat interval, instead of at every heartbeat response. Each round
+   * of reads causes a response, and a follower that has stalled sends thousands of them at once.
+   */
+  readonly paceProbes?: boolean;
+  /**
    * A leader steps down if it hears from no quorum for an election timeout. A follower that hears from its leader
    * ignores vote requests.
    */

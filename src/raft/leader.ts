@@ -139,6 +139,7 @@ export function tickLeader(raft: Raft): void {
   }
   if (raft.role === 'leader' && raft.heartbeatElapsed >= raft.config.heartbeatTicks) {
     raft.heartbeatElapsed = 0;
+    for (const progress of raft.tracker.progresses) progress.wasProbed = false;
     broadcastHeartbeat(raft);
   }
 }
@@ -215,7 +216,7 @@ function appendAccepted(raft: Raft, from: Progress, index: number): void {
 
 function heartbeatAnswered(raft: Raft, from: Progress, answer: Message): void {
   from.recentActive = true;
-  from.flowPaused = false;
+  if (!from.wasProbed || raft.config.paceProbes !== true) from.flowPaused = false;
   // If everything in flight was lost, the response to this append reveals it. A follower in `probe` gets its next
   // probe.
   if (from.match < raft.log.lastIndex() || from.state === 'probe') sendAppend(raft, from, true);

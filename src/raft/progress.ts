@@ -30,6 +30,8 @@ export class Progress {
    * messages in flight is full.
    */
   flowPaused = false;
+  /** Whether a probe with entries was sent in this heartbeat interval. */
+  wasProbed = false;
   readonly inflights: Inflights;
 
   constructor(
@@ -78,7 +80,7 @@ export class Progress {
   sentEntries(count: number, bytes: number): void {
     check(this.state !== 'snapshot', 'no append is sent while a snapshot is on its way');
     if (this.state === 'probe') {
-      if (count > 0) this.flowPaused = true;
+      if (count > 0) this.flowPaused = this.wasProbed = true;
       return;
     }
     if (count > 0) {
@@ -121,7 +123,7 @@ export class Progress {
 
   #enter(state: ProgressState): void {
     this.state = state;
-    this.flowPaused = false;
+    this.flowPaused = this.wasProbed = false;
     this.pendingSnapshot = 0;
     this.inflights.clear();
   }

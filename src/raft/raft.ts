@@ -43,8 +43,8 @@ export class Raft {
   isLearner = false;
   /** The log may lack entries that this node has acknowledged. It follows a leader, but neither votes nor campaigns. */
   abstains = false;
-  /** The leader's last heartbeat has committed entries beyond the end of the log. */
-  missesAcknowledged = false;
+  /** The commit index in the leader's last heartbeat. It covers only entries that this node has acknowledged. */
+  announcedCommit = 0;
   /** The member that leadership is being transferred to. Set only on a leader. Thesis 3.10. */
   leadTransferee: MemberId = noMember;
 
@@ -82,6 +82,11 @@ export class Raft {
     this.logger = config.logger;
     this.log = new RaftLog(config.storage, config.logger, config.maxApplyingBytes || config.maxMessageBytes);
     this.tracker = new Tracker(config.maxInflightMessages, config.maxInflightBytes);
+  }
+
+  /** The leader has committed entries beyond the end of the log, which this node had acknowledged. */
+  get missesAcknowledged(): boolean {
+    return this.announcedCommit > this.log.lastIndex();
   }
 
   hardState(): HardState {
@@ -222,7 +227,7 @@ export class Raft {
       this.vote = noMember;
     }
     this.lead = noMember;
-    this.missesAcknowledged = false;
+    this.announcedCommit = 0;
     this.electionElapsed = 0;
     this.heartbeatElapsed = 0;
     const { electionTicks, random } = this.config;

@@ -58,7 +58,7 @@ function isConsistent({ index, logTerm, term, entries }: Message): boolean {
 }
 
 export function receiveHeartbeat(raft: Raft, heartbeat: Message): void {
-  raft.missesAcknowledged = heartbeat.commit > raft.log.lastIndex();
+  raft.announcedCommit = heartbeat.commit;
   if (!raft.missesAcknowledged) raft.log.commitTo(heartbeat.commit);
   else if (raft.abstains) reportLostEntries(raft, heartbeat.from);
   else {

@@ -161,3 +161,15 @@ test('texts match those of etcd', () => {
   equal(describeEntry({ type: 1, term: 2, index: 3, data: new Uint8Array([8]) }), '2/3 EntryConfChange undecodable');
   equal(describeMessage(newMessage(messageType.hup, id(0))), 'None->None MsgHup Term:0 Log:0/0');
 });
+
+test('lost entries stop counting as missing when a snapshot brings them, not only at the next heartbeat', () => {
+  const { node, confState } = start();
+  const fromLeader = (type: MessageType) => ({ ...newMessage(type, id(1)), from: id(2), term: 2 });
+  node.step({ ...fromLeader(messageType.heartbeat), commit: 9 });
+  equal(node.missesAcknowledged, true);
+  node.step({
+    ...fromLeader(messageType.snap),
+    snapshot: { data: noBytes, metadata: { confState, index: 9, term: 2 } },
+  });
+  equal(node.missesAcknowledged, false);
+});

@@ -7,8 +7,6 @@
  *
  * Events arrive as calls (`tick`, `endTurn`, `persisted`, `received`). Actions leave through `World`.
  */
-import { beginRequest } from '../apply/request-span.js';
-import { thisMember } from '../auth/caller.js';
 import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { type ClusterId, idToHex, type MemberId, noMember } from '../base/ids.js';
@@ -21,6 +19,7 @@ import type { RawNode } from '../raft/raw-node.js';
 import type { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { type ConfChange, type HardState, type Message, messageType, type Snapshot } from '../wire/raftpb/types.js';
 import { Admission } from './admission.js';
+import { AppendBacklog } from './append-backlog.js';
 import type { AppendTimes } from './append-times.js';
 import { AppliedWaits } from './applied-waits.js';
 import type { Applier } from './applier.js';
@@ -36,17 +35,14 @@ import type { PermanentStop } from './permanent-stop.js';
 import { ProposalBatch } from './proposal-batch.js';
 import { ProposalForwarding } from './proposal-forwarding.js';
 import { Proposals } from './proposals.js';
+import { Proposer } from './proposer.js';
 import { ReadIndexing } from './read-indexing.js';
 import type { RequestIds } from './request-ids.js';
 import type { Restoring } from './snapshot/restoring.js';
 import type { SnapshotSends } from './snapshot/snapshot-sends.js';
 import type { StateCommitter } from './snapshot/state-committer.js';
 import { timeoutCause } from './timeout-cause.js';
-import { TracedProposal } from './traced-proposal.js';
 import type { World } from './world.js';
-
-/** No request has this id. */
-const noRequest = -1;
 
 export interface ReplicaConfig {
   /** Applying an entry for longer than this is logged. */
@@ -101,7 +97,8 @@ export class Replica implements MemberApi {
   readonly #confChanges: ConfChangeProposals;
   readonly #requestTimeoutMs: number;
 
-  readonly #batch: ProposalBatch;
+  readonly #proposer: Proposer;
+  readonly #backlog: AppendBacklog;
   readonly #forwarding: ProposalForwarding;
   readonly #logWriter: LogWriter;
   readonly #peerMessages: PeerMessages;
@@ -110,8 +107,6 @@ export class Replica implements MemberApi {
   #stopped = false;
   #driving = false;
   #campaigned = false;
-  /** Too many entries wait in memory for the value store. More are dropped, and the leader sends them again later. */
-  #isBacklogged = false;
   readonly #leader: KnownLeader;
   readonly #entries: CommittedEntries;
 
@@ -135,12 +130,14 @@ export class Replica implements MemberApi {
     const nowMs = () => parts.world.nowMs();
     this.#reads = new ReadIndexing({ node, ids, log, counters, nowMs, timeoutMs: this.#requestTimeoutMs });
     this.#leader = new KnownLeader(config.memberId);
-    this.#batch = new ProposalBatch(parts.ids, config.maxRequestBytes);
+    const batch = new ProposalBatch(ids, config.maxRequestBytes);
+    this.#proposer = new Proposer({ member: this, admission: this.#admission, batch, proposals: this.#proposals, ids });
+    this.#backlog = new AppendBacklog(node.raft.log, parts.committer, this.#admission.bytesMax);
     this.#confChanges = new ConfChangeProposals(parts.ids);
     this.#peerMessages = new PeerMessages({ ...parts, ...config, isInstalling: () => this.#logWriter.isReceiving });
     this.#forwarding = new ProposalForwarding({
       ...parts,
-      batch: this.#batch,
+      batch,
       proposals: this.#proposals,
       heldBytesMax: this.#admission.bytesMax,
       heldMsMax: 2 * config.electionMs,
@@ -278,28 +275,8 @@ export class Replica implements MemberApi {
     this.#node.campaign();
   }
 
-  /** Adds a request to this turn's batch. Returns its id, or `noRequest` if it was refused. */
   propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): number {
-    if (waiter.span !== undefined) {
-      const traced = new TracedProposal(waiter, waiter.span, beginRequest(waiter.span, field, bytes, start, end));
-      const id = this.propose(field, bytes, start, end, traced);
-      if (id !== noRequest) traced.sent();
-      return id;
-    }
-    const inFlight = this.#admission.admit(field, this.#committed - this.applied);
-    if (this.#stopped || inFlight === undefined) {
-      waiter.failed(this.#stopped ? 'stopped' : 'tooManyRequests');
-      return noRequest;
-    }
-    const id = this.#parts.ids.next();
-    this.#batch.caller = waiter.caller ?? thisMember;
-    const entry = this.#batch.add(id, field, bytes, start, end);
-    if (entry === undefined) {
-      waiter.failed('requestTooLarge');
-      return noRequest;
-    }
-    this.#proposals.wait(id, waiter, this.#world.nowMs(), inFlight, end - start).entry = entry;
-    return id;
+    return this.#proposer.propose(field, bytes, start, end, waiter);
   }
 
   /**
@@ -307,9 +284,8 @@ export class Replica implements MemberApi {
    * has taken the request. Otherwise it would be forwarded to the next leader, which decides by itself what is due.
    */
   proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
-    if (!this.isLeader) return waiter.failed('notLeader');
-    const id = this.propose(field, bytes, 0, bytes.length, waiter);
-    if (id !== noRequest) this.#batch.forLeader(id);
+    if (this.isLeader) this.#proposer.proposeAsLeader(field, bytes, waiter);
+    else waiter.failed('notLeader');
   }
 
   /** Confirms once everything that is known to be committed now is applied. Fails after one second, as in etcd. */
@@ -384,7 +360,7 @@ export class Replica implements MemberApi {
   #offer(): void {
     if (this.#stopped) return;
     // A message of this turn may have deposed this leader, and `#drive` has not handled that yet.
-    if (this.#batch.needsLeader && this.#node.basicStatus().softState.role !== 'leader') this.#dropLeaderOnly();
+    if (this.#node.raft.role !== 'leader') this.#proposer.dropLeaderOnly();
     if (this.leader !== noMember) {
       const taken = this.#admission.holdsBack ? 0 : this.#forwarding.offer();
       if (taken > 0) this.#parts.counters.batchProposals.observe(taken);
@@ -401,11 +377,8 @@ export class Replica implements MemberApi {
     const now = this.#world.nowMs();
     this.#expire(now);
     this.#admission.tick(now);
-    const { committer } = this.#parts;
-    const { bytesMax } = this.#admission;
-    this.#admission.isStoreBehind = committer.lagsBy(bytesMax);
-    // Uncommitted entries alone must not count: it may take a new leader's entry to commit them.
-    this.#isBacklogged = this.#committed > committer.durable && committer.lagsBy(3 * bytesMax);
+    this.#admission.isStoreBehind = this.#parts.committer.lagsBy(this.#admission.bytesMax);
+    this.#backlog.measure();
     this.#reads.tick(now, this.leader !== noMember);
     this.endTurn();
     this.#parts.committer.tick(now);
@@ -427,15 +400,8 @@ export class Replica implements MemberApi {
       members,
       peers: this.#world.peers,
     };
-    const expired = this.#proposals.expire(nowMs, (startedMs) => timeoutCause(startedMs, facts));
-    if (expired > 0) this.#batch.keep((id) => this.#proposals.has(id));
+    this.#proposer.expire(nowMs, (startedMs) => timeoutCause(startedMs, facts));
     this.#confChanges.dropGone();
-  }
-
-  #dropLeaderOnly(): void {
-    if (!this.#batch.needsLeader) return;
-    for (const id of this.#batch.takeForLeader()) this.#proposals.failed(id, 'notLeader');
-    this.#batch.keep((id) => this.#proposals.has(id));
   }
 
   /** Passes a peer's message to raft. Raft's reaction is carried out at the end of the turn. */
@@ -443,7 +409,7 @@ export class Replica implements MemberApi {
     // A snapshot without a term was requested for a repair that has ended since.
     if (this.#stopped || (message.type === messageType.snap && message.term === 0)) return;
     if (!this.#peerMessages.accepts(message) || this.historyGuard?.admits(message) === false) return;
-    if (this.#isBacklogged && message.type === messageType.app) return;
+    if (message.type === messageType.app && !this.#backlog.admits(message)) return;
     if (message.type === messageType.prop) return this.#forwarding.received(message);
     if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
       this.#leader.transferMs = this.#world.nowMs();
@@ -525,7 +491,7 @@ export class Replica implements MemberApi {
   abandon(): void {
     this.#stopped = true;
     this.#peerMessages.end();
-    this.#proposals.failAll('stopped');
+    this.#proposer.stop();
     this.#confChanges.failAll('stopped');
     this.#reads.failAll('stopped');
     this.#appliedWaits.failAll('stopped');
@@ -596,6 +562,6 @@ export class Replica implements MemberApi {
     this.#peerMessages.leaderChanged();
     if (leader !== noMember) this.#reads.leaderChanged();
     this.#listener?.leaderChanged(leader, this.isLeader);
-    if (!this.isLeader) this.#dropLeaderOnly();
+    if (!this.isLeader) this.#proposer.dropLeaderOnly();
   }
 }

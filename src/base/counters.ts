@@ -44,6 +44,8 @@ export class ServerCounters {
   memoryPressure = 0;
   diskPressure = 0;
   refusesGrowth = 0;
+  isCopy = 0;
+  diskWaitSeconds = 0;
   /** The auth revision in the stored records; 1 if there has never been a user. */
   authRevision = 1;
   turns = 0;

@@ -96,6 +96,11 @@ export const advice = {
     text: '{freeBytes} of {diskBytes} free. Once it is full, this member cannot write.',
     steps: freeingDisk,
   },
+  diskStalled: {
+    title: 'The disk of {name} has stalled.',
+    text: 'A write has been waiting for {waitSeconds}. Writes and linearizable reads through this member time out.',
+    steps: [{ text: 'Check whether its volume is full, frozen or detached:', command: 'dmesg' }],
+  },
   repairNoSpace: {
     title: '{name} does not have enough disk space to repair its data.',
     text: 'It needs about {neededBytes} and has {freeBytes} free. The repair resumes automatically when there is enough space.',

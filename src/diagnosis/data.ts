@@ -1,6 +1,6 @@
 /** Rules about whether the data is right: members that differ, damaged files, and repairs. */
 import { broken, type Finding, risky } from './finding.js';
-import { majorityOf } from './groups.js';
+import { compareHashes } from './hash-verdict.js';
 import { repairAdvice } from './repair.js';
 import { type ClusterState, type MemberState, type Members, revisionOf } from './state.js';
 
@@ -9,9 +9,15 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
   // A member may have been replaced since the comparison.
   const withIds = (ids: readonly string[]) => members.filter(({ id }) => ids.includes(id));
   const groups = data.groups.map(withIds).filter(({ length }) => length > 0);
-  // The members name nobody if the majority rests on a copy, which its hash does not show.
+  const verdict = compareHashes(
+    members.map((member) => {
+      const group = groups.findIndex((each) => each.includes(member));
+      return { ...member, isCopy: member.vitals?.isCopy === 1, hash: group < 0 ? undefined : group };
+    }),
+  );
+  // The members know of copies even if their metrics cannot be read from here.
   const isUndecided = alarms.some(({ alarm, member }) => alarm === 'CORRUPT' && /^0+$/.test(member));
-  const right = isUndecided ? undefined : majorityOf(groups, members);
+  const right = verdict.kind === 'majority' && !isUndecided ? groups[verdict.hash] : undefined;
   const findings: Finding[] = [];
   if (right === undefined && groups.length > 1) findings.push({ kind: 'splitData', level: 'broken', groups });
   for (const wrong of groups)

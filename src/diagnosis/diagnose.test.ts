@@ -39,6 +39,7 @@ const limits: readonly (readonly [kind: string, fine: number, bad: number, (valu
   ['nearlyFull', 8e8 - 1, 8e8, (bytes) => kinds([{ database: database(bytes, 5e8) }])],
   ['unusedSpace', 1e8, 1e8 - 1, (bytes) => kinds([{ database: database(2e8, bytes) }])],
   ['slowDisk', 100, 101, (syncMs) => kinds([{ syncMs }])],
+  ['diskStalled', 2, 2.1, (diskWaitSeconds) => ofVitals({ diskWaitSeconds })],
   ['slowAnswer', 500, 501, (answerMs) => kinds([{ answerMs }])],
   ['slowFollower', 250, 251, (followerAnswerMs) => kinds([{ followerAnswerMs }])],
   ['leaderChanges', 3, 4, (leaderChanges) => kinds([], { leaderChanges })],
@@ -60,6 +61,14 @@ const limits: readonly (readonly [kind: string, fine: number, bad: number, (valu
 
 for (const [kind, fine, bad, found] of limits)
   test(`${kind}: not at ${fine}, but at ${bad}`, () => deepEqual([found(fine), found(bad)], ['', kind]));
+
+test('a member is not outvoted by another and its copy', () => {
+  const data = { groups: [['1', '2'], ['3']], unknown: [] };
+  deepEqual(
+    [0, 1].map((isCopy) => kinds([{ vitals: { isCopy } }], { data })),
+    ['otherData', 'splitData'],
+  );
+});
 
 test('a limit of 0 is unknown', () => {
   equal(ofVitals({ ...disk(0, 0), residentBytes: 5, memoryLimitBytes: 0, openFds: 5, maxFds: 0 }), '');

@@ -1,5 +1,5 @@
 /** Rules about members that are too slow to take over from a failed one. */
-import { type Finding, risky } from './finding.js';
+import { broken, type Finding, risky } from './finding.js';
 import type { ClusterState, MemberState } from './state.js';
 import { thresholds } from './thresholds.js';
 
@@ -19,6 +19,9 @@ function memberFindings(member: MemberState): Finding[] {
   const { name, answerMs = 0, followerAnswerMs = 0, repair } = member;
   // A member under repair is behind on purpose.
   if (!member.answers || repair !== undefined) return [];
+  // This explains all the others.
+  const waitSeconds = member.vitals?.diskWaitSeconds ?? 0;
+  if (waitSeconds > thresholds.diskWaitSeconds) return [broken('diskStalled', { name, waitSeconds })];
   const findings: Finding[] = [];
   if (isLagging(member)) findings.push({ kind: 'lagging', level: 'risky', member });
   if (answerMs > thresholds.answerMs) findings.push({ kind: 'slowAnswer', level: 'risky', member });

@@ -20,6 +20,7 @@ export const thresholds = {
   compactionSeconds: day,
   /** A write to the log. Slower ones delay heartbeats. */
   syncMs: 100,
+  diskWaitSeconds: 2,
   /** A member's answer to a client that asks for its status. */
   answerMs: 500,
   /** A follower's answer to the leader, which takes the network and its disk. */

@@ -31,6 +31,8 @@ export const vitalMetrics = {
   compactedAt: 'etcd_debugging_mvcc_db_compaction_last',
   autoCompaction: 'quorate_auto_compaction_enabled',
   repairing: 'quorate_repair_in_progress',
+  isCopy: 'quorate_data_unconfirmed',
+  diskWaitSeconds: 'quorate_disk_wait_seconds',
   damagedFiles: 'quorate_scrub_damaged_files_total',
   backupEnabled: 'quorate_backup_enabled',
   backupFailing: 'quorate_backup_failing',

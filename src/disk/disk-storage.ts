@@ -13,6 +13,7 @@ import { repairConfState } from '../member/trusted-members.js';
 import type { WalBatch } from '../member/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
+import type { BoltFile } from '../wire/bolt/bolt-file.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import { type DataDirectory, makeDataDirectory } from '../wire/wal/data-directory.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
@@ -32,7 +33,7 @@ import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
 import { leaveEtcd, originalOf } from './offline/conversion.js';
 import type { V2Options } from './offline/go-state.js';
-import { ReceivedDatabase } from './received-database.js';
+import { inspectDatabase, ReceivedDatabase } from './received-database.js';
 import { loadIndex, saveIndex } from './saved-index.js';
 import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
 import type { Scrub } from './scrub/scrub.js';
@@ -243,6 +244,10 @@ class DiskStorage implements Storage {
     const { snapFolder, faults, space } = this.#parts;
     if (!existsSync(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
     return new ReceivedDatabase(snapFolder, index, this.#options.counters, space.data);
+  }
+
+  inspectReceived<T>(index: number, read: (database: BoltFile) => T): T | undefined {
+    return inspectDatabase(join(this.#parts.snapFolder, snapDbName(index)), read);
   }
 
   restore(index: number, done: () => void): void {

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bytes } from '../base/bytes.js';
-import { check } from '../base/check.js';
+import { check, isBug } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
 import { faultText } from '../base/fault.js';
 import { printBytes } from '../base/go-text.js';
@@ -127,6 +127,20 @@ export class ReceivedDatabase implements DatabaseIntake {
     const file = this.#file;
     this.#file = undefined;
     await file?.close();
+  }
+}
+
+/** Returns undefined if the file cannot be read. */
+export function inspectDatabase<T>(path: string, read: (database: BoltFile) => T): T | undefined {
+  let source: DatabaseFile | undefined;
+  try {
+    source = new DatabaseFile(path);
+    return read(new BoltFile(source));
+  } catch (cause) {
+    if (isBug(cause)) throw cause;
+    return undefined;
+  } finally {
+    source?.close();
   }
 }
 

@@ -28,8 +28,9 @@ export interface RepairPlace {
 export function repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled, log }: RepairPlace): RepairDirectory {
   const disk = new NodeDisk({ unsafeNoFsync });
   const memberFolder = resolve(dir, 'member');
+  const wasEtcd = isGoDataDir(dir);
   // etcd has run here since, and has not kept the file up to date.
-  if (existsSync(identityFileIn(memberFolder)) && isGoDataDir(dir)) removeIdentity(disk, memberFolder);
+  if (existsSync(identityFileIn(memberFolder)) && wasEtcd) removeIdentity(disk, memberFolder);
   return new RepairDirectory({
     disk,
     checksum,
@@ -37,6 +38,7 @@ export function repairDirectory({ dir, walDir, unsafeNoFsync, isEnabled, log }: 
     logFolder: resolve(logFolderOf({ dataDir: dir, walDir })),
     walDir,
     isEnabled,
+    wasEtcd,
     log,
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),

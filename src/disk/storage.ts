@@ -8,6 +8,7 @@ import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
+import type { BoltFile } from '../wire/bolt/bolt-file.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
 import type { DamageHandler } from './faults.js';
@@ -53,6 +54,8 @@ export interface Storage {
   saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void;
   /** Receives the database of the snapshot at `index`, which `restore` uses later. */
   receiveDatabase(index: number): DatabaseIntake;
+  /** See `World.inspectReceived`. */
+  inspectReceived?<T>(index: number, read: (database: BoltFile) => T): T | undefined;
   /** Replaces all values by the database received for the snapshot at `index`. See `World.restore`. */
   restore(index: number, done: () => void): void;
   /** Segments of the log that end at or before `index` are no longer needed. */

@@ -324,6 +324,10 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () 
   return {
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),
+    cpuMs() {
+      const { user, system } = process.cpuUsage();
+      return (user + system) / 1000;
+    },
     random: (below) => randomInt(below),
     persist: storage.append,
     logFiles: storage.logFiles?.(() => turn.begin()),
@@ -331,6 +335,7 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () 
     release: (index) => storage.release(index),
     send: (to, message) => peers.send(to, message),
     sendSnapshot: (to, message, dump, done) => peers.sendSnapshot(to, message, dump, done),
+    inspectReceived: (index, read) => storage.inspectReceived?.(index, read),
     restore(index, done) {
       storage.restore(index, () => {
         guard(done)();

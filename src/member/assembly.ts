@@ -198,6 +198,7 @@ function coreOf(
     storage,
     retained,
     snapshotIndex: recovered.snapshot.index,
+    isLogIncomplete: parts.recovered.snapshot.index === 0 && recovered.snapshot.index > 0,
     persistSnapshot: (snapshot, durable) => member.persistSnapshot(snapshot, durable),
     commitSeconds: counters.disk.commitSeconds,
     log,
@@ -226,7 +227,7 @@ function coreOf(
   const { link } = parts;
   const votes = link?.directory;
   const member: Replica = new Replica(options, { ...shared, node, storage, restoring, snapshotSends, ids, votes });
-  const repair: Repair = new Repair(options, { ...shared, link, store, alarms, member, restoring, snapshotSends });
+  const repair: Repair = new Repair(options, { ...shared, link, store, alarms, v2, member, restoring, snapshotSends });
 
   roster.introduce(parts.known ?? []);
   // After a repair, the values may be empty, or older than the last membership change.

@@ -42,7 +42,7 @@ export class ReadIndexing {
     const nowMs = this.#parts.nowMs();
     if (!this.#reads.mayBegin(nowMs)) return;
     const id = this.#parts.ids.next();
-    this.#reads.begin(id, nowMs);
+    this.#reads.begin(id, nowMs, this.#parts.node.raft.log.committed);
     this.#ask(id);
   }
 

@@ -3,6 +3,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Fields, Logger } from '../base/logger.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
+import { messageType } from '../wire/raftpb/types.js';
 
 test('a question that gets no answer is repeated, and the log says so', () => {
   const told: unknown[] = [];
@@ -30,4 +31,17 @@ test('reads of a minority time out, while it still believes in a leader and afte
   few.until(() => late.every(({ length }) => length > 0), 'answers');
   deepEqual([...early, ...late], [['timeout'], ['timeout'], ['timeout'], ['timeout']]);
   equal(counters.server.slowReadIndexes, 2, 'two rounds');
+});
+
+test('a leader that has committed less than this member confirms no read', () => {
+  const few = new MemoryCluster(3);
+  few.untilLed();
+  few.settle();
+  few.lose = (message) => {
+    if (message.type === messageType.readIndexResp) message.index--;
+    return false;
+  };
+  const outcomes = few.member(3).read('a');
+  few.until(() => outcomes.length > 0, 'an answer');
+  deepEqual(outcomes, ['timeout']);
 });

@@ -21,6 +21,8 @@ const applyWaitMsMax = 60_000;
 interface Round {
   readonly waiters: ReadWaiter[];
   readonly startedMs: number;
+  /** What this member knew to be committed then. */
+  readonly committed: number;
   /** The index that must be applied before the round is answered. Undefined until raft returns it. */
   index: number | undefined;
 }
@@ -62,8 +64,8 @@ export class Reads {
   }
 
   /** Turns the gathering reads into a round. `id` names the question to raft. */
-  begin(id: number, nowMs: number): void {
-    this.#rounds.push({ waiters: this.#gathering, startedMs: nowMs, index: undefined });
+  begin(id: number, nowMs: number, committed = 0): void {
+    this.#rounds.push({ waiters: this.#gathering, startedMs: nowMs, committed, index: undefined });
     this.#gathering = [];
     this.askAgain(id, nowMs);
   }
@@ -88,7 +90,8 @@ export class Reads {
   answered(id: number, index: number): boolean {
     const at = this.#questions.findIndex((question) => question.id === id);
     const question = this.#questions[at];
-    if (question === undefined) return false;
+    // Only a leader with another history can have committed less.
+    if (question === undefined || index < question.newest.committed) return false;
     const rest = this.#questions.slice(at + 1);
     this.#questions = rest.filter(({ newest }) => newest !== question.newest);
     for (const round of this.#rounds) {

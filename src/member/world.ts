@@ -4,6 +4,7 @@
  */
 import type { MemberId } from '../base/ids.js';
 import type { ValueStore } from '../mvcc/value-store.js';
+import type { BoltFile } from '../wire/bolt/bolt-file.js';
 import type { Message, Snapshot } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
@@ -17,6 +18,8 @@ export interface World {
   nowMs(): number;
   /** Milliseconds since 1970. This clock may jump. */
   wallMs(): number;
+  /** The CPU time that the process has used. */
+  readonly cpuMs?: () => number;
   /** A random integer in [0, below). */
   random(below: number): number;
   /** Writes a batch to the log. `Replica.persisted` is called later, once per batch and in order. */
@@ -41,6 +44,8 @@ export interface World {
    * values are durable. Until then, the member begins no commit and reads nothing from `values` except its sizes.
    */
   restore(index: number, done: () => void): void;
+  /** Lets `read` look at the database that was received with the snapshot at `index`. Undefined if it is unreadable. */
+  inspectReceived?<T>(index: number, read: (database: BoltFile) => T): T | undefined;
   /** For reading the log back. A member in memory has none. */
   readonly logFiles?: LogFiles | undefined;
   readonly peers: Peers;

@@ -5,7 +5,7 @@ import type { Assembled } from '../member/assembly.js';
 import { authRevisionKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 
 export function readMetrics(
-  { member, events, store, hub, background, deadlines, leaseTasks, options }: Assembled,
+  { member, events, store, hub, background, deadlines, leaseTasks, repair, options }: Assembled,
   counters: Counters,
 ): void {
   const { server, mvcc, lease } = counters;
@@ -17,6 +17,8 @@ export function readMetrics(
   server.proposalsApplied = member.applied;
   server.proposalsPending = member.pendingProposals;
   server.proposalsFailed = member.failedProposals;
+  server.isCopy = repair.isCopy ? 1 : 0;
+  server.diskWaitSeconds = Math.max(0, member.nowMs() - member.logWaitsSinceMs) / 1000;
   server.turns = member.turns;
   server.quotaBackendBytes = options.quotaBytes;
   server.authRevision = readRecordedNumber(store.values, authRevisionKey, buckets.auth) || 1;

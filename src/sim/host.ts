@@ -81,6 +81,8 @@ export class SimHost implements PeerProcess {
       },
       saveSnapshot: (snapshot, done) => storage.saveSnapshot(snapshot, within(done)),
       release: (index) => storage.release(index),
+      inspectReceived: (index, read) =>
+        storage.databases.has(index) ? read(storage.databases.open(index)) : undefined,
       restore: (index, done) => storage.restore(index, within(done)),
       ...site.network.begin(this),
       values: storage.values,

@@ -5,7 +5,12 @@
 import { text, utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import { quorumOf } from '../cluster/readiness.js';
-import { CompactionRequestSchema, MemberRemoveRequestSchema, RangeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import {
+  CompactionRequestSchema,
+  MemberRemoveRequestSchema,
+  PutRequestSchema,
+  RangeRequestSchema,
+} from '../gen/etcdserverpb/rpc_pb.js';
 import { messageType } from '../wire/raftpb/types.js';
 import { rule } from './checker.js';
 import type { Fault } from './faults.js';
@@ -179,15 +184,21 @@ const incidents = {
     for (const restore of restores) restore?.();
     cluster.start(others);
     const later = cluster.write(random.pick([1, 5, 40]));
+    if (later.length > 1 && random.oneIn(2)) {
+      // Only the revisions of `later` are then left to show the fork, and one of those may be damaged on the survivor.
+      for (let i = 0; i < 20; i++) cluster.ask(cluster.leader, 'KV/Put', PutRequestSchema, { key: utf8('hot') });
+      const revision = BigInt(cluster.leader.host?.assembled.store.revision ?? 0);
+      cluster.ask(cluster.leader, 'KV/Compact', CompactionRequestSchema, { revision, physical: true });
+    }
     if (sleeps) survivor.wake();
     else if (random.oneIn(3)) harm(cluster, survivor, random.pick(['flipped', 'catalog', 'log']), 0);
     else cluster.start([survivor]);
     const reads: ReturnType<typeof readAll>[] = [];
-    cluster.until('rule 4: an alarm, or no member that serves', () => {
+    cluster.until('rule 4: an alarm, or no quorum that could commit one', () => {
       if (reads.length < 50) reads.push(readAll(cluster, survivor, false));
       rule(!reads.some((read) => read?.status?.code === 0), () => 'rule 4: a read was answered from another history');
       rule(stores(survivor, written), () => 'rule 4: the last copy of a history was overwritten');
-      return cluster.isAlarmed || others.every(({ state }) => state === 'diverged');
+      return cluster.isAlarmed || voters.filter(({ state }) => state !== 'diverged').length < quorumOf(voters.length);
     });
     cluster.run(3000);
     const isKept = stores(survivor, written) && others.some((machine) => stores(machine, later));

@@ -56,11 +56,14 @@ export class ReceivedDatabases {
     this.#disk.removeNow(this.#pathOf(index));
   }
 
-  #read(index: number): MemoryValues {
+  open(index: number): BoltFile {
     const { bytes, length } = this.#disk.read(this.#pathOf(index));
-    const file = { sizeBytes: length, read: (offset: number, count: number) => bytes.subarray(offset, offset + count) };
+    return new BoltFile({ sizeBytes: length, read: (offset, count) => bytes.subarray(offset, offset + count) });
+  }
+
+  #read(index: number): MemoryValues {
     const values = new MemoryValues();
-    const taking = new DatabaseImport(new BoltFile(file), values);
+    const taking = new DatabaseImport(this.open(index), values);
     while (!taking.step(1 << 16));
     const recorded = readRecordedNumber(values, appliedKey);
     check(recorded <= index, 'the database of a snapshot holds nothing that comes after it');

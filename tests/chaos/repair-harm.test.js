@@ -153,6 +153,18 @@ test('a member with damage that no request needs serves until the others can do 
   await victim.hasAll();
 });
 
+/** With the later term, the others lead whatever term a survivor has reached. */
+async function raiseTerm(cluster, others) {
+  for (let i = 0; i < 3; i++) {
+    const leader = await cluster.leader();
+    const { memberId } = await others
+      .find((other) => other !== leader)
+      .connect()
+      .maintenance.status();
+    await leader.connect().maintenance.moveLeader(memberId);
+  }
+}
+
 test('a survivor beside members that have bootstrapped again keeps its data, until a person decides', async (t) => {
   const cluster = await startCluster(t, { flags: ['--snapshot-count=5', '--snapshot-catchup-entries=1'] });
   const [survivor, ...others] = cluster.members;
@@ -163,15 +175,7 @@ test('a survivor beside members that have bootstrapped again keeps its data, unt
   await all(others, (member) => cluster.start(member).ready());
   const etcd = others[0].connect();
   for (let i = 0; i < 50; i++) await etcd.put(`new/${i}`, 'acknowledged');
-  // With the later term, the others lead whatever term the survivor has reached.
-  for (let i = 0; i < 3; i++) {
-    const leader = await cluster.leader();
-    const { memberId } = await others
-      .find((other) => other !== leader)
-      .connect()
-      .maintenance.status();
-    await leader.connect().maintenance.moveLeader(memberId);
-  }
+  await raiseTerm(cluster, others);
   let files;
   for (const _ of ['found', 'recorded']) {
     cluster.start(survivor);
@@ -197,3 +201,32 @@ test('a survivor beside members that have bootstrapped again keeps its data, unt
   await cluster.start(survivor).ready();
   equal((await survivor.connect().list({ prefix: 'old/' })).pairs.length, 10);
 });
+
+for (const isForked of [true, false])
+  test(`a Go leader's snapshot of ${isForked ? 'another history is refused' : 'the same history is taken'}`, async (t) => {
+    const flags = ['--snapshot-count=5', '--snapshot-catchup-entries=1'];
+    const cluster = await startCluster(t, { programs: ['quorate', 'etcd', 'etcd'], flags });
+    const [ours, ...others] = cluster.members;
+    for (let i = 0; i < 10; i++) await ours.connect().put(`old/${i}`, 'acknowledged');
+    await ours.stop();
+    if (isForked) {
+      await all(others, (member) => member.stop('SIGKILL'));
+      for (const { dataDir } of others) fs.rmSync(dataDir, { recursive: true });
+      await all(others, (member) => cluster.start(member).ready());
+    }
+    await raiseTerm(cluster, others);
+    const etcd = others[0].connect();
+    // etcd cuts its log in memory every 100 entries.
+    for (let i = 0; i < 250; i++) await etcd.put(`new/${i}`, 'acknowledged');
+    cluster.start(ours);
+    if (isForked) {
+      await waitFor('CORRUPT', async () => (await etcd.maintenance.alarms()).length > 0);
+      match(ours.process.stderr, /the snapshot of leader \w+ contradicts revision 11/);
+      await all(cluster.members, (member) => member.stop());
+      ours.flags = ['--force-new-cluster'];
+      cluster.start(ours);
+    }
+    await ours.ready();
+    if (!isForked) match(ours.process.stderr, /applied snapshot/);
+    equal((await ours.connect().list({ prefix: 'old/' })).pairs.length, 10);
+  });

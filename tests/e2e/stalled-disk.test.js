@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startCluster } from '../harness/cluster.js';
-import { outputOf } from '../harness/processes.js';
+import { outputOf, run } from '../harness/processes.js';
+import { commandOf } from '../harness/programs.js';
 import { defer } from '../harness/scope.js';
 import { SmallDisk } from '../harness/small-disk.js';
 import { waitFor } from '../harness/wait.js';
@@ -57,12 +58,14 @@ for (const [writers, bytes] of [
     );
     const statuses = (await Promise.all(probes)).map(({ status }) => status);
     t.diagnostic(`${acknowledged - before} puts were acknowledged during the stall`);
+    const doctor = await run(commandOf('quoratectl', `--endpoints=${follower.endpoint}`, 'doctor'));
     await thaw();
     isWriting = false;
     await writing;
 
     notEqual(leader.name, stalled.name);
     match(readFileSync(stalled.logFile, 'utf8'), /the disk has stalled; transferring leadership/);
+    match(doctor.stdout, /The disk of m1 has stalled/);
     deepEqual(statuses, [200, 503]);
     equal((await etcd.list({ prefix: 'holder/' })).pairs.length, 3);
     await stalled.restart('SIGKILL');

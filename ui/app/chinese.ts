@@ -680,6 +680,10 @@ export const chinese = {
   'The database of {name} has {unusedBytes} of reclaimable space.': '{name} 的文件中有 {unusedBytes} 未使用。',
   'The leader has changed {n} times in the last few minutes.': '最近几分钟内，领导者更换了 {n} 次。',
   '{n} writes have failed in the last few minutes.': '最近几分钟内，有 {n} 次写入失败。',
+  'The disk of {name} has stalled.': '{name} 的磁盘已停止响应。',
+  'A write has been waiting for {waitSeconds}. Writes and linearizable reads through this member time out.':
+    '一次写入已等待 {waitSeconds}。经由该成员的写入和线性一致读会超时。',
+  'Check whether its volume is full, frozen or detached:': '请检查它的卷是否已满、被冻结或已断开：',
   '{name} takes {n} ms to respond to the leader.': '{name} 应答领导者需要 {n} ms。',
   'Check its disk, network and log.': '请检查它的磁盘、网络和日志。',
   'A two-member cluster stops if either member fails.': '两个成员的集群，任一成员故障都会导致停止。',

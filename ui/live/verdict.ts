@@ -20,7 +20,7 @@ import { stateOf } from './state';
 /** All others come after these. */
 const byCost: readonly Finding['kind'][] = [
   ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'diskWasFull', 'noSpace'] as const),
-  ...(['stateFull', 'stateRefuses', 'diskRefuses'] as const),
+  ...(['diskStalled', 'stateFull', 'stateRefuses', 'diskRefuses'] as const),
   ...(['certificateExpired', 'repairNoSpace', 'silent', 'neverStarted'] as const),
   ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged'] as const),
   ...([

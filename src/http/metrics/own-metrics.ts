@@ -25,6 +25,8 @@ const serverRows: Rows<ServerCounters> = [
     'refusesGrowth',
     '1 while new keys are refused because a member is low, otherwise 0.',
   ],
+  ['quorate_data_unconfirmed', 'gauge', 'isCopy', '1 while data that was copied from a peer awaits a hash comparison.'],
+  ['quorate_disk_wait_seconds', 'gauge', 'diskWaitSeconds', 'Age of the oldest unfinished write to the log.'],
   ['quorate_turns_total', 'counter', 'turns', 'Turns of the event loop in which the member had something to do.'],
   ['quorate_batch_proposals', 'histogram', 'batchProposals', 'Proposals that one turn gave to raft together.'],
 ];

@@ -13,6 +13,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Fields } from '../../base/logger.js';
+import { compareHashes } from '../../diagnosis/hash-verdict.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,
@@ -221,7 +222,7 @@ export class CorruptionChecker {
       byHash.set(peer.hash.hash, [...(byHash.get(peer.hash.hash) ?? []), peer.id]);
     }
     if (byHash.size === 1) return this.#foundEqual(local, checked, peers.length);
-    this.#accuse(local, byHash, peers.length + 1);
+    this.#accuse(local, byHash, [this.#parts.memberId, ...peers.map(({ id }) => id)]);
     return true;
   }
 
@@ -255,7 +256,7 @@ export class CorruptionChecker {
    * Raises the alarm for each member that differs from the majority. Without a majority, it is unknown which members
    * are corrupt, and the alarm is raised for member 0.
    */
-  #accuse(local: KvHash, byHash: ReadonlyMap<number, readonly MemberId[]>, memberCount: number): void {
+  #accuse(local: KvHash, byHash: ReadonlyMap<number, readonly MemberId[]>, asked: readonly MemberId[]): void {
     const { log } = this.#parts;
     const fields = {
       'leader-id': idToHex(this.#parts.memberId),
@@ -263,8 +264,10 @@ export class CorruptionChecker {
       'leader-compact-revision': local.compactRevision,
       'leader-hash': local.hash,
     };
-    const quorum = Math.floor(memberCount / 2) + 1;
-    const majority = [...byHash].find(([, ids]) => ids.length >= quorum)?.[0];
+    const hashOf = (id: MemberId) => [...byHash].find(([, ids]) => ids.includes(id))?.[0];
+    // As in etcd, learners count here.
+    const verdict = compareHashes(asked.map((id) => ({ id, isLearner: false, hash: hashOf(id) })));
+    const majority = verdict.kind === 'majority' ? verdict.hash : undefined;
     if (majority === undefined) {
       const what = 'Detected compaction hash mismatch but cannot identify the corrupted members';
       log.error(`${what}, so intentionally set the memberID as 0`, fields);

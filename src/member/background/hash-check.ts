@@ -18,6 +18,7 @@ import type { AlarmStore } from '../../apply/alarm-store.js';
 import { noBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { compareHashes, type HashVerdict } from '../../diagnosis/hash-verdict.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,
@@ -28,7 +29,6 @@ import type { Store } from '../../mvcc/store.js';
 import { type MemberApi, requestField } from '../member-api.js';
 import type { Repair } from '../repair/repair.js';
 import { compareHash, type HashRound, type HashRoundParts } from './hash-round.js';
-import { compareHashes, type HashVerdict } from './hash-verdict.js';
 import { proposeOwn } from './own-requests.js';
 
 /** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */

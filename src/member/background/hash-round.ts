@@ -7,10 +7,10 @@
 import { type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
+import type { MemberHash } from '../../diagnosis/hash-verdict.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { MemberApi } from '../member-api.js';
 import type { Peers } from '../peers.js';
-import type { MemberHash } from './hash-verdict.js';
 import type { KvHashing } from './kv-hashing.js';
 import { askPeerHashes, type PeerHashAnswer } from './peer-hashes.js';
 

@@ -35,6 +35,8 @@ import type { Damage } from './status.js';
 export interface RepairDirectoryOptions extends MemberFiles, Clocks {
   /** `--auto-repair`. Without it, votes are still recorded, and a member that abstains still catches up first. */
   readonly isEnabled: boolean;
+  /** This start converts a directory of etcd, whose members count as witnesses. */
+  readonly wasEtcd?: boolean;
   /** `--wal-dir`, or empty. */
   readonly walDir: string;
   readonly log: Logger;
@@ -121,7 +123,7 @@ export class RepairDirectory {
     const hardState = { ...logged, ...later(logged, this.#identity) };
     const { term, vote } = hardState;
     // Without the file, nothing says where values came from that the log does not cover.
-    const isCopy = recovered.snapshot.index > 0 && !isFromBackup(recovered);
+    const isCopy = recovered.snapshot.index > 0 && !isFromBackup(recovered) && this.options.wasEtcd !== true;
     this.#store({ members: [], isCopy, ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
     const marker = this.#marker;
     // A verdict that the files have not borne out is no repair.
@@ -145,7 +147,9 @@ export class RepairDirectory {
   }
 
   recordMembers(members: readonly Member[]): void {
-    if (this.#identity !== undefined) this.#store({ ...this.#identity, members });
+    const identity = this.#identity;
+    // A member that is alone has the only data there is.
+    if (identity !== undefined) this.#store({ ...identity, members, isCopy: identity.isCopy && members.length > 1 });
   }
 
   recordCopy(isCopy: boolean): void {

@@ -53,22 +53,25 @@ export function gatherAgreement(
   done: (agreement: Agreement) => void,
 ): void {
   const pages = values.pages();
-  let hasMatch = false;
+  let differs = false;
+  let newest: Agreement = 'disjoint';
   const compare = (rest: readonly Row[]): void => {
     const rows: readonly Row[] = rest.length > 0 ? rest : (pages.next().value ?? []);
     const [from, last] = [rows[0], rows.at(-1)];
-    if (from === undefined || last === undefined) return done(hasMatch ? 'agrees' : 'disjoint');
+    if (from === undefined || last === undefined) return done(differs && newest !== 'forked' ? 'differs' : newest);
     ask(id, { from, to: successorOf(last) }, (answer) => {
       const end = answer?.isComplete === true ? last : answer?.rows.at(-1);
-      if (!answer?.revision || end === undefined || compareRevisions(end, from) < 0) return done('unanswered');
+      if (!answer?.revision || end === undefined || compareRevisions(end, from) < 0)
+        return done(differs ? 'differs' : 'unanswered');
       const theirs = new Map(answer.rows.map((row) => [`${row.main}.${row.sub}`, row]));
       const covered = rows.filter((row) => compareRevisions(row, end) <= 0);
       for (const { main, sub, isTombstone, value } of covered) {
         const other = theirs.get(`${main}.${sub}`);
         const mayBeDropped = main <= answer.compacted && answer.compacted > values.compacted;
         if (other === undefined && (mayBeDropped || main > answer.revision)) continue;
-        if (other?.isTombstone !== isTombstone || !equalBytes(other.value, value)) return done('differs');
-        hasMatch = true;
+        const isEqual = other?.isTombstone === isTombstone && equalBytes(other.value, value);
+        differs ||= !isEqual;
+        if (other !== undefined) newest = isEqual ? 'agrees' : 'forked';
       }
       compare(rows.slice(covered.length));
     });

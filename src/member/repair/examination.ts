@@ -73,20 +73,31 @@ export function examine(
       readLog({ ...directory.options, disk: files.uncachedDisk }, { applied: values.applied, payloads });
     const log = read({ applied: Number.POSITIVE_INFINITY, appliedBytesMax: payloadBytesMax });
     const [wal, damage] = 'cause' in log ? [undefined, log] : [log, values.damage];
-    const index = Math.max(values.applied, wal?.hardState.commit ?? 0, wal?.snapshot.index ?? 0);
-    const entryAt = (at: number) => wal?.entries[at - wal.snapshot.index - 1];
     // Data that is known to differ says nothing about the history.
     const newest = reported.cause === 'hash' ? undefined : values.newest;
     const mark = {
-      index,
-      term: (index === wal?.snapshot.index ? wal.snapshot : entryAt(index))?.term ?? 0,
-      ...lastRequestOf(index, entryAt),
-      revision: newest?.main ?? 0,
-      valueSum: valueSumOf(newest?.value),
+      ...markOfFiles(wal, { applied: values.applied, newest }),
       currentTerm: directory.identity?.term ?? 0,
     };
     done({ damage, values, wal, mark, readLogAfter: (applied) => read({ applied, appliedBytesMax: 0 }) });
   });
+}
+
+export function markOfFiles(
+  wal: Pick<OpenWal, 'snapshot' | 'entries' | 'hardState'> | undefined,
+  { applied, newest }: Pick<ExaminedValues, 'applied' | 'newest'>,
+): Omit<HistoryMark, 'currentTerm'> {
+  const index = Math.max(applied, wal?.hardState.commit ?? 0, wal?.snapshot.index ?? 0);
+  const entryAt = (at: number) => wal?.entries[at - wal.snapshot.index - 1];
+  // The log records its commit index late. Without a catalog, only the values show whether later entries were applied.
+  const mayEndLater = applied === 0 && newest !== undefined && entryAt(index + 1) !== undefined;
+  return {
+    index,
+    term: (index === wal?.snapshot.index ? wal.snapshot : entryAt(index))?.term ?? 0,
+    ...lastRequestOf(mayEndLater ? 0 : index, entryAt),
+    revision: newest?.main ?? 0,
+    valueSum: valueSumOf(newest?.value),
+  };
 }
 
 function readLog(files: MemberFiles, options: Pick<OpenOptions, 'applied' | 'payloads'>): OpenWal | Damage {

@@ -1,17 +1,18 @@
 /**
  * Keeps a leader with another history from changing this member, or from confirming its reads. Each message is checked
  * against the committed entries, and the leader is asked whether it has the last of them: when it is new,
- * when it reconnects, and before each snapshot.
+ * when it reconnects, and before each snapshot. If it cannot tell, the snapshot itself is compared.
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Store } from '../../mvcc/store.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Boundary } from '../lifecycle/boundary.js';
-import type { Peers } from '../peers.js';
 import type { Replica } from '../replica.js';
 import type { Restoring } from '../snapshot/restoring.js';
+import type { World } from '../world.js';
 import type { RepairDirectory } from './directory.js';
 import { contradictionIn, type HistoryMark, markOf, type OwnHistory } from './history.js';
+import { contradictedRevision, sampleOf } from './snapshot-history.js';
 import { askPeer } from './survey.js';
 
 const timeoutMs = 2000;
@@ -22,9 +23,11 @@ export interface HistoryGuardParts {
   readonly member: Replica;
   readonly store: Store;
   readonly restoring: Restoring;
-  readonly peers: Peers;
+  readonly world: Pick<World, 'peers' | 'inspectReceived'>;
   readonly boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
+  /** Data that a quorum has found to differ says nothing about the history. */
+  hasDiffered(): boolean;
 }
 
 export function ownHistory({
@@ -43,7 +46,7 @@ interface Question {
   readonly sinceMs: number;
   isAsked: boolean;
   /** A snapshot would replace all that could be compared, so it waits for the answer. */
-  held?: Message;
+  held: Message | undefined;
 }
 
 export class HistoryGuard {
@@ -70,14 +73,17 @@ export class HistoryGuard {
       return message.index > log.committed || log.termOrZero(log.committed) === term;
     if (type !== messageType.app && type !== messageType.heartbeat && type !== messageType.snap) return true;
     if (this.#term !== term || this.#leader !== from) this.#meet(from, term);
+    // A term has one leader in each history. A response would confirm the other's reads.
+    if (term === raft.term && raft.lead !== noMember && raft.lead !== from) return false;
     if (type === messageType.heartbeat) return true;
     const index = contradictionIn(message, log);
     if (index !== undefined) {
       const error = `entry ${index} of leader ${idToHex(from)} contradicts what this member has committed`;
-      this.#report(error, markOf(ownHistory(this.#parts)));
+      this.#report(error, this.#mark());
       return false;
     }
-    return type !== messageType.snap || this.#admitsSnapshot(message);
+    // Raft would reject an append that follows the held snapshot, and the leader would send the database again.
+    return type === messageType.snap ? this.#admitsSnapshot(message) : this.#question?.held === undefined;
   }
 
   #admitsSnapshot(message: Message): boolean {
@@ -93,13 +99,14 @@ export class HistoryGuard {
     this.#term = term;
     if (directory === undefined || member.node.raft.log.committed === 0) return;
     // An unanswered question stays, because later entries may already be those of another history.
-    const mark = this.#question?.mark ?? markOf(ownHistory(this.#parts));
-    this.#question = { mark, sinceMs: member.nowMs(), isAsked: false };
+    const mark = this.#question?.mark ?? this.#mark();
+    const held = this.#question?.held?.term === term ? this.#question.held : undefined;
+    this.#question = { mark, sinceMs: member.nowMs(), isAsked: false, held };
     this.#ask(this.#question);
   }
 
   #tick(): void {
-    const isConnected = this.#parts.peers.activeSinceMs(this.#leader) !== undefined;
+    const isConnected = this.#parts.world.peers.activeSinceMs(this.#leader) !== undefined;
     // It may come back with another disk, and lead the same term again.
     if (this.#wasConnected && !isConnected) this.#term = 0;
     this.#wasConnected = isConnected;
@@ -107,11 +114,11 @@ export class HistoryGuard {
   }
 
   #ask(question: Question): void {
-    const { peers, member, boundary } = this.#parts;
+    const { world, member, boundary } = this.#parts;
     const { mark } = question;
     const leader = this.#leader;
     question.isAsked = true;
-    askPeer({ peers, own: member, timeoutMs, mark }, leader, ({ state, history }) => {
+    askPeer({ peers: world.peers, own: member, timeoutMs, mark }, leader, ({ state, history }) => {
       if (history === 'conflict')
         return this.#report(`leader ${idToHex(leader)} lacks what this member has committed`, mark);
       question.isAsked = false;
@@ -120,8 +127,30 @@ export class HistoryGuard {
       const { held } = question;
       this.#question = undefined;
       this.#released = held;
-      if (held !== undefined) boundary.run(() => member.received(held));
+      if (held === undefined) return;
+      boundary.run(() => {
+        if (history === 'same' || this.#continuesHistory(held)) member.received(held);
+      });
     });
+  }
+
+  /** A snapshot that cannot be read is dropped, and the leader sends another. */
+  #continuesHistory({ snapshot, from, term }: Message): boolean {
+    const { world, member, store, restoring } = this.#parts;
+    const { raft } = member.node;
+    const index = snapshot?.metadata.index ?? 0;
+    if (restoring.active || this.#parts.hasDiffered() || term < raft.term || index <= raft.log.committed) return true;
+    const sample = world.inspectReceived?.(index, (database) => sampleOf(database, store.revision));
+    const revision = sample && contradictedRevision(sample, store);
+    if (revision === undefined) return sample !== undefined;
+    const error = `the snapshot of leader ${idToHex(from)} contradicts revision ${revision} of this member`;
+    this.#report(error, this.#mark());
+    return false;
+  }
+
+  #mark(): HistoryMark {
+    const own = ownHistory(this.#parts);
+    return markOf(this.#parts.hasDiffered() ? { ...own, store: undefined } : own);
   }
 
   #report(error: string, mark: HistoryMark): void {

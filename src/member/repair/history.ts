@@ -122,8 +122,10 @@ export function judgeHistory(mark: HistoryMark, { log, term, isLeader, store }: 
   if (entrySum !== 0 && entrySum === mark.entrySum) return 'same';
   if (store === undefined || store.applied < index) return mustHave ? 'behind' : 'unknown';
   const isCurrent = mustHave && log.termOrZero(store.applied) === term;
+  // Without its catalog, a member may have revisions beyond the index that it knows.
+  if (store.revision < mark.revision && store.applied < log.committed) return 'behind';
   const valueSum = mark.valueSum === 0 ? 0 : valueSumOf(store.valueAt(mark.revision));
   // The data of either member may just be wrong. That matters here only if this one can overwrite the other's.
   if (store.revision < mark.revision || differ(valueSum, mark.valueSum)) return isCurrent ? 'conflict' : 'behind';
-  return valueSum !== 0 || (mark.valueSum === 0 && entryTerm === mark.term) ? 'same' : 'unknown';
+  return valueSum !== 0 || (mark.valueSum === 0 && entryTerm !== 0 && entryTerm === mark.term) ? 'same' : 'unknown';
 }

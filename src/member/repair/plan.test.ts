@@ -65,6 +65,13 @@ test('without a quorum of witnesses, a source must agree with what the member ca
   equal(planOf(50, [silent, intact], { differs: true }), 'wait');
 });
 
+test('peers that have compacted the end of the history are compared by their revisions', () => {
+  const unsure = (agreement: Agreement): Peer => ({ ...intact, history: 'unknown', agreement });
+  equal(planOf(50, [unsure('forked'), unsure('forked')], { damagedBlocks: 1 }), 'conflict');
+  equal(planOf(50, [unsure('forked'), silent]), 'wait');
+  equal(planOf(50, [unsure('agrees'), unsure('agrees')]), '2,3');
+});
+
 test('among Go members, values come from the own log or from the leader', () => {
   equal(planOf(0, [etcd, silent]), 'replay');
   equal(planOf(0, [etcd, etcd], { differs: true }), 'startOver');

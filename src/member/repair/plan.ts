@@ -9,12 +9,16 @@ import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { quorumOf } from '../../cluster/readiness.js';
-import { compareHashes } from '../background/hash-verdict.js';
+import { compareHashes } from '../../diagnosis/hash-verdict.js';
 import type { Candidate } from './examination.js';
+import type { HistoryVerdict } from './history.js';
 import type { Survey, Surveyed } from './survey.js';
 
-/** How a peer's revisions compare with those that the member can read. `disjoint`: they have none in common. */
-export type Agreement = 'agrees' | 'differs' | 'disjoint' | 'unanswered';
+/**
+ * How a peer's revisions compare with those that the member can read. `forked`: the newest one that both have differs.
+ * `disjoint`: they have none in common.
+ */
+export type Agreement = 'agrees' | 'differs' | 'forked' | 'disjoint' | 'unanswered';
 
 /** Each field is missing until the plan has asked for it. */
 export interface Evidence {
@@ -71,15 +75,31 @@ function peersOf({ own, members, survey }: Situation): Peer[] {
 export function planRepair(situation: Situation): Plan {
   const { logStart, differs, damagedBlocks, hasTriedBlocks } = situation;
   const peers = peersOf(situation);
-  const other = peers.find(({ history }) => history === 'conflict');
-  if (other !== undefined)
-    return { kind: 'conflict', why: `member ${idToHex(other.id)} lacks what this member has committed` };
+  const doubt = checkHistory(situation, peers);
+  if (doubt !== undefined) return doubt;
   if (logStart === undefined) return planStartOver(situation, peers);
   const offering = peers.filter(({ offersRevisions }) => offersRevisions);
   const whole = planValues(situation, peers, logStart);
   const hasBlocks = damagedBlocks > 0 && !differs && hasTriedBlocks !== true && offering.length > 0;
   const rewrites = hasBlocks && (damagedBlocks <= fewBlocks || whole.kind === 'wait');
   return rewrites ? { kind: 'rewriteBlocks', peers: idsOf(offering) } : whole;
+}
+
+/** Returns what to do unless the peers can be taken to have this member's history. */
+function checkHistory({ members, differs, agreements }: Situation, peers: readonly Peer[]): Plan | undefined {
+  const conflict = ({ id }: Peer): Plan => ({
+    kind: 'conflict',
+    why: `member ${idToHex(id)} lacks what this member has committed`,
+  });
+  const saying = (verdict: HistoryVerdict) => peers.find(({ history }) => history === verdict);
+  const [other, unsure] = [saying('conflict'), saying('unknown')];
+  if (other !== undefined) return conflict(other);
+  if (unsure === undefined || saying('same') !== undefined || differs) return undefined;
+  // They have compacted the end of this member's history, but may have some of its last revisions.
+  const offering = peers.filter((peer) => isRunning(peer) && peer.offersRevisions);
+  if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
+  const forked = offering.filter(({ id }) => agreements.get(id) === 'forked');
+  return votersIn(forked) >= quorumOf(votersIn(members)) ? conflict(unsure) : undefined;
 }
 
 function planValues(situation: Situation, peers: readonly Peer[], logStart: number): Plan {
@@ -96,7 +116,8 @@ function planValues(situation: Situation, peers: readonly Peer[], logStart: numb
   if (mayReplay && !isByQuorum) return { kind: 'replay' };
   if (vouched.kind !== 'vouched') return vouched;
   // The leader is spared if a follower can do it.
-  const costOf = (peer: Peer) => 2 * Number(peer.hasLatentDamage === true) + Number(leads(peer));
+  const costOf = (peer: Peer) =>
+    4 * Number(peer.lacksV2 === true) + 2 * Number(peer.hasLatentDamage === true) + Number(leads(peer));
   const sources = idsOf(vouched.peers.filter(reachesLog).sort((a, b) => costOf(a) - costOf(b)));
   if (sources.length === 0) return wait('waiting for another member to catch up');
   return { kind: 'fetch', sources, isRedundant: vouched.isRedundant };
@@ -138,7 +159,7 @@ function vouch(situation: Situation, peers: readonly Peer[]): Vouched | Plan {
       return { id, isLearner, isCopy: peer?.isCopy === true, hash: peer && hashOf(peer) };
     }),
   );
-  const isRedundant = !differs && current.some(({ history }) => history === 'same');
+  const isRedundant = !differs && current.some(({ history, lacksV2 }) => history === 'same' && lacksV2 !== true);
   if (verdict.kind === 'majority' && verdict.isVouched)
     return { kind: 'vouched', peers: current.filter((peer) => hashOf(peer) === verdict.hash), isRedundant };
   return vouchByOwnData(situation, peers, hashOf);
@@ -157,7 +178,7 @@ function vouchByOwnData(
   if (differs || offering.length === 0 || isUncompared || running.some(({ isCorrupt }) => isCorrupt))
     return wait('waiting for a quorum of members whose data agrees');
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
-  const unrefuted = running.filter(({ id }) => agreements.get(id) !== 'differs');
+  const unrefuted = running.filter(({ id }) => agreements.get(id) !== 'differs' && agreements.get(id) !== 'forked');
   if (unrefuted.length === 0) return wait('the data of the other members differs from what this one can still read');
   if (new Set(unrefuted.flatMap((peer) => hashOf(peer) ?? [])).size > 1)
     return wait('the data of the other members differs, and this one cannot tell which is right');
@@ -176,7 +197,7 @@ function vouchByOwnData(
 
 /** Returns the bytes for a damaged block: those that its remains prove, or those of a quorum of independent voters. */
 export function chooseBlock(
-  { members, survey }: Pick<Situation, 'members' | 'survey'>,
+  { members, survey, agreements }: Pick<Situation, 'members' | 'survey' | 'agreements'>,
   candidates: ReadonlyMap<MemberId, Candidate | undefined>,
 ): Bytes | undefined {
   const all = [...candidates.values()].filter((candidate) => candidate !== undefined);
@@ -184,7 +205,8 @@ export function chooseBlock(
   if (proven !== undefined) return proven.bytes;
   const verdict = compareHashes(
     members.map(({ id, isLearner }) => {
-      const own = candidates.get(id);
+      const mayBeForked = survey.get(id)?.history === 'unknown' && agreements?.get(id) !== 'agrees';
+      const own = mayBeForked ? undefined : candidates.get(id);
       const hash = own && all.findIndex(({ bytes }) => equalBytes(bytes, own.bytes));
       return { id, isLearner, isCopy: survey.get(id)?.isCopy === true, hash };
     }),

@@ -145,7 +145,7 @@ export class Rebuild {
       case 'fetch':
         return this.#fetch(plan);
       case 'replay':
-        return this.#replace({ log: undefined, losesEntries: false, isRedundant: true });
+        return this.#replace({ log: undefined, losesEntries: false, isRedundant: false });
       case 'startOver': {
         // A log with term 0 would count as one that was never used.
         const hardState = { term: 1, vote: noMember, ...this.#wal?.hardState, commit: 0 };

@@ -12,6 +12,7 @@ import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { Store } from '../../mvcc/store.js';
 import { newMessage } from '../../raft/message.js';
+import type { V2Store } from '../../v2/store.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { Boundary, type LifecycleLink } from '../lifecycle/boundary.js';
 import type { MemberOptions } from '../options.js';
@@ -34,10 +35,11 @@ const lostTicks = 3;
 
 export interface RepairParts {
   readonly link: LifecycleLink | undefined;
-  readonly world: Pick<World, 'send' | 'peers'>;
+  readonly world: Pick<World, 'send' | 'peers' | 'inspectReceived'>;
   readonly log: Logger;
   readonly member: Replica;
   readonly store: Store;
+  readonly v2: Pick<V2Store, 'state'>;
   readonly alarms: AlarmStore;
   readonly members: MembershipStore;
   readonly committer: StateCommitter;
@@ -58,14 +60,19 @@ export class Repair {
   #nextSurveyMs = 0;
 
   constructor(options: MemberOptions, parts: RepairParts) {
-    const { link, member, world } = parts;
+    const { link, member } = parts;
     const directory = link?.directory;
     this.#parts = parts;
     this.#options = options;
     this.directory = directory;
     this.boundary = new Boundary(link, () => this.#abandon());
     if (link !== undefined)
-      member.historyGuard = new HistoryGuard({ ...parts, peers: world.peers, boundary: this.boundary, directory });
+      member.historyGuard = new HistoryGuard({
+        ...parts,
+        boundary: this.boundary,
+        directory,
+        hasDiffered: () => this.hasDiffered,
+      });
     if (directory !== undefined) member.onTick(() => this.#tick(directory));
     this.catchUp();
   }
@@ -142,7 +149,7 @@ export class Repair {
   }
 
   describe(mark?: HistoryMark): RepairReport {
-    const { member, members, store, alarms, restoring, link } = this.#parts;
+    const { member, members, store, alarms, v2, restoring, link } = this.#parts;
     const { memberId, clusterId, applied, isLeader } = member;
     const revision = restoring.active || store.isChanging ? 0 : store.revision;
     const raft = { applied, revision, hasLeader: member.leader !== noMember, isLeader, members: members.list() };
@@ -155,6 +162,7 @@ export class Repair {
       isCopy: this.isCopy,
       hasLatentDamage: link?.lifecycle.state === 'serving' && link.lifecycle.latent !== undefined,
       isCorrupt: alarms.corrupt,
+      lacksV2: v2.state === 'lost',
       ...(mark && { history: judgeHistory(mark, ownHistory(this.#parts)) }),
     };
   }

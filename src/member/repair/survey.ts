@@ -31,6 +31,8 @@ export interface RepairReport extends WalMetadata {
   readonly hasLatentDamage: boolean;
   /** Whether a CORRUPT alarm is active. */
   readonly isCorrupt: boolean;
+  /** It has lost the v2 store, which no hash covers. */
+  readonly lacksV2?: boolean;
   readonly history?: HistoryVerdict;
   readonly mayBeIntact?: boolean;
 }
@@ -68,6 +70,7 @@ export interface Surveyed {
   readonly isCopy?: boolean;
   readonly hasLatentDamage?: boolean;
   readonly isCorrupt?: boolean;
+  readonly lacksV2?: boolean;
   /** It has announced `revisionsPath`. */
   readonly offersRevisions?: boolean;
 }
@@ -133,6 +136,7 @@ function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Survey
     mayBeIntact: says('mayBeIntact'),
     isCopy: says('isCopy'),
     hasLatentDamage: says('hasLatentDamage'),
+    lacksV2: says('lacksV2'),
     isCorrupt: says('isCorrupt'),
     offersRevisions: says('offersRevisions'),
   };

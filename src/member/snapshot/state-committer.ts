@@ -99,6 +99,7 @@ export class StateCommitter {
   #recordedChanges: number;
   #durable: number;
   #snapshotIndex: number;
+  #isLogIncomplete: boolean;
 
   constructor(
     limits: CommitLimits,
@@ -108,6 +109,8 @@ export class StateCommitter {
       readonly storage: MemoryStorage;
       readonly retained: RetainedLog;
       readonly snapshotIndex: number;
+      /** The log begins at the first entry, but applying it would not give the state. A repair would assume so. */
+      readonly isLogIncomplete?: boolean;
       readonly persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
       readonly commitSeconds: Histogram;
       readonly marshalSeconds: Histogram;
@@ -130,6 +133,7 @@ export class StateCommitter {
     this.#retained = parts.retained;
     this.#persistSnapshot = parts.persistSnapshot;
     this.#snapshotIndex = parts.snapshotIndex;
+    this.#isLogIncomplete = parts.isLogIncomplete === true;
     this.#commitSeconds = parts.commitSeconds;
     this.#marshalSeconds = parts.marshalSeconds;
     this.#log = parts.log;
@@ -249,7 +253,8 @@ export class StateCommitter {
     // An older etcd applies the log again from the last snapshot, and panics at an entry that sets a later version.
     const { versionLoweredAt = 0 } = this.#state;
     const isDowngraded = this.#snapshotIndex < versionLoweredAt && versionLoweredAt <= position.index;
-    const isForced = this.#holdsTooMuch || isDowngraded || this.#world.values.space?.wantsSnapshot === true;
+    const isForced =
+      this.#holdsTooMuch || isDowngraded || this.#isLogIncomplete || this.#world.values.space?.wantsSnapshot === true;
     if (position.index - this.#snapshotIndex < snapshotCount && !isForced) return;
     const before = this.#snapshotIndex;
     this.#log.info('triggering snapshot', {
@@ -262,6 +267,7 @@ export class StateCommitter {
     });
     this.#snapshotIndex = position.index;
     this.#taking = true;
+    this.#isLogIncomplete = false;
     const beganMs = this.#world.nowMs();
     const snapshot: Snapshot = { data: this.#state.image(), metadata: position };
     this.#marshalSeconds.observe((this.#world.nowMs() - beganMs) / 1000);

@@ -70,6 +70,8 @@ export class BoltFile {
   }
 }
 
+export type BoltEntry = { readonly key: Bytes; readonly value: Bytes };
+
 /** A branch page on the path to the current leaf. */
 interface Step {
   readonly page: BoltPage;
@@ -116,6 +118,24 @@ export class BoltCursor {
     this.#leaf.element(this.#at);
     this.#checkOrder();
     return true;
+  }
+
+  /** Returns a copy of the last entry whose key is less than `bound`. Call it instead of `next`, on a new cursor. */
+  lastBefore(bound: Bytes): BoltEntry | undefined {
+    if (!this.#opened) this.#file.readPage(this.#root, this.#leaf);
+    const page = this.#leaf;
+    for (let depth = 0; depth < depthMax; depth++) {
+      let at = page.count - 1;
+      for (; at >= 0; at--) {
+        page.element(at);
+        if (compareBytes(this.key(), bound) < 0) break;
+      }
+      // bbolt and our writer give each branch element the first key of its child.
+      if (at < 0) return undefined;
+      if (page.isLeaf) return { key: this.key().slice(), value: this.value().slice() };
+      this.#file.readPage(page.child, page);
+    }
+    throw new BoltFault(page.id, 'deeper than any tree');
   }
 
   get isBucket(): boolean {

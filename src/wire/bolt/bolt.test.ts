@@ -90,6 +90,20 @@ test('entries are read as they were written, in order', () => {
   });
 });
 
+test('the last entry before a key is found', () => {
+  forSeeds(30, (random) => {
+    const entries = someEntries(random);
+    const file = new BoltFile(sourceOf(write([['key', entries]])));
+    for (const bound of [Uint8Array.of(0), random.bytes(2), ...entries.slice(-40).map(([key]) => key)]) {
+      const found = file.bucket(utf8('key'))?.lastBefore(bound);
+      deepEqual(
+        found && [found.key, found.value],
+        entries.findLast(([key]) => compareBytes(key, bound) < 0),
+      );
+    }
+  });
+});
+
 test('a bucket is found by its name', () => {
   const file = new BoltFile(
     sourceOf(

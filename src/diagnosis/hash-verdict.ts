@@ -2,11 +2,11 @@
  * Decides from the hashes of members who differs. Only voters count towards a majority, and a copy is no second witness
  * for its source.
  */
-import type { MemberId } from '../../base/ids.js';
-import { groupedBy, majorityOf } from '../../diagnosis/groups.js';
+import type { MemberId } from '../base/ids.js';
+import { groupedBy, majorityOf } from './groups.js';
 
-export interface MemberHash {
-  readonly id: MemberId;
+export interface MemberHash<Id = MemberId> {
+  readonly id: Id;
   readonly isLearner: boolean;
   /** Its data came from a peer, and has not been confirmed since. */
   readonly isCopy?: boolean;
@@ -14,12 +14,12 @@ export interface MemberHash {
   readonly hash: number | undefined;
 }
 
-export type HashVerdict =
+export type HashVerdict<Id = MemberId> =
   /** A majority has `hash`, and `differing`, which may be empty, does not. `isVouched`: it is one without its copies too. */
   | {
       readonly kind: 'majority';
       readonly hash: number;
-      readonly differing: readonly MemberId[];
+      readonly differing: readonly Id[];
       readonly isVouched: boolean;
     }
   /** Members differ, and nobody can tell who is right. `isFinal` is false if some voters have not answered. */
@@ -28,7 +28,7 @@ export type HashVerdict =
   | { readonly kind: 'unknown' };
 
 /** `members` are all members of the cluster. */
-export function compareHashes(members: readonly MemberHash[]): HashVerdict {
+export function compareHashes<Id>(members: readonly MemberHash<Id>[]): HashVerdict<Id> {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const groups = groupedBy(voters, ({ hash }) => hash);
   const split = { kind: 'split', isFinal: voters.every(({ hash }) => hash !== undefined) } as const;

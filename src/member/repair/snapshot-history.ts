@@ -1,0 +1,47 @@
+/**
+ * Compares a leader's snapshot with the revisions of the member that it would replace. This needs no help from the
+ * leader, so it also works under Go etcd.
+ *
+ * Two histories differ from some revision on. So the newest row that both must have is the one to compare.
+ */
+import { equalBytes, utf8 } from '../../base/bytes.js';
+import { buckets, scheduledCompactionKey } from '../../mvcc/buckets.js';
+import { decodeRevision, encodeRevision, RevisionKey } from '../../mvcc/revision-bytes.js';
+import type { ValueStore } from '../../mvcc/value-store.js';
+import type { BoltEntry, BoltFile } from '../../wire/bolt/bolt-file.js';
+
+export interface OwnRevisions {
+  readonly revision: number;
+  readonly compactedRevision: number;
+  readonly values: Pick<ValueStore, 'get'>;
+}
+
+/** What a snapshot has of the revisions up to some point. */
+export interface SnapshotSample {
+  readonly newest: BoltEntry | undefined;
+  readonly compactedRevision: number;
+}
+
+export const sampleOf = (snapshot: BoltFile, revision: number): SnapshotSample => ({
+  newest: snapshot.bucket(utf8(buckets.key))?.lastBefore(encodeRevision(revision + 1)),
+  compactedRevision: compactionOf(snapshot),
+});
+
+/** Returns a revision of `own` that a later snapshot contradicts. What either side has compacted proves nothing. */
+export function contradictedRevision(sample: SnapshotSample, own: OwnRevisions): number | undefined {
+  const { newest } = sample;
+  const { revision, values } = own;
+  const at = new RevisionKey();
+  if (newest !== undefined && at.read(newest.key, 0, newest.key.length) === undefined) {
+    const value = values.get(at.main, at.sub);
+    if (value === undefined ? at.main > own.compactedRevision : !equalBytes(value, newest.value)) return at.main;
+  }
+  const isMissing = Math.max(at.main, sample.compactedRevision) < revision && values.get(revision, 0) !== undefined;
+  return isMissing ? revision : undefined;
+}
+
+function compactionOf(snapshot: BoltFile): number {
+  const meta = snapshot.bucket(utf8(buckets.meta));
+  while (meta?.next()) if (equalBytes(meta.key(), scheduledCompactionKey)) return decodeRevision(meta.value());
+  return 0;
+}

@@ -107,3 +107,25 @@ test('a member is not elected in a term that it has not stored', () => {
   few.pass(90);
   equal(few.leader?.id, followers[0].id);
 });
+
+/** Lets the members tick at a third of their rate, and returns how many terms have begun meanwhile. */
+function termsWhileLate(few: MemoryCluster, late: readonly TestMember[], cpuShare: number): number {
+  const { term } = few.untilLed().replica;
+  for (const member of late) member.options = { ...member.options, heartbeatMs: 300 };
+  for (let passedMs = 0; passedMs < 20_000; passedMs += 100) {
+    for (const member of late) member.cpuMs += 100 * cpuShare;
+    few.pass(100);
+  }
+  return few.untilLed().replica.term - term;
+}
+
+test('a leader that is starved of CPU hands over, and a busy one does not', () => {
+  const [starved, busy] = [started(), started()];
+  equal(termsWhileLate(starved.few, [starved.leader], 0.05), 1);
+  equal(termsWhileLate(busy.few, [busy.leader], 0.5), 0);
+});
+
+test('if all members are starved, the leadership moves once', () => {
+  const { few } = started();
+  equal(termsWhileLate(few, few.members, 0.05), 1);
+});

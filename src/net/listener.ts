@@ -192,7 +192,6 @@ export class Listener {
     this.#options.connections?.admit(socket);
     if (socket.destroyed) return;
     this.#ticker.wake();
-    this.#turn.prolong();
     if (this.#serving !== undefined) return this.#begin(socket, door);
     this.#held.set(socket, door);
     socket.on('error', () => socket.destroy());

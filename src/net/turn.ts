@@ -10,17 +10,12 @@ export interface Flushable {
   flush(): void;
 }
 
-/** A flood of connections must not hold up the responses. */
-const extraIterationsMax = 8;
-
 export class Turn {
   /** For the output of connections that are marked as dirty. */
   readonly memory = new TurnMemory();
   #dirty: Flushable[] = [];
   #scheduled: NodeJS.Immediate | undefined;
   #endCallbacks: (() => void)[] = [];
-  #isProlonged = false;
-  #extraIterations = 0;
 
   /** `callback` runs at the end of every turn in which anything was received or sent, before the replies are written. */
   onEnd(callback: () => void): void {
@@ -33,16 +28,7 @@ export class Turn {
 
   /** Schedules the end of this turn, if that has not happened yet. */
   begin(): void {
-    this.#scheduled ??= setImmediate(this.#endOrGoOn);
-  }
-
-  /**
-   * Adds an iteration of the event loop to this turn. libuv accepts only one connection in each, so a member with long
-   * turns would fall ever further behind its listen queue. A Go follower opens a connection for every lease renewal.
-   */
-  prolong(): void {
-    this.#isProlonged = true;
-    this.begin();
+    this.#scheduled ??= setImmediate(this.#end);
   }
 
   /** Ends the turn now if one has begun. Call this before work that the turn's requests should not wait for. */
@@ -58,15 +44,7 @@ export class Turn {
     this.begin();
   }
 
-  readonly #endOrGoOn = () => {
-    if (!this.#isProlonged || this.#extraIterations++ >= extraIterationsMax) return this.#end();
-    this.#isProlonged = false;
-    this.#scheduled = setImmediate(this.#endOrGoOn);
-  };
-
   readonly #end = () => {
-    this.#isProlonged = false;
-    this.#extraIterations = 0;
     this.#scheduled = undefined;
     for (const callback of this.#endCallbacks) callback();
     const dirty = this.#dirty;

@@ -97,7 +97,7 @@ export class Http1Connection implements Flushable, Carrier {
 
   tick(nowMs: number): void {
     // A client may take its time to read the last response.
-    if (this.#awaited === 'end' && this.socket.writableLength > 0) this.#sinceMs = nowMs;
+    if (this.#awaited === 'end' && this.#unsentBytes + this.socket.writableLength > 0) this.#sinceMs = nowMs;
     const { idleMs, headersTimeoutMs, requestTimeoutMs } = this.#parts.limits;
     const bodyTimeoutMs = this.isLeaving ? restMs : requestTimeoutMs;
     const isSending = this.#awaited === 'body' && this.#exchange?.isReceived === false;

@@ -34,7 +34,7 @@ import { watchCertificates } from './credentials/certificate-watch.js';
 import { LifecycleLog, type MemberUrls } from './logging/lifecycle-log.js';
 import { Loop } from './loop.js';
 import { type MemberTls, Ports } from './ports.js';
-import { fdLimit, ProcessWatch } from './process/process-stats.js';
+import { cpuMs, fdLimit, ProcessWatch } from './process/process-stats.js';
 import { adviceFor } from './repair/damage-advice.js';
 import { reportingIntake } from './repair/repair-intake.js';
 import { startScrub } from './repair/scrubbing.js';
@@ -324,10 +324,7 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () 
   return {
     nowMs: () => performance.now(),
     wallMs: () => Date.now(),
-    cpuMs() {
-      const { user, system } = process.cpuUsage();
-      return (user + system) / 1000;
-    },
+    cpuMs,
     random: (below) => randomInt(below),
     persist: storage.append,
     logFiles: storage.logFiles?.(() => turn.begin()),

@@ -23,6 +23,7 @@ import { type FeatureName, featureEnabled, featureGates, featureNames } from './
 import type { RunningMember } from './launch.js';
 import { localAddressOf } from './local-address.js';
 import { logMemorySizes, memorySizes } from './memory-sizes.js';
+import { pauseOptimizerWhileStarved } from './optimizer.js';
 import type { Config } from './options.js';
 import { startConfiguredHost } from './replacement.js';
 import { startFaults } from './start-fault.js';
@@ -35,6 +36,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   if (faults.length > 0) throw new Error(faults.join('\n'));
   const limitBytes = config.memoryLimitBytes > 0 ? config.memoryLimitBytes : memoryLimitBytes();
   tuneCollector(limitBytes);
+  pauseOptimizerWhileStarved();
   const sizes = memorySizes(limitBytes, config.maxRequestBytes);
   logMemorySizes(limitBytes, sizes, log);
   const tls = tlsOf(config, log);

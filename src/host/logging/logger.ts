@@ -21,7 +21,7 @@ const stackFramesMax = 10;
 
 export type LogFormat = 'json' | 'console';
 
-type Sample = { periodStartMs: number; count: number };
+type Sample = { periodStartMs: number; count: number; caller: string };
 type Caller = (...values: never[]) => void;
 
 /** What a logger has in common with those that were made from it by `named`. */
@@ -105,14 +105,17 @@ export class LineLogger implements Logger {
     const { sinks, format } = this.#shared;
     if (rank[level] < rank[this.#shared.level]) return;
     const nowMs = performance.timeOrigin + performance.now();
-    if (!this.#sampled(level + msg, nowMs)) return;
+    const sample = this.#count(level + msg, nowMs);
+    if (sample.count > sampledAlways && (sample.count - sampledAlways) % sampledThen !== 0) return;
     const grave = rank[level] >= rank.error;
-    const stack = stackOf(from, grave ? stackFramesMax : 1);
+    // A stack costs more than the rest of a line, and an overloaded member repeats the same few lines.
+    const stack = grave || sample.count === 1 ? stackOf(from, grave ? stackFramesMax : 1) : [];
+    if (stack.length > 0) sample.caller = callerOf(stack);
     const entry = {
       level,
       ts: timestamp(nowMs),
       logger: this.#name,
-      caller: callerOf(stack),
+      caller: sample.caller,
       msg,
       fields,
       stacktrace: grave ? goStack(stack) : '',
@@ -121,12 +124,12 @@ export class LineLogger implements Logger {
     for (const sink of sinks) sink.write(line, level);
   }
 
-  #sampled(key: string, nowMs: number): boolean {
+  #count(key: string, nowMs: number): Sample {
     const { samples } = this.#shared;
     let sample = samples.get(key);
     if (sample === undefined) {
       if (samples.size >= samplesMax) samples.clear();
-      sample = { periodStartMs: nowMs, count: 0 };
+      sample = { periodStartMs: nowMs, count: 0, caller: 'undefined' };
       samples.set(key, sample);
     }
     if (nowMs - sample.periodStartMs >= samplePeriodMs) {
@@ -134,7 +137,7 @@ export class LineLogger implements Logger {
       sample.count = 0;
     }
     sample.count++;
-    return sample.count <= sampledAlways || (sample.count - sampledAlways) % sampledThen === 0;
+    return sample;
   }
 }
 

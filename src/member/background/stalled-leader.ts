@@ -50,7 +50,8 @@ export class StalledLeader {
   constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, parts: StalledLeaderParts) {
     this.#times = times;
     this.#parts = parts;
-    this.#starvation = parts.world.cpuMs && new Starvation(times, parts.world.cpuMs);
+    this.#starvation =
+      parts.world.cpuMs && new Starvation({ tickMs: times.heartbeatMs, windowMs: times.electionMs }, parts.world.cpuMs);
   }
 
   tick(nowMs: number): void {

@@ -2,7 +2,8 @@
  * Notices that a member is starved of CPU, by a quota or by its neighbors: its ticks are late although it has hardly run.
  * A member that is merely busy does not count.
  */
-import type { MemberOptions } from '../options.js';
+
+export type StarvationTimes = { readonly tickMs: number; readonly windowMs: number };
 
 /** Of one core, and of the ticks that were due. */
 const cpuShareMax = 0.1;
@@ -11,13 +12,13 @@ const tickShareMax = 0.75;
 const windowsMin = 2;
 
 export class Starvation {
-  readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
+  readonly #times: StarvationTimes;
   readonly #cpuMs: () => number;
   #window = { sinceMs: Number.NEGATIVE_INFINITY, cpuMs: 0, ticks: 0 };
   #starvedWindows = 0;
   #sinceMs = 0;
 
-  constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, cpuMs: () => number) {
+  constructor(times: StarvationTimes, cpuMs: () => number) {
     this.#times = times;
     this.#cpuMs = cpuMs;
   }
@@ -31,9 +32,9 @@ export class Starvation {
     const window = this.#window;
     const passedMs = nowMs - window.sinceMs;
     window.ticks++;
-    if (passedMs < this.#times.electionMs) return;
+    if (passedMs < this.#times.windowMs) return;
     this.#window = { sinceMs: nowMs, cpuMs: this.#cpuMs(), ticks: 0 };
-    const isLate = window.ticks * this.#times.heartbeatMs < tickShareMax * passedMs;
+    const isLate = window.ticks * this.#times.tickMs < tickShareMax * passedMs;
     if (!isLate || this.#window.cpuMs - window.cpuMs >= cpuShareMax * passedMs) this.#starvedWindows = 0;
     else if (this.#starvedWindows++ === 0) this.#sinceMs = nowMs;
   }

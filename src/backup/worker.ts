@@ -8,7 +8,7 @@ import type { FromWorker, MemberSource, SourceMethod, ToWorker, WorkerSettings }
 import { openRepository } from './repository.js';
 import { LogReader } from './upload/log-reader.js';
 import { Operations } from './upload/operations.js';
-import { Pacer } from './upload/pacer.js';
+import { lowerThreadPriority, Pacer } from './upload/pacer.js';
 import { verifyInChild } from './upload/verification.js';
 import type { UploaderEvent } from './uploader/protocol.js';
 import { Uploader } from './uploader/uploader.js';
@@ -40,6 +40,7 @@ const member: MemberSource = {
   demands: remote('demands'),
 };
 
+lowerThreadPriority();
 // A member that was killed during a verification has left this behind.
 rmSync(settings.scratch, { recursive: true, force: true });
 const repository = openRepository(settings.access);
@@ -52,6 +53,7 @@ const operations = new Operations({
   repository,
   readLog: (afterIndex) => new LogReader(settings.logFolder, afterIndex),
   pause: pacer.pause,
+  hasTime: pacer.hasTime,
   chainSuffix: () => randomBytes(2).toString('hex'),
   verify(chain, index) {
     const { access, scratch, memoryLimitBytes } = settings;

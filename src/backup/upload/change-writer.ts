@@ -15,6 +15,7 @@ import { anchorAfter } from './log-reader.js';
 import type { EntryReader, UploadParts } from './parts.js';
 
 const fileBytes = 4 << 20;
+const pacedFileBytes = 512 << 10;
 const sliceBytes = 64 << 10;
 /** Without a quorum, what the member has applied is saved all the same. */
 const confirmMs = 500;
@@ -68,7 +69,7 @@ export class ChangeWriter {
 
   /** The entries of the next file, as they are stored. */
   async #read(position: Position): Promise<{ readonly entries: Entry[]; readonly anchor: Anchor }> {
-    const { slicesPerFile = fileBytes / sliceBytes } = this.#parts;
+    const slicesPerFile = (this.#parts.hasTime() ? pacedFileBytes : fileBytes) / sliceBytes;
     const entries: Entry[] = [];
     let { anchor } = this.head;
     for (

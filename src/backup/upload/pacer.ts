@@ -1,11 +1,24 @@
 /**
- * Spreads the work of one round over time. On a machine without a spare core, a burst would take the CPU from requests for
- * hundreds of milliseconds. A lower priority could starve the backup, whereas pauses end when it falls behind.
+ * Keeps backups out of the way of requests on a machine without a spare core. While a round has time, it pauses between
+ * slices of work and writes smaller files, because each is compressed in one piece. Both end when it falls behind.
  */
+import { getPriority, setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 const workMs = 0.4;
 const pauseMs = 2;
+/** Leaves a sixth of a shared core. With less, the backup could fall behind a saturated member for good. */
+const niceness = 7;
+
+export function lowerThreadPriority(): void {
+  // Elsewhere, a priority belongs to the whole process.
+  if (process.platform !== 'linux') return;
+  try {
+    setPriority(Math.min(19, getPriority() + niceness));
+  } catch {
+    // A sandbox may forbid it.
+  }
+}
 
 export class Pacer {
   #untilMs = 0;
@@ -15,6 +28,8 @@ export class Pacer {
   allow(ms: number): void {
     this.#untilMs = performance.now() + ms;
   }
+
+  readonly hasTime = (): boolean => performance.now() < this.#untilMs;
 
   readonly pause = async (): Promise<void> => {
     const nowMs = performance.now();

@@ -13,8 +13,8 @@ export interface UploadParts {
   readLog(afterIndex: number): EntryReader;
   /** Restores a chain up to an entry. */
   verify(chain: string, index: number): Promise<VerifyResult>;
-  /** The simulation makes its files smaller. */
-  readonly slicesPerFile?: number;
+  /** Whether this round may take longer for the sake of the member's clients. */
+  hasTime(): boolean;
   /** Called between slices of work. */
   pause(): Promise<void>;
   /** Four random hex digits. */

@@ -24,47 +24,12 @@ import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
 import type { EventBatch } from './event-batch.js';
 import { EventCollector } from './event-collector.js';
-import { HistoryScan, type ScanLimits, type Subscribers } from './history-scan.js';
+import { HistoryScan, type Subscribers } from './history-scan.js';
+import { type HubLimits, usualLimits } from './hub-limits.js';
 import { Ranges } from './ranges.js';
 import { UnreadResponses } from './unread-responses.js';
 import { variantBit, Watcher, type WatcherGroup, type WatcherList, type WatchSink, WatchStream } from './watcher.js';
 
-/** Limits for the work of one call. */
-export type HubLimits = ScanLimits & {
-  /**
-   * Number of watchers that catch up together in a round and share one pass over the history: etcd's
-   * `maxWatchersPerSync`.
-   */
-  readonly watchersMax: number;
-  /**
-   * Maximum distance between the start revisions of a round's watchers, so that none waits long for one that is far
-   * behind.
-   */
-  readonly spreadMax: number;
-  /** A round ends after this many slices. Watchers that are still behind return to the queue. */
-  readonly slicesMax: number;
-  /** Number of events that a slice encodes. A larger response takes several slices. */
-  readonly encodedMax: number;
-  /** A transaction with more events than this is not sent at once. Its watchers catch up instead. */
-  readonly newsMax: number;
-  /** Number of bytes that one call sends, including a fixed cost per watcher. A single response may be larger. */
-  readonly sentBytesMax: number;
-  /** Watchers that need a revision with more events than fit in this are canceled, as if it were compacted. */
-  readonly responseBytes: number;
-};
-
-const usualLimits: HubLimits = {
-  watchersMax: 512,
-  spreadMax: 10_000,
-  slicesMax: 10,
-  revisionsMax: 1000,
-  valuesMax: 2000,
-  encodedMax: 1000,
-  newsMax: 500,
-  bytesMax: 1 << 20,
-  sentBytesMax: 8 << 20,
-  responseBytes: Number.POSITIVE_INFINITY,
-};
 const tooLargeReason = "the events of one revision do not fit in the member's memory limit";
 const bytesPerWatcher = 512;
 /** Estimates of the memory that these take in the heap. A stream includes its call. */

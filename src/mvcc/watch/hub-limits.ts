@@ -1,0 +1,38 @@
+/** What bounds the time and the memory that the watch hub takes in one call. */
+import type { ScanLimits } from './history-scan.js';
+
+export type HubLimits = ScanLimits & {
+  /**
+   * Number of watchers that catch up together in a round and share one pass over the history: etcd's
+   * `maxWatchersPerSync`.
+   */
+  readonly watchersMax: number;
+  /**
+   * Maximum distance between the start revisions of a round's watchers, so that none waits long for one that is far
+   * behind.
+   */
+  readonly spreadMax: number;
+  /** A round ends after this many slices. Watchers that are still behind return to the queue. */
+  readonly slicesMax: number;
+  /** Number of events that a slice encodes. A larger response takes several slices. */
+  readonly encodedMax: number;
+  /** A transaction with more events than this is not sent at once. Its watchers catch up instead. */
+  readonly newsMax: number;
+  /** Number of bytes that one call sends, including a fixed cost per watcher. A single response may be larger. */
+  readonly sentBytesMax: number;
+  /** Watchers that need a revision with more events than fit in this are canceled, as if it were compacted. */
+  readonly responseBytes: number;
+};
+
+export const usualLimits: HubLimits = {
+  watchersMax: 512,
+  spreadMax: 10_000,
+  slicesMax: 10,
+  revisionsMax: 1000,
+  valuesMax: 2000,
+  encodedMax: 1000,
+  newsMax: 500,
+  bytesMax: 1 << 20,
+  sentBytesMax: 8 << 20,
+  responseBytes: Number.POSITIVE_INFINITY,
+};

@@ -173,6 +173,8 @@ class SimPeers implements Peers {
     const other = this.network.station(id);
     if (other === undefined || !this.#known.has(id)) return undefined;
     const sinceMs = this.network.link(other, this.own).attachedSinceMs;
+    // A real member keeps dialing, also to a follower that sends it nothing.
+    if (sinceMs === undefined && other.life !== 0) this.#connect(id);
     return sinceMs === undefined ? undefined : this.host.clockMs - (this.network.schedule.nowMs - sinceMs);
   }
 

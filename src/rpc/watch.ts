@@ -43,7 +43,7 @@ export interface WatchOptions {
   readonly maxRequestBytes: number;
   readonly progressNotifyMs: number;
   /** The memory for all watchers and their streams. By default, there is no limit. */
-  readonly watcherBytes?: number;
+  readonly watcherBytes?: () => number;
 }
 
 /** One client's stream. */
@@ -113,7 +113,7 @@ export class WatchMethod implements Method {
   readonly #front: MemberApi;
   readonly #hub: WatchHub;
   readonly #parts: WatchParts;
-  readonly #watcherBytes: number;
+  readonly #watcherBytes: () => number;
   readonly #progressNotifyMs: number;
   readonly #answers: WatchAnswers;
   readonly #clients = new Set<ClientWatch>();
@@ -123,13 +123,13 @@ export class WatchMethod implements Method {
     this.#front = parts.answers.front;
     this.#hub = parts.hub;
     this.#parts = parts;
-    this.#watcherBytes = options.watcherBytes ?? Number.POSITIVE_INFINITY;
+    this.#watcherBytes = options.watcherBytes ?? (() => Number.POSITIVE_INFINITY);
     this.#progressNotifyMs = Math.max(options.progressNotifyMs, progressNotifyMinMs);
     this.#answers = new WatchAnswers(this.#front, options.maxRequestBytes + overheadBytes, parts.counters);
   }
 
   open(call: Call): void {
-    if (this.#hub.memoryBytes > this.#watcherBytes) return refuse(call, 'tooManyWatchers');
+    if (this.#hub.memoryBytes > this.#watcherBytes()) return refuse(call, 'tooManyWatchers');
     const client = new ClientWatch(
       call,
       this.#answers,
@@ -252,7 +252,7 @@ export class WatchMethod implements Method {
     const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
     if (forbidden !== undefined) return reasonOf(forbidden);
     client.caller = typeof caller === 'string' ? undefined : caller;
-    if (this.#hub.memoryBytes > this.#watcherBytes) return errors.tooManyWatchers.text;
+    if (this.#hub.memoryBytes > this.#watcherBytes()) return errors.tooManyWatchers.text;
     const isEmpty = rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(key, rangeEnd) >= 0;
     return isEmpty ? errors.watchRangeEmpty.text : undefined;
   }

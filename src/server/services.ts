@@ -69,7 +69,7 @@ export function memberServices(
   const answers = new Answers(member, guard, internalLeases(assembled), localLogins);
   const watch = new WatchMethod(
     { answers, hub, counters: counters.server, random },
-    { maxRequestBytes, progressNotifyMs, watcherBytes: resources.budget.watcherBytes },
+    { maxRequestBytes, progressNotifyMs, watcherBytes: () => resources.watcherBytes },
   );
   const outOfSpace = () => resources.raiseAlarm();
   const room = resources;

@@ -9,8 +9,11 @@ import { runInNewContext } from 'node:vm';
 
 /** With more memory, dead buffers do less harm than the pauses. */
 const smallLimitBytes = 512 * 2 ** 20;
+/** What a process takes apart from the used heap and its buffers. */
+const overheadBytes = 64 * 2 ** 20;
 const busyBytes = 256 * 2 ** 10;
 const busyIntervalMs = 10;
+const tightIntervalMs = 40;
 const idleIntervalMs = 200;
 
 export const heapLimitBytesOf = (limitBytes: number): number =>
@@ -20,30 +23,37 @@ let collector: (() => void) | undefined;
 
 function collect(): void {
   // Not earlier, because V8 rejects compiled code once a flag has changed. Runtimes without V8 have no collector.
-  if (collector === undefined) setFlagsFromString('--expose-gc');
+  if (collector === undefined) setFlagsFromString('--expose-gc --no-concurrent-array-buffer-sweeping');
   collector ??= runInNewContext('globalThis.gc') ?? (() => {});
   collector?.();
 }
 
-/** Collects whenever heap and buffers have grown by an eighth of the limit. With much memory, they must be large too. */
+function usedBytes(): { readonly heap: number; readonly all: number } {
+  const { external_memory, used_heap_size } = getHeapStatistics();
+  return { heap: used_heap_size, all: used_heap_size + external_memory };
+}
+
+/**
+ * Collects whenever heap and buffers have grown by an eighth of the limit, or sooner if the data leaves little room.
+ * With much memory, they must be large too.
+ */
 export function limitGarbage(limitBytes: number): void {
   const isSmall = limitBytes <= smallLimitBytes;
   let lastBytes = 0;
   let lowestBytes = Number.POSITIVE_INFINITY;
   const look = () => {
-    const { external_memory, used_heap_size } = getHeapStatistics();
-    const bytes = used_heap_size + external_memory;
-    lowestBytes = Math.min(lowestBytes, bytes);
-    if (
-      bytes - lowestBytes > limitBytes / 8 &&
-      (isSmall || used_heap_size > limitBytes / 3 || bytes > 0.7 * limitBytes)
-    ) {
+    const { heap, all } = usedBytes();
+    lowestBytes = Math.min(lowestBytes, all);
+    const spareBytes = (limitBytes - overheadBytes - lowestBytes) / 4;
+    const isTight = spareBytes < limitBytes / 8;
+    const garbageBytesMax = isTight ? Math.max(spareBytes, limitBytes / 32) : limitBytes / 8;
+    if (all - lowestBytes > garbageBytesMax && (isSmall || heap > limitBytes / 3 || all > 0.7 * limitBytes)) {
       collect();
-      // V8 frees the buffers in the background, so later looks find the new low.
-      lowestBytes = bytes;
+      lowestBytes = usedBytes().all;
     }
-    setTimeout(look, isSmall && Math.abs(bytes - lastBytes) > busyBytes ? busyIntervalMs : idleIntervalMs).unref();
-    lastBytes = bytes;
+    const isBusy = (isSmall || isTight) && Math.abs(all - lastBytes) > busyBytes;
+    setTimeout(look, isBusy ? busyIntervalMs : isSmall && isTight ? tightIntervalMs : idleIntervalMs).unref();
+    lastBytes = all;
   };
   look();
 }

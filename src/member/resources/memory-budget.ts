@@ -14,8 +14,9 @@ export interface MemoryBudget {
   readonly indexBytes: number;
   /** The permissions of one role, or the roles of one user. Each change copies them several times. */
   readonly grantedBytes: number;
-  /** All watchers. */
+  /** All watchers. What exceeds `ownWatcherBytes` is borrowed from `stateBytes`. */
   readonly watcherBytes: number;
+  readonly ownWatcherBytes: number;
   /** All sorted and filtered ranges in progress. */
   readonly selectionBytes: number;
   /** One response that has to be built whole, such as the events of one revision. */
@@ -37,6 +38,7 @@ export function memoryBudgetOf(limitBytes = Number.POSITIVE_INFINITY): MemoryBud
     indexBytes: Math.max(limitBytes - baseBytes, limitBytes / 2),
     grantedBytes: limitBytes / 64,
     watcherBytes: limitBytes / 4,
+    ownWatcherBytes: limitBytes / 16,
     selectionBytes: limitBytes / 4,
     responseBytes: limitBytes / 8,
     heldResponseBytes: limitBytes / 4096,

@@ -23,9 +23,11 @@ import { type SizedState, stateBytesOf } from './state-size.js';
 
 /** Between two ticks, it measures again after requests of this cost. */
 const unmeasuredCostMax = 128 << 10;
+const lentShareMax = 0.75;
 
 export interface ResourceMonitorParts extends SizedState, PressureReportParts {
   readonly kv: Pick<KvApplier, 'admits'>;
+  readonly hub: { readonly memoryBytes: number };
   readonly restoring: { readonly active: boolean };
   readonly background: { outOfSpace(isMemory: boolean): void };
   readonly log: Logger;
@@ -50,6 +52,12 @@ export class ResourceMonitor {
     this.#parts = parts;
     this.budget = memoryBudgetOf(memoryLimitBytes);
     this.reports = new PressureReports(parts);
+  }
+
+  /** The memory that watchers may take now. They never borrow so much that new keys are refused. */
+  get watcherBytes(): number {
+    const { watcherBytes, ownWatcherBytes, stateBytes } = this.budget;
+    return Math.min(watcherBytes, ownWatcherBytes + Math.max(0, lentShareMax * stateBytes - this.#stateBytes));
   }
 
   /** Which requests that add data may be proposed now. `cost` is that of the request at hand. */
@@ -100,12 +108,13 @@ export class ResourceMonitor {
   }
 
   #measure(): void {
-    const { store, restoring, counters, member } = this.#parts;
+    const { store, hub, restoring, counters, member } = this.#parts;
     const { reports, budget } = this;
     const own = this.#levels;
     this.#unmeasuredCost = 0;
     if (!restoring.active) this.#stateBytes = stateBytesOf(this.#parts);
-    own.memory = levelOf(memoryHeadroomOf(this.#stateBytes, budget.stateBytes), own.memory);
+    const stateBytesMax = budget.stateBytes - Math.max(0, hub.memoryBytes - budget.ownWatcherBytes);
+    own.memory = levelOf(memoryHeadroomOf(this.#stateBytes, stateBytesMax), own.memory);
     own.disk = levelOf(store.values.space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
     const nowMs = member.nowMs();
     this.#diskLowSinceMs = own.disk === 'low' || own.disk === 'full' ? (this.#diskLowSinceMs ?? nowMs) : undefined;
@@ -123,7 +132,7 @@ export class ResourceMonitor {
     reports.tell(report);
     if (store.values.space !== undefined) store.values.space.mayFill = hasQuorumWithRoom;
     counters.stateBytes = this.#stateBytes;
-    counters.stateBudgetBytes = Number.isFinite(budget.stateBytes) ? budget.stateBytes : 0;
+    counters.stateBudgetBytes = Number.isFinite(stateBytesMax) ? stateBytesMax : 0;
     counters.memoryPressure = levels.indexOf(own.memory);
     counters.diskPressure = levels.indexOf(own.disk);
     counters.refusesGrowth = this.#admitted === 'updates' ? 1 : 0;

@@ -97,6 +97,16 @@ function watch(client) {
   return { responses, add };
 }
 
+async function watchUntilRefused(client, keyBytes, step) {
+  const { responses, add } = watch(client);
+  for (let n = 0; !responses.at(-1)?.canceled; ) {
+    times(step, () => add({ key: keyOf(n++, keyBytes) }));
+    await waitFor('the watchers', () => responses.length === n);
+  }
+  match(responses.at(-1).cancelReason, /too many watchers/);
+  return responses.findIndex(({ canceled }) => canceled);
+}
+
 const putV2 =
   (bytes) =>
   async (_, n, { port }) => {
@@ -164,6 +174,24 @@ test('one small member makes the cluster refuse new keys until the data has shru
   deepEqual(await alarmsOf(client), []);
   notePeak(t, small);
 });
+
+for (const order of [
+  ['keys', 'watchers'],
+  ['watchers', 'keys'],
+]) {
+  test(`as many ${order.join(' and then ')} as fit leave room for large writes and a deletion`, async (t) => {
+    const { member, client } = await startLimited(t);
+    const fill = {
+      keys: async () => 128 * (await repeat({ writers: 8, refusal: noSpace }, (n) => putKeys(client, n))),
+      watchers: () => watchUntilRefused(client, 41, 10_000),
+    };
+    for (const what of order) t.diagnostic(`${await fill[what]()} ${what}`);
+    const value = Buffer.alloc(mib);
+    await repeat({ writers: 16, count: 100 }, (n) => client.call(KV.method.put, { key: keyOf(n), value }));
+    await shrink(client);
+    notePeak(t, member);
+  });
+}
 
 test('beside a Go member, a full member raises NOSPACE', async (t) => {
   const cluster = await createCluster(t, { programs: ['etcd', 'quorate'] });
@@ -239,13 +267,7 @@ for (const [keyBytes, step] of [
 ]) {
   test(`watchers of keys with ${keyBytes} bytes are refused in time`, async (t) => {
     const { member, client } = await startLimited(t);
-    const { responses, add } = watch(client);
-    for (let n = 0; !responses.at(-1)?.canceled; ) {
-      times(step, () => add({ key: keyOf(n++, keyBytes) }));
-      await waitFor('the watchers', () => responses.length === n);
-    }
-    match(responses.at(-1).cancelReason, /too many watchers/);
-    t.diagnostic(`${responses.findIndex(({ canceled }) => canceled)} watchers`);
+    t.diagnostic(`${await watchUntilRefused(client, keyBytes, step)} watchers`);
     notePeak(t, member);
   });
 }

@@ -30,20 +30,19 @@ export const faults = {
   'log-stopped': (world) => whileStopped(world, damageLog),
   async 'full-disk'(world) {
     const victim = victimOf(world);
-    const disk = world.disks.get(victim.name);
-    const own = victim.connect();
-    const timer = setInterval(() => disk.fill(), 500);
-    try {
-      disk.fill();
-      await waitFor('NOSPACE', async () => (await world.etcd.maintenance.alarms().catch(() => [])).length > 0);
-      await own.maintenance.defragment();
-      await sleep(world.holdMs);
-    } finally {
-      clearInterval(timer);
-      await own.close();
-    }
-    await makeRoom(world);
+    await whileFull(world, [victim], () =>
+      waitFor('a full disk', async () => (await victim.metric('quorate_disk_pressure')) === 3),
+    );
     return victim.name;
+  },
+  /** Only the disks of a majority raise the alarm. */
+  async 'full-disks'(world) {
+    await whileFull(world, world.cluster.members.slice(1), async () => {
+      await waitFor('NOSPACE', async () => (await world.etcd.maintenance.alarms().catch(() => [])).length > 0);
+      const own = victimOf(world).connect();
+      await own.maintenance.defragment().finally(() => own.close());
+    });
+    return 'm2 and m3';
   },
   async partition(world) {
     const { cluster, random, holdMs } = world;
@@ -74,6 +73,19 @@ export const faults = {
   'catalog-stopped': (world) =>
     whileStopped(world, (victim) => truncateSync(filesOf(victim, 'snap/values', '.lmdb')[0], 100)),
 };
+
+async function whileFull(world, victims, act) {
+  const fill = () => victims.map(({ name }) => world.disks.get(name).fill());
+  const timer = setInterval(fill, 500);
+  try {
+    fill();
+    await act();
+    await sleep(world.holdMs);
+  } finally {
+    clearInterval(timer);
+  }
+  await makeRoom(world);
+}
 
 async function whileRunning(world, damage) {
   const victim = victimOf(world);

@@ -102,18 +102,23 @@ export class LiveSource implements MemberSource {
     const { members, peers } = this.#assembled;
     const askedMs = performance.now();
     const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-    return connected.map(({ id }) => this.#ask(id, askedMs, heard));
+    this.#clocks.keepOnly(members.list().map(({ id }) => idToHex(id)));
+    const askedIds = connected.map(({ id }) => idToHex(id));
+    return connected.map(({ id }) => this.#ask(id, askedIds, askedMs, heard));
   }
 
-  #ask(id: MemberId, askedMs: number, heard: () => void): Promise<PeerStatus | undefined> {
+  #ask(id: MemberId, askedIds: readonly string[], askedMs: number, heard: () => void): Promise<PeerStatus | undefined> {
     const index = this.#marked;
     return new Promise((resolve) =>
       this.#assembled.peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => {
         const { nowMs, wantedIndex, snapshotRequests } = basicsIn(answer);
         if (answer !== undefined && answer.status < 500) {
           this.#clocks.heard(idToHex(id), askedMs, performance.now(), nowMs);
-          this.timeline.clockChecked(index, this.clock.isTrusted);
-          heard();
+          // An answer without a time does not show whether this machine was frozen since the last comparison.
+          if (nowMs !== undefined || !this.#clocks.knowsAny(askedIds)) {
+            this.timeline.clockChecked(index, this.clock.isTrusted);
+            heard();
+          }
         }
         const { backup } = this.#assembled.counters;
         backup.wantedIndex = Math.max(backup.wantedIndex, wantedIndex);

@@ -18,6 +18,15 @@ export class PeerClocks {
   readonly #clocks = new Map<string, { readonly offsetMs: number; readonly askedMs: number }>();
   #isInformed = false;
 
+  knowsAny(ids: readonly string[]): boolean {
+    return ids.some((id) => this.#clocks.has(id));
+  }
+
+  /** Forgets the clocks of members that were removed. */
+  keepOnly(ids: readonly string[]): void {
+    for (const id of this.#clocks.keys()) if (!ids.includes(id)) this.#clocks.delete(id);
+  }
+
   /** A member has answered a request. The first two times are monotonic. */
   heard(id: string, askedMs: number, heardMs: number, wallMs: number | undefined): void {
     for (const [other, clock] of this.#clocks) if (heardMs - clock.askedMs > rememberMs) this.#clocks.delete(other);

@@ -46,6 +46,12 @@ test('the newest snapshot before the target comes first, and overlapping files a
     await rejects(bases(target), /is not in the backup/);
 });
 
+test('a revision is replayed in an older chain rather than taken from a later snapshot of it', async () => {
+  const { repository, bases } = place();
+  await putChain(repository, 'S20 21-30', { follows: await putChain(repository, 'S10 11-20') });
+  deepEqual([await bases(revision(20)), await bases(revision(21))], [[10], [20]]);
+});
+
 test('nothing is restored across a gap, or between two chains', async () => {
   const { repository, bases } = place();
   const first = await putChain(repository, 'S10 11-20 31-40 S35 51-60');

@@ -5,7 +5,7 @@ import { covers, repeatedTimes } from '../coverage.js';
 import { BackupError } from '../errors.js';
 import { newerFormat } from '../format/change-file.js';
 import { requireKey } from '../format/encryption.js';
-import { clusterOf, infoPath, timeText } from '../format/names.js';
+import { beganMsOf, clusterOf, infoPath, timeText } from '../format/names.js';
 import { format1Warning, overviewOf } from '../inventory.js';
 import { backupFormat, type Repository } from '../repository.js';
 import {
@@ -65,12 +65,17 @@ export async function choosePoint(
     const later = histories.slice(at + 1);
     for (const chain of history.toReversed()) {
       const point = await (target.kind === 'time'
-        ? pointAtTime(repository, chain, target.timeMs, chains)
+        ? pointAtTime(
+            repository,
+            chain,
+            target.timeMs,
+            chain === chains.at(-1) && !isFollowedBy(target.timeMs, chain, all),
+          )
         : pointAt(repository, chain, target));
       if (point === undefined) continue;
       if (later.length > 0 && !(target.kind === 'revision' && ownsItsRevisions(history, later)))
         throw await refusal(severalClusters);
-      points.push(point);
+      points.push(await replayedIfPossible(repository, history, point));
       break;
     }
   }
@@ -86,6 +91,25 @@ export async function choosePoint(
   if (chains.some(({ tail }) => tail !== undefined && target.timeMs <= tail.end.timeMs))
     throw await refusal(`${missing}: choose another time, or use --revision`);
   throw await refusal(`${missing}: it ends before that. For its newest state, leave out --time`, NotSavedYet);
+}
+
+/** A snapshot of the very revision may have later changes of users, leases and v2 keys. An older chain may not. */
+async function replayedIfPossible(
+  repository: Repository,
+  history: History,
+  point: RestorePoint,
+): Promise<RestorePoint> {
+  const { target, files } = point;
+  if (target.kind !== 'revision' || files.changes.length > 0) return point;
+  const earlier = history.filter(({ snapshots }) => snapshots.some(({ revision }) => revision < target.revision));
+  for (const chain of earlier.toReversed()) {
+    const other = await pointAt(repository, chain, target);
+    const isUsable =
+      chain.info?.keyId === (repository.key?.id ?? '') && other !== undefined && other.files.changes.length > 0;
+    if (isUsable && withVerdict(other, history) === other) return other;
+  }
+  const warning = `this is the snapshot of ${timeText(files.snapshot.timeMs)}: its keys are exact, but users, leases and v2 keys may have changed after revision ${target.revision}`;
+  return earlier.length > 0 ? { ...point, warning } : point;
 }
 
 /** The chain that follows one says why that one was given up. */
@@ -141,11 +165,14 @@ async function latestPoint(
   );
 }
 
-async function pointAtTime(repository: Repository, chain: Chain, timeMs: number, chosen: readonly Chain[]) {
+const isFollowedBy = (timeMs: number, chain: Chain, all: readonly Chain[]): boolean =>
+  all.some(({ name, info }) => info?.follows === chain.name && beganMsOf(name) <= timeMs);
+
+/** `isOpen`: no later chain is known, so one of format 1 may stand for times after its end. */
+async function pointAtTime(repository: Repository, chain: Chain, timeMs: number, isOpen: boolean) {
   const { name, coverage, snapshots, tail } = chain;
   const span = coverage?.find((each) => covers(each, timeMs));
   if (tail === undefined) return undefined;
-  const isOpen = chain === chosen.at(-1);
   const isBeyond = timeMs > tail.end.timeMs;
   if (coverage ? !span : snapshots.every((each) => each.timeMs > timeMs) || (isBeyond && !isOpen)) return undefined;
   requireReadable(repository, { chain });

@@ -166,7 +166,8 @@ export class FolderStore implements ObjectStore {
     try {
       return this.#ifPresent(() => act(join(this.name, path)));
     } catch (cause) {
-      if (path === '' || !['EACCES', 'EPERM', 'EIO', 'EISDIR', 'ELOOP'].includes(codeOf(cause))) throw cause;
+      if (path === '' || !['EACCES', 'EPERM', 'EIO', 'EBADMSG', 'EUCLEAN', 'EISDIR', 'ELOOP'].includes(codeOf(cause)))
+        throw cause;
       // If the whole place fails, this file is not to blame.
       opendirSync(this.name).closeSync();
       throw new Unreadable(path, faultText(cause));

@@ -36,7 +36,7 @@ export class S3Error extends BackupError {
 
   constructor(
     message: string,
-    /** S3's code, such as `NoSuchKey`. Empty if there was no answer. */
+    /** S3's code, such as `NoSuchKey`, or else the HTTP status. Empty if there was no answer. */
     readonly s3Code: string,
     readonly isTransient: boolean,
   ) {
@@ -223,7 +223,11 @@ export class S3Client {
     if (expiredCodes.includes(code) && this.#roles.forget()) return new S3Error(text, code, true);
     const region = String(headers['x-amz-bucket-region'] ?? textOf(xml, 'Region'));
     if (!isRegion(region) || region === this.#region)
-      return new S3Error(text, code, transientStatuses.includes(statusCode) || transientCodes.includes(code));
+      return new S3Error(
+        text,
+        code || String(statusCode),
+        transientStatuses.includes(statusCode) || transientCodes.includes(code),
+      );
     // Without a configured region, the store's answer says which one to use.
     const follows = this.#config.region === undefined;
     if (follows) this.#region = region;

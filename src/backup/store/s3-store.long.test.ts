@@ -53,6 +53,15 @@ test('passing failures are retried, and refusals are not', async (t) => {
   equal(requests[0]?.headers['x-amz-security-token'], 'token');
 });
 
+test('an object that keeps failing is unreadable, but not one that fails with the whole store', async (t) => {
+  const failures = Array.from({ length: 3 }, () => xml(500, error('InternalError')));
+  const listing = xml(200, '<ListBucketResult><Contents><Key>p/a</Key></Contents></ListBucketResult>');
+  const read = async (...answers: Answer[]) => wholeOf((await scripted(t, [...failures, ...answers])).store.get('a'));
+  await rejects(read(listing, ...failures, listing), /^Unreadable: /);
+  await rejects(read(...failures), /^S3Error: /);
+  equal(String(await read(listing, xml(200, 'back'))), 'back');
+});
+
 test('a store that does not answer is given up', async (t) => {
   const { store } = await scripted(t, [], 50);
   await rejects(store.remove('a'), /no answer/);

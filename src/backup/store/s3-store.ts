@@ -67,12 +67,19 @@ export class S3Store implements ObjectStore {
     }
   }
 
-  async *get(path: string): AsyncIterable<Uint8Array> {
+  async *get(path: string, mayRepeat = true): AsyncIterable<Uint8Array> {
+    let hasBegun = false;
     try {
-      yield* this.#client.download(this.#prefix + path);
+      for await (const piece of this.#client.download(this.#prefix + path)) {
+        hasBegun = true;
+        yield piece;
+      }
     } catch (cause) {
       if (isNoSuchKey(cause)) throw new Missing(path);
-      if (!(cause instanceof S3Error && !cause.isTransient && objectRefusal.test(cause.s3Code))) throw cause;
+      if (!(cause instanceof S3Error) || (cause.isTransient && hasBegun) || !objectRefusal.test(cause.s3Code))
+        throw cause;
+      // The object is to blame for an error of the server only if it fails on both sides of a listing that works.
+      if (cause.isTransient && mayRepeat && (await this.#exists(path))) return yield* this.get(path, false);
       // Under a policy that limits listings to a prefix, a missing key is also denied.
       throw (await this.#exists(path)) ? new Unreadable(path, cause.message) : new Missing(path);
     }
@@ -153,8 +160,8 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** The object is denied, archived, or encrypted with a KMS key that is out of use. */
-const objectRefusal = /^(AccessDenied$|InvalidObjectState$|KMS\.)/;
+/** The object is denied, archived, lost within the store, or encrypted with a KMS key that is out of use. */
+const objectRefusal = /^(AccessDenied|InvalidObjectState|InternalError|SlowDownRead|403|500|KMS\..*)$/;
 
 const isNoSuchKey = (cause: unknown): boolean => cause instanceof S3Error && cause.s3Code === 'NoSuchKey';
 

@@ -38,6 +38,15 @@ test('an old chain stays until the one that follows it has a snapshot', async ()
   deepEqual(await contentOf(repository), ['S10 11-20', '31-40']);
 });
 
+test('a truncated snapshot does not replace a good one', async () => {
+  const store = new MemoryStore();
+  const repository = new Repository(store, undefined);
+  const chain = await putChain(repository, 'S10 11-20 S20 21-30');
+  store.files.set((await repository.snapshots(chain))[1]?.path ?? '', Buffer.of(1));
+  await rejects(prune(repository, chain, 99_000), /checksum is wrong/);
+  deepEqual(await contentOf(repository), ['S10 S20 11-20 21-30']);
+});
+
 test('a file that cannot be deleted keeps no other, and goes once it can', async (t) => {
   const store = new MemoryStore();
   const repository = new Repository(store, undefined);

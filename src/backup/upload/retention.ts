@@ -1,5 +1,5 @@
 /** Deletes old files. Only files with our names are deleted, and only in the cluster's own chain and those that it follows. */
-import { Damage, onlyDamage } from '../errors.js';
+import { Damage, onlyDamage, Unreadable } from '../errors.js';
 import {
   changesFolder,
   checksumPath,
@@ -26,6 +26,8 @@ export class Retention {
   readonly #repository: Repository;
   /** Nothing is left before this entry. A versioned bucket is slow to list where files were deleted. */
   #swept = { chain: '', index: 0 };
+  /** The snapshot that was last read whole, and what was wrong with it. */
+  #checked: { readonly path: string; readonly damage: Damage | undefined } | undefined;
 
   constructor(repository: Repository) {
     this.#repository = repository;
@@ -47,7 +49,7 @@ export class Retention {
     if (base === undefined || chain === undefined) return 0;
     const isFirst = chain === lineage.find(({ snapshots }) => snapshots.length > 0) && base === chain.snapshots[0];
     // Older snapshots stay until one that can be read replaces them.
-    if (!isFirst && (await repository.probe(base).catch(onlyDamage)) instanceof Damage) return 0;
+    if (!isFirst && !(await this.#isIntact(chain, base))) return 0;
     const removal = new Removal(repository);
     // The oldest goes first, so that an interruption leaves the links intact.
     for (const older of lineage.slice(0, lineage.indexOf(chain)))
@@ -65,6 +67,21 @@ export class Retention {
     removal.throwFailure();
     this.#swept = { chain: chain.name, index: base.index };
     return removal.files;
+  }
+
+  /** Throws if the snapshot is damaged. One that is archived is not an error. */
+  async #isIntact({ info }: NamedChain, snapshot: StoredFile): Promise<boolean> {
+    const repository = this.#repository;
+    const { path } = snapshot;
+    if ((await repository.probe(snapshot).catch(onlyDamage)) instanceof Damage) return false;
+    if (info?.keyId !== (repository.key?.id ?? '')) return true;
+    const read = async (): Promise<undefined> => {
+      for await (const _ of repository.readSnapshot(snapshot));
+    };
+    const damage = this.#checked?.path === path ? this.#checked.damage : await read().catch(onlyDamage);
+    if (!(damage instanceof Unreadable)) this.#checked = { path, damage };
+    if (damage !== undefined) throw damage;
+    return true;
   }
 }
 

@@ -1,10 +1,12 @@
-// Proves: chains that two members began at once become one history, and no link makes a circle.
+// Proves: chains that two members began at once become one history, and no link makes a circle. Only a
+// cluster's own plain chain lets it go on without a key.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { historiesOf, readChains } from '../chain.js';
 import { MemoryStore, putChain } from '../fixtures/memory-store.js';
+import { EncryptionKey } from '../format/encryption.js';
 import { Repository } from '../repository.js';
-import { linkChains } from './takeover.js';
+import { keyIdBefore, linkChains } from './takeover.js';
 
 test('the chain that goes on follows the one that was abandoned', async () => {
   const repository = new Repository(new MemoryStore(), undefined);
@@ -14,4 +16,13 @@ test('the chain that goes on follows the one that was abandoned', async () => {
   await linkChains(repository, abandoned, current);
   await linkChains(repository, current, abandoned);
   deepEqual(await histories(), [[abandoned, current]]);
+});
+
+test('a plain chain of an earlier cluster with the same ID does not hide an encrypted one', async () => {
+  const [store, key] = [new MemoryStore(), new EncryptionKey('ab')];
+  const repository = new Repository(store, undefined);
+  const previous = await putChain(repository, 'S1');
+  await putChain(new Repository(store, key), 'S2', { cluster: 'c2' });
+  const keyIdIf = (isOurs: boolean) => keyIdBefore({ repository }, { previous, isOurs, reason: '', lacksLog: false });
+  deepEqual([await keyIdIf(true), await keyIdIf(false)], ['', key.id]);
 });

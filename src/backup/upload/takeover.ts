@@ -136,9 +136,12 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
  * The ID of the key with which the backup has been encrypted so far, or empty. A cluster without a chain may have been
  * restored from any other in the place.
  */
-export async function keyIdBefore({ repository }: UploadParts, { previous }: NoChain): Promise<string> {
+export async function keyIdBefore(
+  { repository }: Pick<UploadParts, 'repository'>,
+  { previous, isOurs }: NoChain,
+): Promise<string> {
   const own = previous === '' ? undefined : await keyIdOf(repository, previous);
-  if (own !== undefined) return own;
+  if (own !== undefined && (own !== '' || isOurs)) return own;
   const chains: NamedChain[] = [];
   for (const name of await repository.chainNames()) chains.push({ name, info: await repository.info(name) });
   for (const { name } of historiesOf(chains).flatMap((history) => history.slice(-1))) {

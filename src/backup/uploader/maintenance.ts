@@ -3,7 +3,8 @@
  *
  *     check that the chain is complete -> retention -> snapshot, if due -> verification, if due
  *
- * Retention comes first, because it may make room in a store that is full.
+ * Retention comes first, because it may make room in a store that is full. For the same reason, it also runs while
+ * uploads fail.
  */
 import { check } from '../../base/check.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
@@ -27,6 +28,8 @@ export interface Session {
   /** After an outage, all members take over at once. Only the one that stays should maintain the chain. */
   isSettled: boolean;
   nextRoundMs: number;
+  /** Set if uploads fail, so that only retention runs. Monotonic. */
+  readonly failingSinceMs?: number;
 }
 
 /** Why a session must end. */
@@ -59,6 +62,7 @@ export class Maintenance {
   readonly #retries = new Map<Task, { readonly delayMs: number; readonly atMs: number }>();
   #running: Running | undefined;
   #isHurried = false;
+  #makeRoomAtMs = 0;
   #now: Now | undefined;
   /** How far the clock has jumped ahead, and when it last jumped. Files do not age by that. */
   #jumped = { byMs: 0, atMs: 0 };
@@ -121,12 +125,25 @@ export class Maintenance {
     );
   }
 
+  /** Applies the retention to this cluster's chain, which cannot be written. */
+  makeRoom(chain: string, failingSinceMs: number, now: Now): void {
+    if (this.isBusy || now.monotonicMs < this.#makeRoomAtMs) return;
+    this.#makeRoomAtMs = now.monotonicMs + this.#everyMs;
+    const session = { chain, savedIndex: 0, hasSnapshot: true, isSettled: false, nextRoundMs: 0, failingSinceMs };
+    this.#start(session, { kind: 'inspection', savedIndex: 0 }, { kind: 'inspect', chain }, now);
+  }
+
   /** `current` is the session that may go on. The result of an earlier one is dropped. */
   completed(result: MaintenanceResult, current: Session | undefined, now: Now): Ending | undefined {
     const running = this.#running;
     check(running !== undefined, 'each result answers an operation');
     this.#running = undefined;
     const { session, step } = running;
+    if (session.failingSinceMs !== undefined) {
+      if (result.kind === 'pruned') this.#succeeded('retention', running, result, now);
+      else if (result.kind === 'inspected' && faultIn(result.chain, 0, true) === undefined)
+        this.#prune(session, result, now);
+    }
     if (session !== current) return undefined;
     if (step.kind === 'inspection') {
       check(result.kind === 'inspected' || result.kind === 'failed', 'an inspection has its own result');
@@ -144,18 +161,32 @@ export class Maintenance {
   }
 
   #inspected(session: Session, found: Inspection, savedIndex: number, now: Now): Ending | undefined {
-    const { chain, verifiedMs, contents, demands } = found;
+    const { chain, verifiedMs, contents } = found;
     if (found.isSuperseded) return { kind: 'superseded' };
     const reason = faultIn(chain, savedIndex, session.hasSnapshot);
     if (reason !== undefined) return { kind: 'broken', reason };
     session.hasSnapshot = chain.tail !== undefined;
     this.#status.update({ contents, ...(verifiedMs > 0 && { verifiedMs }) });
-    const keepFromMs = demands.clock.earliestMs - this.#peers.retentionMs - this.#jumpedMs(now);
-    const { snapshotIntervalMs } = this.#schedule;
-    const period = { keepFromMs, nowMs: demands.clock.latestMs, snapshotIntervalMs, coverage: chain.coverage ?? [] };
-    if (keepFromMs <= 0 || !this.#mayTry('retention', now)) this.#snapshotIfDue(session, found, now);
-    else this.#start(session, { kind: 'retention', found }, { kind: 'prune', chain: chain.name, ...period }, now);
+    if (!this.#prune(session, found, now)) this.#snapshotIfDue(session, found, now);
     return undefined;
+  }
+
+  /** Returns false if retention cannot run now. */
+  #prune(session: Session, found: Inspection, now: Now): boolean {
+    const { chain, demands } = found;
+    const keepFromMs = demands.clock.earliestMs - this.#peers.retentionMs - this.#jumpedMs(now);
+    if (keepFromMs <= 0 || !this.#mayTry('retention', now)) return false;
+    const { snapshotIntervalMs } = this.#schedule;
+    const failedMs = now.monotonicMs - (session.failingSinceMs ?? now.monotonicMs);
+    const period = {
+      keepFromMs,
+      nowMs: demands.clock.latestMs,
+      failedMs,
+      snapshotIntervalMs,
+      coverage: chain.coverage ?? [],
+    };
+    this.#start(session, { kind: 'retention', found }, { kind: 'prune', chain: chain.name, ...period }, now);
+    return true;
   }
 
   #snapshotIfDue(session: Session, found: Inspection, now: Now): void {

@@ -10,6 +10,8 @@ import type { StoredFile } from '../format/names.js';
 export interface RetentionPeriod {
   readonly keepFromMs: number;
   readonly nowMs: number;
+  /** For how long the member has been trying to upload. That time has no coverage, but has certainly passed. */
+  readonly failedMs?: number;
   readonly snapshotIntervalMs: number;
   /** Of the current chain. */
   readonly coverage: readonly Span[];
@@ -34,13 +36,13 @@ export function retentionBase(snapshots: readonly StoredFile[], period: Retentio
  */
 function extendedStart(
   snapshots: readonly StoredFile[],
-  { keepFromMs, nowMs, snapshotIntervalMs, coverage }: RetentionPeriod,
+  { keepFromMs, nowMs, failedMs = 0, snapshotIntervalMs, coverage }: RetentionPeriod,
 ): number {
   let [startMs, laterMs] = [keepFromMs, nowMs];
   for (const { timeMs } of snapshots.toReversed()) {
     if (laterMs <= startMs) break;
     if (timeMs > laterMs) continue;
-    let unknownMs = laterMs - timeMs - snapshotIntervalMs;
+    let unknownMs = Math.min(laterMs, nowMs - failedMs) - timeMs - snapshotIntervalMs;
     for (const { from, to } of coverage)
       unknownMs -= Math.max(0, Math.min(to.timeMs, laterMs) - Math.max(from.timeMs, timeMs));
     startMs -= Math.max(0, unknownMs);

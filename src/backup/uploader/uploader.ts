@@ -68,6 +68,7 @@ export class Uploader {
   #round: Round = { kind: 'paused' };
   #attempts: Attempts = { vacantPolls: 0, failures: 0, hasDeferred: false };
   #broken: Broken | undefined;
+  #failingSinceMs = 0;
   #isFinishing = false;
 
   constructor(settings: UploaderSettings) {
@@ -153,8 +154,17 @@ export class Uploader {
         check(role.kind === 'active', 'only an active member saves');
         return this.#saved(role, result, now);
       case 'failed':
+        this.#makeRoom(role, now);
         return this.#fail(result.error, now);
     }
+  }
+
+  /** The store could be read but not written, more than once. It may be full. */
+  #makeRoom(role: Role, now: Now): void {
+    if (this.#attempts.failures === 0 || this.#isFinishing) return;
+    if (role.kind === 'active') this.#maintenance.makeRoom(role.session.chain, this.#failingSinceMs, now);
+    else if (role.kind === 'beginning' && role.why.isOurs && role.why.previous !== this.#broken?.chain)
+      this.#maintenance.makeRoom(role.why.previous, this.#failingSinceMs, now);
   }
 
   #standBy(now: Now): void {
@@ -298,7 +308,7 @@ export class Uploader {
   }
 
   #fail(error: string, now: Now): void {
-    this.#attempts.failures++;
+    if (this.#attempts.failures++ === 0) this.#failingSinceMs = now.monotonicMs;
     this.#status.failed('changes', error, now.monotonicMs);
     this.#standDown(now);
   }

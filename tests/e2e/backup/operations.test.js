@@ -65,8 +65,10 @@ test('the times of an outage are restored, unless a crash has lost them', async 
   await member.stop();
   member.flags = [];
   await member.start().ready();
-  const unconfirmed = await ctl(member, 'backup', 'restore', place.name, '--prefix=', '--revision=2', '--delete');
-  match(unconfirmed.stderr, /^Error: the cluster does not confirm/);
+  for (const more of [[], ['--delete']]) {
+    const unconfirmed = await ctl(member, 'backup', 'restore', place.name, '--prefix=', '--revision=2', ...more);
+    match(unconfirmed.stderr, /^Error: the cluster does not confirm/);
+  }
 });
 
 test('a member without the key uploads nothing and fails doctor, and a rotation begins one new chain', async (t) => {

@@ -62,6 +62,26 @@ test('a full store fails no write, and gets the changes once it has room', async
   await restoresLike(place, member);
 });
 
+test('retention makes room in a full store', async (t) => {
+  const disk = await SmallDisk.mount(t, { megabytes: 8 });
+  const place = new Place(t, join(disk.path, 'backups'), { leave: () => disk.fill(), comeBack: () => disk.clear() });
+  const flags = [...place.flags, ...quick, '--backup-snapshot-interval=1s'];
+  const member = await startMember(t, { flags });
+  const etcd = member.connect();
+  await waitFor('snapshots', () => etcd.put('key', 'old').then(() => said(member, 'saved a full snapshot') >= 4));
+  await member.stop();
+  place.leave();
+  member.flags = [...flags, '--backup-retention=2s'];
+  await member.start().ready();
+  await member.connect().put('key', 'new');
+  await untilSaved(member);
+  ok(said(member, 'no space left on device') > 0);
+  await member.stop();
+  member.flags = [...place.flags, ...quick];
+  await member.start().ready();
+  await restoresLike(place, member);
+});
+
 test('the scrub replaces a damaged log without breaking the chain', async (t) => {
   const place = folderPlace(t);
   const member = await startMember(t, { flags: [...place.flags, unverified, '--scrub-interval=200ms'] });

@@ -29,14 +29,14 @@ export class BackupApi {
     return members.flatMap(({ name, told }) => (told ?? []).map((report) => ({ ...report, name })));
   }
 
-  /** The chains that members know as the cluster's. Empty if none tells, as with etcd or a proxy. */
-  async chains(): Promise<string[]> {
+  /** The chains that members know as the cluster's. Undefined if none tells, as with etcd or a proxy. */
+  async chains(): Promise<string[] | undefined> {
     // Users other than root get only the chain of the member that they ask.
     const ofOneMember = async () => [Object(await this.#ask('GET', '/quorate/backups/chain'))];
-    const reports: { chain?: unknown }[] = await this.reports()
+    const reports: { chain?: unknown }[] | undefined = await this.reports()
       .catch(ofOneMember)
-      .catch(() => []);
-    return reports.flatMap(({ chain }) => (typeof chain === 'string' && chain !== '' ? [chain] : []));
+      .catch(() => undefined);
+    return reports?.flatMap(({ chain }) => (typeof chain === 'string' && chain !== '' ? [chain] : []));
   }
 
   /** Returns the log entry that the snapshot will include. */

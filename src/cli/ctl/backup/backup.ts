@@ -59,13 +59,13 @@ async function restorePrefix(session: Session): Promise<void> {
   const key = prefix.length > 0 ? prefix : Uint8Array.of(0);
   const { header } = await session.call(kvService.range, { key, countOnly: true });
   const chains = choice.value.chain ? [] : await new BackupApi(session).chains();
-  const wanted = { ...choice.value, cluster: { id: idToHex(header?.clusterId ?? 0n), chains } };
+  const wanted = { ...choice.value, cluster: { id: idToHex(header?.clusterId ?? 0n), chains: chains ?? [] } };
   const restore = new PrefixRestore(session);
   try {
     const { withBackup } = await backupReading();
     await withBackup(source.value, wanted, session.output, async (state, description) => {
       session.print(`From ${description}:\n`);
-      if (!choice.value.chain && chains.length === 0) unconfirmedChain(session);
+      if (!choice.value.chain && !chains?.length) unconfirmedChain(session, chains !== undefined);
       await restore.run(prefix, state.pairs(prefix));
     });
   } catch (cause) {
@@ -82,11 +82,11 @@ async function restorePrefix(session: Session): Promise<void> {
   if (session.isOn('dry-run')) session.print('This was a dry run: nothing has changed.\n');
 }
 
-/** The chain has the cluster's ID, but so has that of any cluster with the same peer URLs. */
-function unconfirmedChain(session: Session): void {
+/** The chain has the cluster's ID, but so has that of any cluster with the same peer URLs. `isDenied`: the members have no chain. */
+function unconfirmedChain(session: Session, isDenied: boolean): void {
   const doubt = 'the cluster does not confirm that this chain is its own, and another cluster may have had the same ID';
-  if ((session.isOn('overwrite') || session.isOn('delete')) && !session.isOn('dry-run'))
-    throw new Failure(`${doubt}: to overwrite or delete keys, name the chain with --chain`, exitCode.error);
+  if ((isDenied || session.isOn('overwrite') || session.isOn('delete')) && !session.isOn('dry-run'))
+    throw new Failure(`${doubt}: to use it all the same, name it with --chain`, exitCode.error);
   session.output.err(`Warning: ${doubt}\n`);
 }
 

@@ -4,14 +4,14 @@ import { noBytes } from '../../base/bytes.js';
 import { entryMark } from '../../member/entry-mark.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
-import { coverageIn, newestFiles } from '../chain.js';
-import { extendCoverage, isTimed, mergeCoverage, type Span, type TimedMark, untimed } from '../coverage.js';
+import { extendCoverage, isTimed, type Span, type TimedMark, untimed } from '../coverage.js';
 import type { Anchor, ChangeSpan } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { marksIn } from '../member/timeline.js';
 import type { ChainInfo, NamedChain } from '../repository.js';
 import type { UploadResult } from '../uploader/protocol.js';
 import { anchorAfter } from './log-reader.js';
+import { OtherWriters } from './other-writers.js';
 import type { EntryReader, UploadParts } from './parts.js';
 
 const fileBytes = 4 << 20;
@@ -32,6 +32,7 @@ export class ChangeWriter {
   /** The position that is being saved, while that takes several files. */
   #backlog: { readonly position: Position; readonly marks: readonly TimedMark[] } | undefined;
   readonly #parts: UploadParts;
+  readonly #others: OtherWriters;
   readonly #reader: EntryReader;
   readonly #request = new InternalRaftRequest();
   readonly #skipped: ReadonlyMap<number, string>;
@@ -42,6 +43,7 @@ export class ChangeWriter {
     this.info = info;
     this.head = head;
     this.#coverage = coverage;
+    this.#others = new OtherWriters(parts.repository, head);
     this.#reader = parts.readLog(head.index);
     this.#skipped = new Map(parts.settings.skipped.map((mark) => [Number.parseInt(mark, 10), mark]));
   }
@@ -97,15 +99,13 @@ export class ChangeWriter {
     const kept = this.#coverage.filter(({ to }, at, all) => to.index >= this.oldestIndex || at === all.length - 1);
     const { spans, added } = extendCoverage(kept, offered);
     if (entries.length === 0 && added.size === 0) return false;
-    // Where this member has no times, another may have taken over and stored them. The newest file must not hide those.
-    const isSeamless = spans.at(-1)?.from === kept.at(-1)?.from && spans.at(-1)?.to.index === offered.at(-1)?.index;
-    const others = isSeamless ? [] : await this.#filesOfOthers();
-    const theirs = await coverageIn(repository, others);
-    const coverage = typeof theirs === 'string' ? spans : mergeCoverage(spans, theirs);
+    const closing = timeline.find((mark) => mark.index >= index);
+    const isSeamless = spans.at(-1)?.from === kept.at(-1)?.from && closing !== undefined && isTimed(closing);
+    const coverage = await this.#others.merge({ name: this.chain, info: this.info }, spans, !isSeamless);
     const marks = offered
       .filter((mark) => added.has(mark) || mark.index >= first)
       .map((mark) => (added.has(mark) ? mark : untimed(mark)));
-    const appliedMs = (timeline.find((mark) => mark.index >= index) ?? head).timeMs;
+    const appliedMs = (closing ?? head).timeMs;
     const span = {
       first,
       index,
@@ -113,18 +113,13 @@ export class ChangeWriter {
       timeMs:
         added.size === 0 ? appliedMs : marks.filter(isTimed).reduce((ms, { untilMs }) => Math.max(ms, untilMs), 0),
       anchor,
-      sequence: added.size === 0 ? 0 : Math.max(head.sequence, others[0]?.sequence ?? 0) + 1,
+      sequence: added.size === 0 ? 0 : Math.max(head.sequence, this.#others.sequence) + 1,
     };
     await repository.putChanges(this.chain, span, { settings: settings.apply, entries, marks }, coverage);
     this.head = span;
+    this.#others.wrote(span);
     this.#coverage = coverage;
     return true;
-  }
-
-  async #filesOfOthers() {
-    const { index, sequence } = this.head;
-    const files = await newestFiles(this.#parts.repository.changes({ name: this.chain, info: this.info }, index));
-    return files.filter((file) => file.index > index || file.sequence > sequence);
   }
 
   /** A login changes nothing that is stored, and its entry contains a token that is valid in the running cluster. */

@@ -1,0 +1,54 @@
+/**
+ * Finds the coverage that other members have stored in a chain. Readers take it from the newest file, so a writer must
+ * not hide what another has recorded while this one hung, or before it noticed that both were writing.
+ *
+ * That can happen only around a takeover or a gap. At other times nothing is listed.
+ */
+import { coverageIn, newestFiles } from '../chain.js';
+import { mergeCoverage, type Span } from '../coverage.js';
+import { type ChangeSpan, changesName } from '../format/names.js';
+import type { NamedChain, Repository } from '../repository.js';
+
+/** For how many of its own files a writer keeps looking, and how far back. */
+const watchedFiles = 8;
+
+export class OtherWriters {
+  /** The highest in any file that was found. */
+  sequence = 0;
+  readonly #repository: Repository;
+  #own: ChangeSpan[];
+  #known: ChangeSpan[];
+  #looksLeft = watchedFiles;
+
+  constructor(repository: Repository, head: ChangeSpan) {
+    this.#repository = repository;
+    this.#own = [head];
+    this.#known = [head];
+  }
+
+  wrote(file: ChangeSpan): void {
+    this.#own = [...this.#own, file].slice(-watchedFiles);
+    this.#known = [...this.#known, file].slice(-watchedFiles * watchedFiles);
+  }
+
+  /** Adds their coverage to `own`. `hasGap`: this member lacks times for the file that it is about to write. */
+  async merge(chain: NamedChain, own: readonly Span[], hasGap: boolean): Promise<readonly Span[]> {
+    if (hasGap) this.#looksLeft = watchedFiles;
+    if (this.#looksLeft-- <= 0) return own;
+    let coverage = own;
+    for (const file of await newestFiles(this.#unknownFiles(chain))) {
+      const theirs = await coverageIn(this.#repository, [file]);
+      if (typeof theirs !== 'string') coverage = mergeCoverage(coverage, theirs);
+      this.sequence = Math.max(this.sequence, file.sequence);
+      this.#known.push(file);
+    }
+    return coverage;
+  }
+
+  async *#unknownFiles(chain: NamedChain) {
+    const { index = 0, sequence = 0 } = this.#own[0] ?? {};
+    const known = new Set(this.#known.map(changesName));
+    for await (const file of this.#repository.changes(chain, index))
+      if ((file.index > index || file.sequence >= sequence) && !known.has(changesName(file))) yield file;
+  }
+}

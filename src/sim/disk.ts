@@ -292,6 +292,8 @@ export class SimDisk implements Disk {
     if (parent === target) return change(parent, { kind: 'rename', from: name, to: newName, node });
     // A crash may keep either half of a move between directories.
     change(target, { kind: 'set', name: newName, node });
+    // But a moved directory keeps a name. No program could see to that, because directories have no hard links.
+    if (!(node instanceof SimInode)) target.durable.set(newName, node);
     change(parent, { kind: 'remove', name });
   }
 

@@ -155,8 +155,11 @@ const incidents = {
     const isRepaired = victim.world.counts.rebuilds > 0;
     harm(cluster, victim, cluster.random.pick(['catalog', 'log']), 0);
     heals(cluster, written);
-    const kept = victim.world.disk.peek(`${memberFolder}/damaged/earlier-1/member/snap/values/store`);
-    rule(!isRepaired || kept !== undefined, () => 'rule 4: data that no other member has was deleted');
+    // After a power failure in the middle of the move, the rest goes to the next folder.
+    const isKept = [1, 2].some((n) =>
+      victim.world.disk.peek(`${memberFolder}/damaged/earlier-${n}/member/snap/values/store`),
+    );
+    rule(!isRepaired || isKept, () => 'rule 4: data that no other member has was deleted');
   },
   /** The volumes of some followers go back in time, while the leader has everything. */
   rollback(cluster, written) {

@@ -63,6 +63,10 @@ test('without a quorum of witnesses, a source must agree with what the member ca
   equal(planOf(50, [silent, unrelated]), 'wait');
   equal(planOf(50, [withoutLog, unrelated]), '3');
   equal(planOf(50, [silent, intact], { differs: true }), 'wait');
+  const copy = { ...intact, isCopy: true };
+  equal(planOf(50, [intact, copy], { differs: true }), '2,3');
+  equal(planOf(50, [copy, copy], { differs: true }), 'wait');
+  equal(planOf(50, [intact, copy, copy, silent], { differs: true }), 'wait');
 });
 
 test('peers that have compacted the end of the history are compared by their revisions', () => {

@@ -160,8 +160,13 @@ function vouch(situation: Situation, peers: readonly Peer[]): Vouched | Plan {
     }),
   );
   const isRedundant = !differs && current.some(({ history, lacksV2 }) => history === 'same' && lacksV2 !== true);
-  if (verdict.kind === 'majority' && verdict.isVouched)
-    return { kind: 'vouched', peers: current.filter((peer) => hashOf(peer) === verdict.hash), isRedundant };
+  if (verdict.kind !== 'majority') return vouchByOwnData(situation, peers, hashOf);
+  const majority = current.filter((peer) => hashOf(peer) === verdict.hash);
+  // A quorum of witnesses has outvoted a member that differs. Some of them may have taken a snapshot since, and would
+  // stay copies for as long as it is halted.
+  const wasVouched =
+    differs && majority.length === peers.length && majority.some(({ isCopy, isLearner }) => !isCopy && !isLearner);
+  if (verdict.isVouched || wasVouched) return { kind: 'vouched', peers: majority, isRedundant };
   return vouchByOwnData(situation, peers, hashOf);
 }
 

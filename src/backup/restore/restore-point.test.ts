@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { readChains } from '../chain.js';
 import { Damage } from '../errors.js';
 import { MemoryStore, putChain } from '../fixtures/memory-store.js';
+import { EncryptionKey } from '../format/encryption.js';
 import { inventoryOf } from '../inventory.js';
 import { Repository } from '../repository.js';
 import { withFileSets } from './file-set.js';
@@ -50,6 +51,19 @@ test('a revision is replayed in an older chain rather than taken from a later sn
   const { repository, bases } = place();
   await putChain(repository, 'S20 21-30', { follows: await putChain(repository, 'S10 11-20') });
   deepEqual([await bases(revision(20)), await bases(revision(21))], [[10], [20]]);
+});
+
+test('a time that two chains cover is restored with the key of either', async () => {
+  const store = new MemoryStore();
+  const [before, after] = [
+    new Repository(store, new EncryptionKey('aa')),
+    new Repository(store, new EncryptionKey('bb')),
+  ];
+  const follows = await putChain(before, 'S10 11-20');
+  const newer = await putChain(after, 'S18 19-30', { follows });
+  const chainFor = async (repository: Repository) =>
+    (await choosePoint(repository, await readChains(repository), { target: time(19) })).chain.name;
+  deepEqual([await chainFor(before), await chainFor(after)], [follows, newer]);
 });
 
 test('nothing is restored across a gap, or between two chains', async () => {

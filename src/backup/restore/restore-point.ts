@@ -63,7 +63,10 @@ export async function choosePoint(
   const points: RestorePoint[] = [];
   for (const [at, history] of histories.entries()) {
     const later = histories.slice(at + 1);
-    for (const chain of history.toReversed()) {
+    // Around a rotation of the key, two chains have the same points.
+    for (const chain of history
+      .toReversed()
+      .sort((a, b) => Number(hasKey(repository, b)) - Number(hasKey(repository, a)))) {
       const point = await (target.kind === 'time'
         ? pointAtTime(
             repository,
@@ -93,6 +96,9 @@ export async function choosePoint(
   throw await refusal(`${missing}: it ends before that. For its newest state, leave out --time`, NotSavedYet);
 }
 
+/** Without its `chain.json`, a chain is given the benefit of the doubt. */
+const hasKey = ({ key }: Repository, { info }: Chain): boolean => info === undefined || info.keyId === (key?.id ?? '');
+
 /** A snapshot of the very revision may have later changes of users, leases and v2 keys. An older chain may not. */
 async function replayedIfPossible(
   repository: Repository,
@@ -104,8 +110,7 @@ async function replayedIfPossible(
   const earlier = history.filter(({ snapshots }) => snapshots.some(({ revision }) => revision < target.revision));
   for (const chain of earlier.toReversed()) {
     const other = await pointAt(repository, chain, target);
-    const isUsable =
-      chain.info?.keyId === (repository.key?.id ?? '') && other !== undefined && other.files.changes.length > 0;
+    const isUsable = hasKey(repository, chain) && other !== undefined && other.files.changes.length > 0;
     if (isUsable && withVerdict(other, history) === other) return other;
   }
   const warning = `this is the snapshot of ${timeText(files.snapshot.timeMs)}: its keys are exact, but users, leases and v2 keys may have changed after revision ${target.revision}`;

@@ -57,6 +57,16 @@ async function untilCommitted(member) {
   );
 }
 
+/** A member regularly reads its storage version, and checks that whole page. Returns a text that is pages away from it. */
+async function storeUnreadRecord({ url }) {
+  const post = async (verb, body) =>
+    ok((await fetch(`${url}/v3/auth/role/${verb}`, { method: 'POST', body: JSON.stringify(body) })).ok);
+  const names = Array.from({ length: 60 }, (_, i) => `${10 + i}`.padEnd(200, 'r'));
+  await Promise.all(names.map((name) => post('add', { name })));
+  await post('grant', { name: names[30], perm: { key: btoa('a-permission') } });
+  return 'a-permission';
+}
+
 /** The catalog has old copies of its pages too. */
 function flipEach(path, text) {
   const bytes = readFileSync(path);
@@ -67,9 +77,10 @@ test('the scrub finds damaged and missing values and a damaged catalog, and the 
   const cluster = await startCluster(t, { flags: scrubbing });
   await fill(cluster.members);
   const victim = await cluster.leader();
+  const permission = await storeUnreadRecord(victim);
   const damages = [
     () => damageValues(victim, random),
-    () => flipEach(filesOf(victim, 'snap/values', '.lmdb')[0], 'clientURLs'),
+    () => flipEach(filesOf(victim, 'snap/values', '.lmdb')[0], permission),
     () => rmSync(filesOf(victim, 'snap/values', '.values')[0]),
   ];
   for (const [i, damage] of damages.entries()) {

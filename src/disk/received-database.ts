@@ -4,6 +4,7 @@
  * It is written next to the snapshots under a temporary name, which the next start would remove. It is renamed once it
  * is durable and has been read through. So a file with the final name is always complete and can be imported.
  */
+
 import { type FileHandle, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -19,6 +20,7 @@ import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
 import { rename, syncFile, syncFolder } from './platform.js';
+import { reportProgress } from './progress-channel.js';
 import { noSpaceError, type Room, writeFullyNow } from './space/room.js';
 import type { DatabaseIntake } from './storage.js';
 import { writeFully } from './values/write-blocks.js';
@@ -61,6 +63,7 @@ export class ReceivedDatabase implements DatabaseIntake {
     this.#step(async () => {
       this.#file ??= await open(this.#unfinished, 'w', 0o600);
       await this.#append(this.#file.fd, piece);
+      reportProgress();
       if (this.#sizeBytes - this.#checkedBytes >= checkBytes) this.#checkRoom();
     }, written);
   }

@@ -13,6 +13,7 @@ import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { DatabaseFile } from './database-file.js';
 import { snapshotAt } from './offline/stopped-log.js';
 import type { Progress } from './offline/verify/findings.js';
+import { reportProgress } from './progress-channel.js';
 import { replaceValues } from './values/replacement.js';
 import { committed, type StoredValues, type StoredValuesOptions } from './values/stored-values.js';
 
@@ -32,6 +33,7 @@ export async function importDatabase(path: string, values: ValueStore, progress?
     while (!taking.step(sliceBytes)) {
       uncommitted += sliceBytes;
       taken += sliceBytes;
+      reportProgress();
       progress?.(Math.min(taken, source.sizeBytes), source.sizeBytes);
       if (uncommitted >= commitBytes) {
         // The next part is imported while this one is written.

@@ -16,7 +16,8 @@ const lockFile = join(root, 'package-lock.json');
 export const locked = JSON.parse(readFileSync(lockFile, 'utf8')).packages;
 
 /** Sources, types and documents, and binaries for another C library or another version of Node. */
-const unneeded = /\.(md|map|[cm]?ts|c|cc|cpp|h|gyp|bare)$|^(node_modules|dependencies|dict|bin)\/|musl|\.abi\d+\./;
+const unneeded =
+  /\.(md|map|[cm]?ts|c|cc|cpp|hh?|inc|S|asm|gyp|bare)$|^(node_modules|dependencies|dict|bin|doc)\/|musl|\.abi\d+\./;
 
 /**
  * Copies packages, and all that they need, into `folder/node_modules`.

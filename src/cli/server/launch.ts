@@ -14,7 +14,7 @@ import { obeyLogSignals } from '../../host/logging/log-signals.js';
 import type { LineLogger } from '../../host/logging/logger.js';
 import { type LogSettings, openLogger } from '../../host/logging/open-logger.js';
 import { endByFault, endOnFault } from '../../host/process/crash.js';
-import { notifyReady } from '../../host/process/notify-init.js';
+import { extendStartOnProgress, notifyReady } from '../../host/process/notify-init.js';
 import { stopOnSignals } from '../../host/process/signals.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import type { Origins } from './config-text.js';
@@ -96,8 +96,10 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
     await member?.stop();
     log.flush();
   });
+  const stopExtending = extendStartOnProgress(process.env);
   member = await startMember(config, log, origins);
   await member.ready;
+  stopExtending();
   notifyReady(log, process.env);
   try {
     await member.stopped;

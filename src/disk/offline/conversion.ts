@@ -37,6 +37,7 @@ import { makeDurableFolders } from '../make-folders.js';
 import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
 import { identityOf, recoveredOf } from '../member-log.js';
 import { renameNow, syncFolderNow } from '../platform.js';
+import { reportProgress } from '../progress-channel.js';
 import { copyDurably } from '../unfinished-file.js';
 import { freeBytesOf } from '../values/held-files.js';
 import { folderInUse, settleReplacement } from '../values/replacement.js';
@@ -86,6 +87,7 @@ export function appliedInDatabase(dataDir: string): number {
 async function convertInPlace(conversion: Conversion): Promise<void> {
   const { dataDir, walDir, log } = conversion;
   const beganMs = performance.now();
+  reportProgress();
   const wal = openLog(conversion);
   // A Go etcd with this log may run in another container. It also cannot start while this is open.
   const lock = new NodeDisk({ locksFiles: true }).open(join(walDir, lastSegmentOf(wal)));
@@ -241,6 +243,7 @@ function copyOriginal(to: string, { dataDir, walDir }: Conversion, wal: OpenWal)
     for (const path of paths) {
       const copy = join(folder, basename(path));
       if (basename(path) === lastSegmentOf(wal) || !tryLink(path, copy)) copyDurably(path, copy);
+      reportProgress();
     }
     syncFolderNow(folder);
   }

@@ -1,21 +1,81 @@
-/** Tells systemd, or another supervisor that set NOTIFY_SOCKET, that the server is ready. */
-import { spawn } from 'node:child_process';
+/**
+ * Reports to systemd, or to another supervisor that set NOTIFY_SOCKET: see sd_notify(3).
+ *
+ * By default, systemd accepts messages only from a service's main process. Node has no unix datagram sockets, so this
+ * calls the C library.
+ */
 import { channel } from 'node:diagnostics_channel';
+import { createRequire } from 'node:module';
+import { getSystemErrorName } from 'node:util';
+import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
+import { progressChannel } from '../../disk/progress-channel.js';
 import { readyChannel } from './ready-channel.js';
 
-/**
- * Runs `systemd-notify`, because Node has no unix datagram sockets. The message comes from a child process, so the
- * service needs `NotifyAccess=all`.
- */
-export function notifyReady(log: Logger, environment: NodeJS.ProcessEnv): void {
+/** systemd's default for a whole start. */
+const extensionMs = 90_000;
+const extendEveryMs = 1000;
+const retryMs = 100;
+
+/** Keeps the start from timing out while a conversion or a repair advances. Returns a function that ends this. */
+export function extendStartOnProgress({ NOTIFY_SOCKET }: NodeJS.ProcessEnv): () => void {
+  let nextMs = 0;
+  const extend = () => {
+    if (!NOTIFY_SOCKET || performance.now() < nextMs) return;
+    nextMs = performance.now() + extendEveryMs;
+    send(NOTIFY_SOCKET, `EXTEND_TIMEOUT_USEC=${1000 * extensionMs}`);
+  };
+  progressChannel.subscribe(extend);
+  return () => progressChannel.unsubscribe(extend);
+}
+
+export function notifyReady(log: Logger, { NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID }: NodeJS.ProcessEnv): void {
   channel(readyChannel).publish({});
-  if (!environment.NOTIFY_SOCKET) return;
+  if (!NOTIFY_SOCKET) return;
   log.info('notifying init daemon');
-  const child = spawn('systemd-notify', ['--ready', `--pid=${process.pid}`], { stdio: 'ignore' });
-  child.on('error', (cause) => log.error('failed to notify systemd for readiness', { error: cause.message }));
-  child.on('exit', (code) => {
-    if (code === 0) log.info('successfully notified init daemon');
-    else log.error('failed to notify systemd for readiness', { error: `systemd-notify ended with ${code}` });
-  });
+  sendReady(NOTIFY_SOCKET, log);
+  // Like /livez, the watchdog shows only that the event loop turns. A lost quorum must not restart every member.
+  const everyMs = Math.min(Number(WATCHDOG_USEC) / 4000, extensionMs);
+  if (everyMs > 0 && Number(WATCHDOG_PID ?? process.pid) === process.pid)
+    setInterval(() => send(NOTIFY_SOCKET, 'WATCHDOG=1'), everyMs).unref();
+}
+
+function sendReady(address: string, log: Logger): void {
+  const error = send(address, `READY=1\nMAINPID=${process.pid}`);
+  if (error === undefined) log.info('successfully notified init daemon');
+  else if (error === 'EAGAIN') setTimeout(() => sendReady(address, log), retryMs).unref();
+  else log.error('failed to notify systemd for readiness', { error, 'notify-socket': address });
+}
+
+let sendTo: ((address: string, message: string) => string | undefined) | undefined;
+
+/** Returns the reason if the message was not sent. Never blocks. */
+function send(address: string, message: string): string | undefined {
+  try {
+    sendTo ??= openDatagramSocket();
+    return sendTo(address, message);
+  } catch (cause) {
+    return faultText(cause);
+  }
+}
+
+const linux = { afUnix: 1, sockDgram: 2, sockNonblock: 0o4000, sockCloexec: 0o2000000 };
+
+function openDatagramSocket(): NonNullable<typeof sendTo> {
+  if (process.platform !== 'linux') throw new Error('NOTIFY_SOCKET is supported only on Linux');
+  const koffi: typeof import('koffi') = createRequire(import.meta.url)('koffi');
+  // The symbols of this process, whichever C library it has.
+  const libc = koffi.load(null);
+  const sendto = libc.func('long sendto(int, const void *, size_t, int, const void *, unsigned int)');
+  const lastError = () => getSystemErrorName(-koffi.errno());
+  const type = linux.sockDgram | linux.sockNonblock | linux.sockCloexec;
+  const socket: number = libc.func('int socket(int, int, int)')(linux.afUnix, type, 0);
+  if (socket < 0) throw new Error(lastError());
+  return (address, message) => {
+    // `@` stands for the zero byte that begins a name in the abstract namespace.
+    const path = Buffer.from(address.replace(/^@/, '\0'));
+    const to = Buffer.concat([Buffer.from(Uint16Array.of(linux.afUnix).buffer), path]);
+    const bytes = Buffer.from(message);
+    return sendto(socket, bytes, bytes.length, 0, to, to.length) < 0 ? lastError() : undefined;
+  };
 }

@@ -26,7 +26,7 @@ import { dataFormat, recordFormat } from './data-format.js';
 import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
 import { type DamageHandler, StorageFaults } from './faults.js';
-import { hasGoDatabase } from './go-data-dir.js';
+import { hasGoDatabase, replaceOldNotice } from './go-data-dir.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
@@ -103,6 +103,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   try {
     refuseGap(folders, applied, memberLog.startIndex);
     if (recordFormat(dir) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
+    replaceOldNotice(dir);
     snaps.clean();
     const beganMs = performance.now();
     const onFatal = (cause: unknown) => {

@@ -2,17 +2,21 @@
  * Detects the data directory of a Go etcd. We can read its log, but its state is in a database from which our members
  * cannot serve.
  *
- * After a conversion, a short text takes the place of that database. A Go etcd cannot open it, so it never serves the
- * data as they were before.
+ * After a conversion, a dangling link takes the place of that database. A Go etcd can neither open nor create it, so it
+ * never serves stale data. A script that copies the file as a backup fails too. Release 0.2.0 wrote a short text
+ * instead, and so do we on a file system without links.
  */
-import { existsSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, lstatSync, readFileSync, readlinkSync, statSync, symlinkSync, unlinkSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
 import { utf8 } from '../base/bytes.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
+import { renameNow, syncFolderNow } from './platform.js';
 import { UnfinishedFile } from './unfinished-file.js';
 import { catalogIn } from './values/catalog.js';
 import { folderInUse } from './values/replacement.js';
 
+/** The folder does not exist, so nothing can be created through the link. */
+const linkTarget = 'converted-by-quorate/back-up-with-etcdctl-snapshot-save';
 const firstWords = 'This is not a database';
 const notice = `${firstWords}: Quorate has converted this data directory, and etcd cannot use it.
 For a backup, run "etcdctl snapshot save". To go back to etcd, run "quorateutl export".
@@ -23,11 +27,13 @@ const noticeBytesMax = 1000;
 /** The file with a Go etcd's state. */
 export const databaseIn = (dir: string): string => join(snapFolderOf(dir), 'db');
 
-export function hasGoDatabase(dir: string): boolean {
-  const path = databaseIn(dir);
+function isNotice(path: string): boolean {
   if (!existsSync(path)) return false;
-  return statSync(path).size > noticeBytesMax || !readFileSync(path, 'latin1').startsWith(firstWords);
+  const stats = statSync(path);
+  return stats.isFile() && stats.size <= noticeBytesMax && readFileSync(path, 'latin1').startsWith(firstWords);
 }
+
+export const hasGoDatabase = (dir: string): boolean => existsSync(databaseIn(dir)) && !isNotice(databaseIn(dir));
 
 /** Call this before a start creates missing files. */
 export const isGoDataDir = (dir: string): boolean =>
@@ -35,11 +41,50 @@ export const isGoDataDir = (dir: string): boolean =>
 
 /** Replaces the database, if there is one, in a single step. */
 export function keepGoOut(dir: string): void {
+  if (replaceByLink(databaseIn(dir))) return;
   const file = new UnfinishedFile(databaseIn(dir), '.tmp');
   try {
     file.write(utf8(notice));
     file.finish();
   } finally {
     file.drop();
+  }
+}
+
+export function replaceOldNotice(dir: string): void {
+  if (isNotice(databaseIn(dir))) replaceByLink(databaseIn(dir));
+}
+
+/** Returns false if no link can be created. */
+function replaceByLink(path: string): boolean {
+  const unfinished = `${path}.tmp`;
+  if (lstatSync(unfinished, { throwIfNoEntry: false }) !== undefined) unlinkSync(unfinished);
+  try {
+    symlinkSync(linkTarget, unfinished);
+  } catch {
+    return false;
+  }
+  renameNow(unfinished, path);
+  syncFolderNow(dirname(path));
+  return true;
+}
+
+/** Throws with advice if `path` is the `member/snap/db` of one of our members, or a copy of it. */
+export function refuseDatabasePlaceholder(path: string): void {
+  const isOurs = existsSync(path)
+    ? isNotice(path)
+    : linkTargetOf(path)?.endsWith(linkTarget) || (basename(path) === 'db' && existsSync(join(path, '../values')));
+  if (!isOurs) return;
+  throw new Error(
+    `${path} is not a database, because Quorate keeps no data in member/snap/db. ` +
+      'Use "quoratectl snapshot save FILE", or "quorateutl snapshot save FILE --data-dir DIR" for a stopped member',
+  );
+}
+
+function linkTargetOf(path: string): string | undefined {
+  try {
+    return readlinkSync(path);
+  } catch {
+    return undefined;
   }
 }

@@ -2,7 +2,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
-import { databaseIn } from '../../disk/go-data-dir.js';
+import { databaseIn, refuseDatabasePlaceholder } from '../../disk/go-data-dir.js';
 import { databaseHash, hashErrorText } from '../../disk/offline/database-hash.js';
 import { stoppedHash } from '../../disk/offline/rescue.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
@@ -25,6 +25,7 @@ export const hashkvCommand: Command = {
     let hash: KvHash | ErrorName;
     try {
       const revision = Number(flags.get('rev'));
+      refuseDatabasePlaceholder(path);
       if (!isDirectory(path)) hash = databaseHash(path, revision);
       else {
         const refusal = await refusalOf(path);

@@ -1,7 +1,9 @@
 /** `quorateutl snapshot`: describes a snapshot file, or creates a data directory from one. */
+
 import { statSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
+import { refuseDatabasePlaceholder } from '../../disk/go-data-dir.js';
 import { type DatabaseStatus, databaseStatus } from '../../disk/offline/database-status.js';
 import { restoreDirectory } from '../../disk/offline/restore-directory.js';
 import { BoltFault } from '../../wire/bolt/format.js';
@@ -22,6 +24,7 @@ const statusCommand: Command = {
       return failed(output, exitCode.badArguments, 'snapshot status requires exactly one argument');
     }
     try {
+      refuseDatabasePlaceholder(file);
       statSync(file);
     } catch (cause) {
       return failed(output, exitCode.failed, faultText(cause));
@@ -70,6 +73,7 @@ async function restore(file: string, flags: FlagValues, bumpRevision: number, ou
   const target = await restoreTarget(flags);
   if (!target.ok) return failed(output, exitCode.failed, target.why);
   try {
+    refuseDatabasePlaceholder(file);
     const refusal = await restoreDirectory({ ...target.value, file, bumpRevision });
     return refusal === undefined ? 0 : failed(output, exitCode.failed, refusal);
   } catch (cause) {

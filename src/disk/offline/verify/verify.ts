@@ -84,6 +84,6 @@ function sizeOf(folder: string): number {
   const entries = readdirSync(folder, { withFileTypes: true });
   return entries.reduce((bytes, entry) => {
     const path = join(folder, entry.name);
-    return bytes + (entry.isDirectory() ? sizeOf(path) : statSync(path).size);
+    return bytes + (entry.isDirectory() ? sizeOf(path) : (statSync(path, { throwIfNoEntry: false })?.size ?? 0));
   }, 0);
 }

@@ -1,11 +1,12 @@
 // @ts-check
 /**
  * `node tools/manifests.js` renders the Helm chart into the plain manifests in `deploy/kubernetes`, and copies the alerts
- * into the chart. With `--check`, it writes nothing and fails if a file is out of date. It needs `helm` on the PATH.
+ * and the default values into the chart. With `--check`, it writes nothing and fails if a file is out of date. It needs `helm` on the PATH.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { parse, stringify } from 'yaml';
 import { root } from './run.js';
 
 const chart = join(root, 'deploy', 'helm', 'quorate');
@@ -34,6 +35,9 @@ if (options.some((option) => option !== '--check')) {
 
 /** @type {Record<string, () => string>} */
 const files = {
+  // Templates cannot read values.yaml itself.
+  'deploy/helm/quorate/files/defaults.yaml': () =>
+    `# Copied from values.yaml by tools/manifests.js.\n${stringify(parse(readFileSync(join(chart, 'values.yaml'), 'utf8')))}`,
   'deploy/helm/quorate/files/alerts.yml': () =>
     `# Copied from deploy/prometheus by tools/manifests.js.\n${readFileSync(join(root, 'deploy/prometheus/alerts.yml'), 'utf8')}`,
   'deploy/kubernetes/plain/quorate.yaml': () =>

@@ -18,6 +18,7 @@ import {
   padded,
   parseChangesName,
   parseSnapshotName,
+  restoresFolder,
   type StoredChanges,
   type StoredFile,
   snapshotName,
@@ -87,7 +88,7 @@ export class Repository {
     const names: string[] = [];
     for await (const { name, isFolder } of this.store.list('')) {
       if (isFolder && clusterOf(name) !== undefined) names.push(name);
-      else foreign?.(name);
+      else if (name !== restoresFolder) foreign?.(name);
     }
     return names.sort();
   }

@@ -7,3 +7,6 @@ export const valuesFolderOf = (dataDir: string): string => join(snapFolderOf(dat
 /** An empty `walDir` means that the log is inside the data directory. */
 export const logFolderOf = ({ dataDir, walDir }: { readonly dataDir: string; readonly walDir: string }): string =>
   walDir || join(dataDir, 'member', 'wal');
+
+/** The file in `member` that names the last request of `quorateutl backup restore-once`. */
+export const restoreMarkerName = 'restored';

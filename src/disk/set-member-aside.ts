@@ -8,7 +8,7 @@
 import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeDurableFolders } from './make-folders.js';
-import { logFolderOf, snapFolderOf } from './member-folders.js';
+import { logFolderOf, restoreMarkerName, snapFolderOf } from './member-folders.js';
 import { codeOf, renameNow, syncFolderNow } from './platform.js';
 
 export interface MemberFolders {
@@ -23,6 +23,7 @@ const staying = new Set([
   'lock',
   'format',
   'reserve',
+  restoreMarkerName,
   'wal',
   'snap',
   'damaged',

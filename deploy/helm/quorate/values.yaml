@@ -86,6 +86,10 @@ auth:
 backup:
   # s3://BUCKET/PREFIX, or a folder in one of extraVolumeMounts.
   to: ""
+  # A new release starts from the backup in `to`, once: a time such as 2026-03-01T14:30:00Z, a revision, or "latest".
+  restoreTo: ""
+  # Part of a chain's name, if `to` has the backups of several clusters.
+  restoreChain: ""
   # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
   credentialsSecret: ""
   # Backups are encrypted with this key if the Secret has a name.
@@ -120,7 +124,10 @@ monitoring:
 podDisruptionBudget:
   enabled: true
 
-# A Role that may read the StatefulSet's number of replicas. Pods need it to leave the cluster when you scale down.
+# Upgrade even if that stops a member that the quorum needs. Set it only to fix a broken cluster.
+skipQuorumCheck: false
+
+# Roles that may read the number of replicas and the pods. They are needed to scale down, and for the quorum check.
 rbac:
   create: true
 serviceAccount:
@@ -162,7 +169,7 @@ readinessProbe:
   periodSeconds: 5
   timeoutSeconds: 10
 
-# Includes the time that a pod may need to leave the cluster.
+# Includes the time that a pod may need to leave the cluster, or waits while the quorum needs it.
 terminationGracePeriodSeconds: 90
 
 # "required" gives each member a node of its own, "preferred" tries to, and "none" does not. `affinity` overrides it.
@@ -180,3 +187,6 @@ extraArgs: []
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+# Containers in each member's pod. They can mount extraVolumes. Init containers run before a restore.
+extraContainers: []
+extraInitContainers: []

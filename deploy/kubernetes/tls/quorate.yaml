@@ -201,7 +201,8 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 5
           lifecycle:
-            # A pod that stops because there are fewer replicas leaves the cluster first. Any other pod stays a member.
+            # A pod that stops because there are fewer replicas leaves the cluster first. Any other pod stays a member,
+            # and waits while the quorum needs it.
             preStop:
               exec:
                 command:

@@ -122,3 +122,6 @@ export const markText = ({ revision, timeMs }: Mark): string => `revision ${revi
 const stamp = (timeMs: number): string => timeText(timeMs).replace(/[-:]/g, '');
 
 const timeOf = (text: string): number => Date.parse(text.replace(/^(....)(..)(..T..)(..)/, '$1-$2-$3:$4:'));
+
+/** Beside the chains. It has the records of `quorateutl backup restore-once`. */
+export const restoresFolder = 'restores';

@@ -5,6 +5,7 @@
  * Exit codes: 0 for success; 1 for a failure or an invalid command line; 4 for an unsupported output format; 128 for
  * wrong arguments.
  */
+
 import { type Command, type CommandFlag, runCommand } from '../command-tree.js';
 import { answerShell, completionCommand } from '../completion.js';
 import { duration } from '../flags.js';
@@ -15,6 +16,7 @@ import { versionCommand } from '../version-command.js';
 import { diffCommand } from './backup/diff.js';
 import { listCommand } from './backup/list.js';
 import { fetchCommand, restoreCommand } from './backup/restore.js';
+import { restoreOnceCommand } from './backup/restore-once.js';
 import { verifyCommand as verifyBackupCommand } from './backup/verify.js';
 import { defragCommand } from './defrag-command.js';
 import { hashkvCommand } from './hashkv-command.js';
@@ -30,7 +32,7 @@ const backupCommand: Command = {
   short: 'Lists, verifies and restores the continuous backups of --backup-to',
   isOwn: true,
   flags: [],
-  commands: [diffCommand, fetchCommand, listCommand, restoreCommand, verifyBackupCommand],
+  commands: [diffCommand, fetchCommand, listCommand, restoreCommand, restoreOnceCommand, verifyBackupCommand],
 };
 
 const flags: readonly CommandFlag[] = [

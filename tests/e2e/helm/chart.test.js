@@ -94,6 +94,35 @@ test('both monitors give a job that the alerts match', async () => {
   }
 });
 
+test('any map or list may be emptied', async () => {
+  const expected = (await template({})).stdout;
+  const emptied = (values) =>
+    Object.entries(values)
+      .filter(([, value]) => typeof value === 'object')
+      .flatMap(([key, value]) => [null, ...emptied(value)].map((inner) => ({ [key]: inner })));
+  for (const values of [...emptied(parse(read('deploy/helm/quorate/values.yaml'))), { resources: { limits: null } }]) {
+    const { stdout, stderr } = await template(values);
+    equal(stderr, '', JSON.stringify(values));
+    // For these, null means "leave it out".
+    if (!/^resources$|Context$|Probe$/.test(Object.keys(values)[0])) equal(stdout, expected);
+  }
+});
+
+test("a restore gets the members' settings, after their sidecars have started", async () => {
+  const annotations = { 'eks.amazonaws.com/role-arn': 'role' };
+  const find = await render({
+    backup: { ...everything.backup, restoreTo: 1_000_000_004 },
+    serviceAccount: { annotations },
+    extraArgs: ['--backup-s3-ca-file=/ca'],
+    extraInitContainers: [{ name: 'credentials', image: 'x', restartPolicy: 'Always' }],
+  });
+  deepEqual(find('ServiceAccount').metadata.annotations, annotations);
+  const [sidecar, { args }] = find('StatefulSet').spec.template.spec.initContainers;
+  equal(sidecar.name, 'credentials');
+  for (const flag of ['revision=1000000004', 's3-ca-file=/ca', 's3-region=here', 'encryption-key-file=/backup-key/key'])
+    ok(args.includes(`--${flag}`), flag);
+});
+
 /** @type {[object, RegExp][]} */
 const refusals = [
   [{ replicaCount: 2 }, /replicaCount.*1, 3, 5/],
@@ -117,6 +146,9 @@ const refusals = [
   [{ auth: { ...withAuth, users: [{ name: 'a' }] } }, /cannot log in/],
   [{ auth: { ...withAuth, roles: [{ name: 'a', permissions: [{ access: 'read' }] }] } }, /permissions/],
   [{ backup: { to: 's3://bucket' } }, /needs backup.credentialsSecret/],
+  [{ backup: { restoreTo: 'latest' } }, /restoreTo needs backup.to/],
+  [{ backup: { ...everything.backup, restoreTo: '10m ago' } }, /must be a time with a zone/],
+  [{ extraContainers: [{ name: 'quorate', image: 'x' }] }, /which the chart uses/],
   [{ backup: { to: '/backups' } }, /in none of extraVolumeMounts/],
   [{ extraArgs: ['--auto-compaction-retention=5m'] }, /extraArgs has --auto-compaction-retention/],
   [{ monitoring: { podMonitor: { enabled: true }, serviceMonitor: { enabled: true } } }, /only one of/],

@@ -35,10 +35,12 @@ const controllers = ['statefulset', 'job', 'serviceaccount', 'root-ca-cert-publi
 export class ControlPlane {
   #token = randomUUID();
   #agent;
-  #env;
 
-  /** @param {Scope} scope */
-  static async start(scope) {
+  /**
+   * @param {Scope} scope
+   * @param {string[]} moreControllers
+   */
+  static async start(scope, moreControllers = []) {
     const dir = tempDir(scope);
     const plane = new ControlPlane(dir);
     const store = await startMember(scope, { program: 'etcd', flags: ['--unsafe-no-fsync'] });
@@ -52,7 +54,7 @@ export class ControlPlane {
       ...[`--tls-cert-file=${dir}/api.crt`, `--tls-private-key-file=${dir}/api.key`, `--secure-port=${apiPort}`],
       ...[`--token-auth-file=${dir}/tokens.csv`, '--authorization-mode=RBAC', '--service-account-issuer=test'],
       ...[`--service-account-key-file=${dir}/sa.key`, `--service-account-signing-key-file=${dir}/sa.key`],
-      '--service-cluster-ip-range=10.96.0.0/24',
+      ...['--service-cluster-ip-range=10.96.0.0/24', '--kubelet-preferred-address-types=InternalIP'],
     ]);
     await waitFor('the API server', async () => {
       if (!server.isRunning) throw new Error(server.tail);
@@ -60,7 +62,7 @@ export class ControlPlane {
     });
     start('kube-controller-manager', [
       ...[`--kubeconfig=${dir}/kubeconfig`, `--root-ca-file=${dir}/authority.crt`],
-      ...[`--controllers=${controllers}`, '--leader-elect=false', '--secure-port=0'],
+      ...[`--controllers=${[...controllers, ...moreControllers]}`, '--leader-elect=false', '--secure-port=0'],
     ]);
     return plane;
   }
@@ -80,7 +82,7 @@ export class ControlPlane {
     };
     writeFileSync(join(dir, 'kubeconfig'), JSON.stringify(kubeconfig), { mode: 0o600 });
     this.#agent = new Agent({ keepAlive: true, ca: readFileSync(join(dir, 'authority.crt')) });
-    this.#env = { KUBECONFIG: join(dir, 'kubeconfig'), HOME: dir };
+    this.env = { KUBECONFIG: join(dir, 'kubeconfig'), HOME: dir };
   }
 
   /**
@@ -112,7 +114,7 @@ export class ControlPlane {
     const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
     await this.call('POST', '/api/v1/namespaces', { metadata: { name, labels } });
     const run = (/** @type {string} */ program, /** @type {string[]} */ args, input = '') =>
-      outputOf([program, `--namespace=${name}`, ...args], { env: this.#env, input });
+      outputOf([program, `--namespace=${name}`, ...args], { env: this.env, input });
     return {
       kubectl: (/** @type {string[]} */ ...args) => run('kubectl', args),
       helm: (/** @type {string[]} */ ...args) => run('helm', args),

@@ -121,6 +121,46 @@ test('the manifests can be applied over those of the last release', async (t) =>
   t.diagnostic(`${await checkWrites()} writes`);
 });
 
+test('a rollout stops no member that the quorum needs', async (t) => {
+  const { helm, kubectl } = await plane.createNamespace('rollout');
+  const node = new Node(t, plane, { namespace: 'rollout', service: 'quorate' });
+  const dir = tempDir(t);
+
+  // Argo CD runs the hook before anything is installed.
+  const hook = join(dir, 'hook.yaml');
+  writeFileSync(hook, await helm('template', 'quorate', chart, '--show-only=templates/quorum-check.yaml'));
+  await kubectl('apply', '--filename', hook);
+  await kubectl('wait', '--for=condition=complete', '--timeout=3m', 'job/quorate-check');
+
+  await outputOf(['sh', '-c', 'git archive 2b833e84:deploy/helm | tar -x -C "$0"', dir], { cwd: root });
+  await helm('install', 'quorate', join(dir, 'quorate'));
+  await node.settled();
+  const checkWrites = keepWriting(t, clientOf(t));
+  const upgrade = (/** @type {string} */ values) =>
+    helm('upgrade', 'quorate', chart, '--reuse-values', `--set=${values}`);
+  await upgrade('podLabels.round=first');
+  await node.settled();
+
+  const [down, last] = [node.member('quorate-0'), node.member('quorate-2')];
+  down.isHalted = true;
+  await down.process?.stop('SIGKILL');
+  await waitFor('the pod to fail', () => !down.isReady);
+  await rejects(upgrade('podLabels.round=second'), /quorate-check/);
+  const faults = [...node.pods.values()].flatMap((pod) => pod.faults.splice(0));
+  match(faults.join(), /these pods are not ready: quorate-0\./);
+  ok(!last.isDeleted);
+
+  // Past the check, the pod itself waits.
+  await upgrade('podLabels.round=second,skipQuorumCheck=true');
+  await waitFor('the rollout', () => last.isDeleted);
+  await sleep(10_000);
+  await checkWrites();
+  ok(last.process?.isRunning);
+  down.isHalted = false;
+  await node.settled();
+  await checkWrites();
+});
+
 test('a release with TLS, users and backups', async (t) => {
   const { helm, kubectl, putSecret } = await plane.createNamespace('shop');
   const node = new Node(t, plane, { namespace: 'shop', service: 'db-quorate' });

@@ -4,24 +4,9 @@
  * The tests run in a network namespace of their own, which reaches no other machine. PATTERN selects tests by name.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { goProgram, root } from '../../harness/programs.js';
-import { kubernetesPrograms } from '../kubernetes/programs.js';
-
-const helmVersion = process.env.HELM_VERSION ?? '4.2.0';
-
-/** Returns the folder that has `helm`, as conda-forge builds it. It is installed once, in `tmp/`. */
-function helmFolder() {
-  const prefix = join(root, 'tmp', 'conda', `kubernetes-helm-${helmVersion}`);
-  if (existsSync(join(prefix, 'bin', 'helm'))) return join(prefix, 'bin');
-  const args = ['create', '--yes', '--prefix', prefix, '--override-channels', '--channel', 'conda-forge'];
-  const { error, status, stderr } = spawnSync('micromamba', [...args, `kubernetes-helm=${helmVersion}`]);
-  if (error !== undefined) throw new Error(`this needs micromamba on the PATH: ${error.message}`);
-  if (status !== 0) throw new Error(`could not install Helm ${helmVersion}:\n${stderr}`);
-  return join(prefix, 'bin');
-}
+import { goProgram } from '../../harness/programs.js';
+import { helmFolder, kubernetesPrograms } from '../kubernetes/programs.js';
 
 const all = ['chart', 'pods'];
 const [only, pattern] = process.argv.slice(2);

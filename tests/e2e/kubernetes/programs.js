@@ -8,15 +8,28 @@ import { root } from '../../harness/programs.js';
 /** 1.33 is the last release whose kubeadm sets up etcd 3.5. */
 export const kubernetesVersion = '1.33.4';
 
-/** Returns the folder that has `kubeadm`, `kube-apiserver` and `kubectl`. */
-export function kubernetesPrograms() {
-  const prefix = join(root, 'tmp', 'conda', `kubernetes-server-${kubernetesVersion}`);
+const helmVersion = process.env.HELM_VERSION ?? '4.2.0';
+
+/** Returns the folder that has `kubeadm`, `kube-apiserver`, `kubelet` and `kubectl`. */
+export const kubernetesPrograms = () =>
+  install(['kubernetes-server', 'kubernetes-client'], kubernetesVersion, ['kubeadm', 'kube-apiserver', 'kubectl']);
+
+/** Returns the folder that has `helm`. */
+export const helmFolder = () => install(['kubernetes-helm'], helmVersion, ['helm']);
+
+/**
+ * @param {string[]} packages
+ * @param {string} version
+ * @param {string[]} programs
+ */
+function install(packages, version, programs) {
+  const prefix = join(root, 'tmp', 'conda', `${packages[0]}-${version}`);
   const folder = join(prefix, 'bin');
-  if (['kubeadm', 'kube-apiserver', 'kubectl'].every((name) => existsSync(join(folder, name)))) return folder;
-  const packages = ['server', 'client'].map((name) => `kubernetes-${name}=${kubernetesVersion}`);
-  const args = ['create', '--yes', '--prefix', prefix, '--override-channels', '--channel', 'conda-forge', ...packages];
+  if (programs.every((name) => existsSync(join(folder, name)))) return folder;
+  const wanted = packages.map((name) => `${name}=${version}`);
+  const args = ['create', '--yes', '--prefix', prefix, '--override-channels', '--channel', 'conda-forge', ...wanted];
   const { error, status, stderr } = spawnSync('micromamba', args, { encoding: 'utf8' });
   if (error !== undefined) throw new Error(`this needs micromamba on the PATH: ${error.message}`);
-  if (status !== 0) throw new Error(`could not install Kubernetes ${kubernetesVersion}:\n${stderr}`);
+  if (status !== 0) throw new Error(`could not install ${wanted.join(' and ')}:\n${stderr}`);
   return folder;
 }

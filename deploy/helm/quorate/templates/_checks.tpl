@@ -11,10 +11,10 @@
 {{- fail "image.repository ends with a tag or a digest, which belongs into a value of its own, such as image.tag" -}}
 {{- end -}}
 
-{{- with dig "limits" "memory" "" ($v.resources | default dict) -}}
+{{- with (($v.resources).limits).memory -}}
 {{- $limit := include "quorate.bytes" . | float64 -}}
 {{- if lt $limit 268435456.0 }}{{ fail "resources.limits.memory must be at least 256Mi" }}{{ end -}}
-{{- $request := dig "requests" "memory" 0 $v.resources -}}
+{{- $request := ($v.resources.requests).memory | default 0 -}}
 {{- if lt $limit (include "quorate.bytes" $request | float64) -}}
 {{- fail (printf "resources.limits.memory is below the request of %v: lower resources.requests.memory too" $request) -}}
 {{- end -}}
@@ -77,6 +77,15 @@
 {{- fail "backup.to is a bucket, so it needs backup.credentialsSecret, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a role of the pod or the node, set serviceAccount.name or serviceAccount.annotations" -}}
 {{- end -}}
 
+{{- $point := include "quorate.restorePoint" . -}}
+{{- if and $point (not $v.backup.to) }}{{ fail "backup.restoreTo needs backup.to, which it restores from" }}{{ end -}}
+{{- if not (regexMatch "^(|latest|[1-9][0-9]*|[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9:.]{5,} ?(Z|UTC|[+-][0-9:]+))$" $point) -}}
+{{- fail (printf "backup.restoreTo is %q, but must be a time with a zone such as 2026-03-01T14:30:00Z, a revision, or latest" $point) -}}
+{{- end -}}
+{{- range concat $v.extraContainers $v.extraInitContainers -}}
+{{- if has .name (list "quorate" "restore") }}{{ fail (printf "an extra container has the name %s, which the chart uses" .name) }}{{ end -}}
+{{- end -}}
+
 {{- /* The server refuses a flag beside its variable. */ -}}
 {{- $env := include "quorate.memberEnv" . -}}
 {{- range $v.extraEnv -}}
@@ -97,6 +106,9 @@
 {{- $before := dig "data" "initial-cluster" "" . -}}
 {{- if and $before (ne (contains "=https://" $before) $v.tls.enabled) -}}
 {{- fail "tls.enabled cannot be changed, because the members know each other by their URLs: restore a backup into a new release" -}}
+{{- end -}}
+{{- if and $point (ne $point (dig "data" "restored-to" "" .)) -}}
+{{- fail "backup.restoreTo does not replace the data of an installed release: uninstall it, and install one on new volumes" -}}
 {{- end -}}
 {{- if and $before (not $v.replaceLostMembers) (gt (int $v.replicaCount) (len (splitList "," $before))) -}}
 {{- fail "a higher replicaCount needs replaceLostMembers, because new members add themselves" -}}

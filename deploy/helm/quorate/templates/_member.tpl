@@ -65,6 +65,10 @@ ETCD_PEER_CERT_ALLOWED_CN: {{ .peerCommonName | default $issued | quote }}
 {{- end }}
 {{- with .Values.backup }}
 {{- if .to }}
+{{- if .restoreTo }}
+{{- /* Pods that were not restored must not found an empty cluster. */}}
+ETCD_INITIAL_CLUSTER_STATE: existing
+{{- end }}
 QUORATE_BACKUP_TO: {{ .to | quote }}
 QUORATE_BACKUP_INTERVAL: {{ .interval | quote }}
 QUORATE_BACKUP_SNAPSHOT_INTERVAL: {{ .snapshotInterval | quote }}

@@ -1,7 +1,6 @@
 {{/* What the members' pods and the Jobs' pods have in common. */}}
 
 {{- define "quorate.podBasics" -}}
-serviceAccountName: {{ include "quorate.serviceAccount" . }}
 # Otherwise the Service would add variables that begin with QUORATE_.
 enableServiceLinks: false
 {{- with .Values.image.pullSecrets }}
@@ -67,21 +66,25 @@ securityContext: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end }}
 
+{{/* Takes: top (the chart's scope), name, hooks and weight. */}}
+{{- define "quorate.hookMetadata" -}}
+name: {{ include "quorate.name" .top }}-{{ .name }}
+labels: {{- include "quorate.labels" .top | nindent 2 }}
+annotations:
+  helm.sh/hook: {{ .hooks }}
+  helm.sh/hook-weight: {{ .weight | quote }}
+  helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+{{- end }}
+
 {{/*
-A Job that runs quoratectl after Helm has applied the release.
-Takes: top (the chart's scope), name, hooks, args (a list), and optionally mounts and volumes (YAML).
+A hook that runs quoratectl. Takes the same, and args (a list), and optionally mounts and volumes (YAML).
+With its own service account, it talks only to Kubernetes, and needs none of the release's Secrets.
 */}}
 {{- define "quorate.job" -}}
 {{- $ := .top -}}
 apiVersion: batch/v1
 kind: Job
-metadata:
-  name: {{ include "quorate.name" $ }}-{{ .name }}
-  labels: {{- include "quorate.labels" $ | nindent 4 }}
-  annotations:
-    helm.sh/hook: {{ .hooks }}
-    helm.sh/hook-weight: {{ .weight | quote }}
-    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+metadata: {{- include "quorate.hookMetadata" . | nindent 2 }}
 spec:
   # The command waits for the cluster by itself.
   backoffLimit: 1
@@ -93,24 +96,28 @@ spec:
         app.kubernetes.io/instance: {{ $.Release.Name | quote }}
     spec:
       restartPolicy: Never
+      serviceAccountName: {{ .account | default (include "quorate.serviceAccount" $) }}
       {{- include "quorate.podBasics" $ | nindent 6 }}
       containers:
         - name: {{ .name }}
           {{- include "quorate.containerBasics" $ | nindent 10 }}
+          resources:
+            requests: { cpu: 50m, memory: 128Mi }
+            limits: { cpu: "1", memory: 256Mi }
+          terminationMessagePolicy: FallbackToLogsOnError
           command: [quoratectl]
           args:
             {{- toYaml .args | nindent 12 }}
+      {{- if not .account }}
             {{- include "quorate.clientArgs" $ | nindent 12 }}
           {{- with include "quorate.clientEnv" $ | trim }}
           env: {{- . | nindent 12 }}
           {{- end }}
-          resources:
-            requests: { cpu: 50m, memory: 128Mi }
-            limits: { cpu: "1", memory: 256Mi }
           {{- with print (include "quorate.clientMounts" $) (.mounts | default "") | trim }}
           volumeMounts: {{- . | nindent 12 }}
           {{- end }}
       {{- with print (include "quorate.clientVolumes" $) (.volumes | default "") | trim }}
       volumes: {{- . | nindent 8 }}
+      {{- end }}
       {{- end }}
 {{- end }}

@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- if .Values.tls.certManager.enabled }}
 {{- $name := include "quorate.name" . }}
 {{- $members := include "quorate.members" . }}

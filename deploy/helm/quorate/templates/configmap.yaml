@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 # Only a pod without data uses this list. It must name every pod, and is kept here so that a change restarts none.
 apiVersion: v1
 kind: ConfigMap
@@ -6,3 +7,6 @@ metadata:
   labels: {{- include "quorate.labels" . | nindent 4 }}
 data:
   initial-cluster: {{ include "quorate.initialCluster" . }}
+  {{- with include "quorate.restorePoint" . }}
+  restored-to: {{ . | quote }}
+  {{- end }}

@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- if .Values.podDisruptionBudget.enabled }}
 # Drained nodes take turns, so that the cluster keeps its quorum.
 apiVersion: policy/v1

@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- $labels := merge (include "quorate.labels" . | fromYaml) .Values.monitoring.labels | toYaml }}
 {{- if .Values.monitoring.podMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1

@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 apiVersion: v1
 kind: Service
 metadata:

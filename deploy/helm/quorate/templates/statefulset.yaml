@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- include "quorate.check" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -19,6 +20,7 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
+      serviceAccountName: {{ include "quorate.serviceAccount" . }}
       {{- include "quorate.podBasics" . | nindent 6 }}
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
       {{- with include "quorate.affinity" . }}
@@ -26,6 +28,11 @@ spec:
       {{- end }}
       {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- if or .Values.extraInitContainers .Values.backup.restoreTo }}
+      initContainers:
+        {{- with .Values.extraInitContainers }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- if .Values.backup.restoreTo }}{{ include "quorate.restoreContainer" . | nindent 8 }}{{ end }}
       {{- end }}
       containers:
         - name: quorate
@@ -54,7 +61,8 @@ spec:
           {{- end }}
           {{- end }}
           lifecycle:
-            # A pod that stops because there are fewer replicas leaves the cluster first. Any other pod stays a member.
+            # A pod that stops because there are fewer replicas leaves the cluster first. Any other pod stays a member,
+            # and waits while the quorum needs it.
             preStop:
               exec:
                 command:
@@ -69,6 +77,7 @@ spec:
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
           volumeMounts: {{- include "quorate.memberMounts" . | nindent 12 }}
+        {{- with .Values.extraContainers }}{{ toYaml . | nindent 8 }}{{ end }}
       {{- with include "quorate.memberVolumes" . | trim }}
       volumes: {{- . | nindent 8 }}
       {{- end }}

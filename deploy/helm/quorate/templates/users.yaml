@@ -1,3 +1,4 @@
+{{- include "quorate.defaults" . -}}
 {{- if .Values.auth.enabled }}
 {{- $name := printf "%s-users" (include "quorate.name" .) }}
 {{- $users := list }}

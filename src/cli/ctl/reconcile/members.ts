@@ -2,32 +2,54 @@
  * `quoratectl reconcile members`. The pods that a StatefulSet gives up run it before they stop, so they still count for
  * the quorum while they are removed. That is how three members can become one.
  */
+
 import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { idToHex, type MemberId } from '../../../base/ids.js';
 import { visibleText } from '../../../base/visible-text.js';
 import type { Member } from '../../../client/admin/cluster.js';
 import { EtcdError } from '../../../client/errors.js';
 import type { Etcd } from '../../../client/etcd.js';
+import { quorumOf } from '../../../cluster/readiness.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
+import { replicasOf } from './api-server.js';
 import { untilDone } from './attempts.js';
-import { replicasOf } from './replicas.js';
 
 const statusMs = 2000;
+const membersMs = 5000;
 
 export async function reconcileMembers(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile members needs the name of a StatefulSet');
   const replicas = await replicasOf(statefulSet);
+  if (replicas === undefined) throw new Failure(`there is no StatefulSet ${statefulSet}`, exitCode.error);
   // A cluster that is scaled to zero is only switched off.
   if (replicas === 0) return;
   const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= replicas;
-  if (session.isOn('if-leaving') && !isSurplus(hostname())) return;
+  if (session.isOn('if-leaving') && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
   await untilDone(session, async (etcd) => {
     for (;;) {
       const removed = await removeOne(etcd, (member) => isSurplus(hostOf(member)));
       if (removed === undefined) return;
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
     }
+  });
+}
+
+/** Delays this pod's stop while the quorum needs its member. Kubernetes ends the wait with the grace period. */
+async function untilSpare(session: Session): Promise<void> {
+  const untilMs = performance.now() + session.durationMs('timeout');
+  await untilDone(session, async (etcd) => {
+    // Without a quorum there is no answer, and nothing to wait for.
+    const members = await etcd.cluster.members({ timeoutMs: membersMs }).catch(unlessBug);
+    const voters = members?.filter(({ isLearner }) => !isLearner) ?? [];
+    const others = voters.filter(({ name }) => name !== hostname());
+    if (voters.length < 3) return;
+    for (; performance.now() < untilMs; await sleep(statusMs)) {
+      const statuses = await Promise.all(others.map((member) => statusOf(etcd, member)));
+      if (statuses.filter((status) => status?.leaderId).length >= quorumOf(voters.length)) return;
+    }
+    throw new Failure('this member stops although the quorum still needs it', exitCode.error);
   });
 }
 

@@ -1,6 +1,6 @@
 /** `quoratectl reconcile`: what the Helm chart runs in its hooks. The image has no shell for scripts. */
 import type { Command } from '../../command-tree.js';
-import { duration, on, text } from '../../flags.js';
+import { duration, on, text, uint } from '../../flags.js';
 import { groups } from '../groups.js';
 import { inSession } from '../session.js';
 
@@ -17,8 +17,19 @@ const membersCommand: Command = {
 It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale.
 Other members are left alone. With zero replicas, no member is removed.`,
   isOwn: true,
-  flags: [on('if-leaving', 'Do nothing unless this pod is one of them'), ...shared],
+  flags: [on('if-leaving', 'Unless this pod is one of them, only wait while the quorum needs its member'), ...shared],
   run: inSession(async (session) => (await import('./members.js')).reconcileMembers(session)),
+};
+
+const checkCommand: Command = {
+  use: 'check <statefulset>',
+  short: 'Fails if a rollout of a Kubernetes StatefulSet would stop a member that the quorum needs',
+  long: `Fails if a rollout of a Kubernetes StatefulSet would stop a member that the quorum needs.
+
+It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale and its pods.`,
+  isOwn: true,
+  flags: [uint('replicas', 'The number of replicas after the rollout (default: unchanged)')],
+  run: inSession(async (session) => (await import('./rollout.js')).checkRollout(session)),
 };
 
 const usersCommand: Command = {
@@ -41,5 +52,5 @@ export const reconcileCommand: Command = {
   group: groups.maintenance,
   isOwn: true,
   flags: [],
-  commands: [membersCommand, usersCommand],
+  commands: [checkCommand, membersCommand, usersCommand],
 };

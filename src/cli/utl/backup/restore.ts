@@ -8,7 +8,7 @@ import { bumpBeyond, bumpStep, defaultBump } from '../../../backup/restore/revis
 import { printBytes, quote } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
 import { isVacant } from '../../../disk/new-directory.js';
-import { restoreDirectory, restoredClusterId } from '../../../disk/offline/restore-directory.js';
+import { type RestoreOptions, restoreDirectory, restoredClusterId } from '../../../disk/offline/restore-directory.js';
 import { saveSnapshotFile } from '../../../disk/snapshot-file.js';
 import { pointFlags } from '../../backup-flags.js';
 import { findPoint, pointText, stateText, withPoint, withScratch } from '../../backup-reading.js';
@@ -32,7 +32,7 @@ The revision is raised and marked compacted, so that watchers notice the restore
     flags: [...pointFlags, ...restoreFlags.map((flag) => ({ ...flag, help: helps[flag.name] ?? flag.help }))],
   },
   async (invocation) => {
-    const { repository, flags, output, choice } = invocation;
+    const { flags, choice } = invocation;
     const givenBump = bumpOf(invocation);
     const target = await restoreTarget(flags);
     if (!target.ok) throw new BackupError(target.why);
@@ -43,27 +43,37 @@ The revision is raised and marked compacted, so that watchers notice the restore
       );
     // The restore checks this too, but only after the download.
     if (!flags.get('wal-dir') && !isVacant(dataDir)) throw new BackupError(`data-dir ${quote(dataDir)} is not empty`);
-    const { point, chains } = await findPoint(repository, choice);
-    // The system's temporary folder is often in memory.
-    return withScratch(nearestFolder(dataDir), async (scratchIn) => {
-      const file = join(scratchIn, 'snapshot.db');
-      const reached = await withPoint(repository, point, { output, scratchIn }, async (state) => {
-        output.err(`Restoring ${pointText(point, state)}\n`);
-        await saveSnapshotFile(state.dump(), file, () => {});
-        return { index: state.index, revision: state.revision, timeMs: state.timeMs };
-      });
-      const idWith = (bumpRevision: number) => idToHex(restoredClusterId({ ...target.value, file, bumpRevision }));
-      const bumpRevision = givenBump ?? defaultBump(chains, reached.revision, { members: founders.length, idWith });
-      const refusal = await restoreDirectory({ ...target.value, file, bumpRevision });
-      if (refusal !== undefined) throw new BackupError(refusal);
-      output.out(`Restored ${stateText(point, reached)} of chain ${point.chain.name} to ${dataDir}\n`);
-      if (bumpRevision > 0) output.out(`The revision is raised by ${bumpRevision}, and all before it are compacted.\n`);
-      const used = usedRevisionWarning(chains, reached.revision, bumpRevision);
-      if (used !== '') output.err(used);
-      return 0;
-    });
+    await restoreMember(invocation, target.value, givenBump === undefined ? defaultBump : () => givenBump);
+    return 0;
   },
 );
+
+export async function restoreMember(
+  { repository, output, choice }: Invocation,
+  target: Omit<RestoreOptions, 'file' | 'bumpRevision'>,
+  chooseBump: typeof defaultBump,
+): Promise<{ chain: string; bumpRevision: number }> {
+  const { dataDir, founders } = target;
+  const { point, chains } = await findPoint(repository, choice);
+  // The system's temporary folder is often in memory.
+  return withScratch(nearestFolder(dataDir), async (scratchIn) => {
+    const file = join(scratchIn, 'snapshot.db');
+    const reached = await withPoint(repository, point, { output, scratchIn }, async (state) => {
+      output.err(`Restoring ${pointText(point, state)}\n`);
+      await saveSnapshotFile(state.dump(), file, () => {});
+      return { index: state.index, revision: state.revision, timeMs: state.timeMs };
+    });
+    const idWith = (bumpRevision: number) => idToHex(restoredClusterId({ ...target, file, bumpRevision }));
+    const bumpRevision = chooseBump(chains, reached.revision, { members: founders.length, idWith });
+    const refusal = await restoreDirectory({ ...target, file, bumpRevision });
+    if (refusal !== undefined) throw new BackupError(refusal);
+    output.out(`Restored ${stateText(point, reached)} of chain ${point.chain.name} to ${dataDir}\n`);
+    if (bumpRevision > 0) output.out(`The revision is raised by ${bumpRevision}, and all before it are compacted.\n`);
+    const used = usedRevisionWarning(chains, reached.revision, bumpRevision);
+    if (used !== '') output.err(used);
+    return { chain: point.chain.name, bumpRevision };
+  });
+}
 
 export const fetchCommand = backupSubcommand(
   {

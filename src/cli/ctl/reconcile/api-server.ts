@@ -1,0 +1,60 @@
+/** Reads from the API server of Kubernetes, as the service account of this pod. */
+import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { faultText } from '../../../base/fault.js';
+import { joinHostPort } from '../../../base/ip.js';
+import { parseJson } from '../../../base/json.js';
+import { silentLogger } from '../../../base/logger.js';
+import { request } from '../../../net/http-client.js';
+import { SecureDialing } from '../../../net/tls/secure-dialing.js';
+import { exitCode, Failure } from '../failure.js';
+
+const account = '/var/run/secrets/kubernetes.io/serviceaccount';
+/** A pod that only restarts waits for this too, so it is short. */
+const timeoutMs = 4000;
+const attemptsMax = 3;
+
+interface KubernetesObject {
+  readonly metadata?: { readonly deletionTimestamp?: string };
+  readonly spec?: { readonly replicas?: number };
+  readonly status?: { readonly conditions?: readonly { readonly type: string; readonly status: string }[] };
+}
+
+/** Undefined if there is no such StatefulSet. */
+export async function replicasOf(statefulSet: string): Promise<number | undefined> {
+  const scale = await read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}/scale`);
+  // Kubernetes leaves out a zero.
+  return scale && (scale.spec?.replicas ?? 0);
+}
+
+export async function isPodReady(name: string): Promise<boolean> {
+  const pod = await read('api/v1', `pods/${encodeURIComponent(name)}`);
+  if (pod?.metadata?.deletionTimestamp !== undefined) return false;
+  return pod?.status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'True') ?? false;
+}
+
+async function read(api: string, resource: string): Promise<KubernetesObject | undefined> {
+  const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
+  if (!host || !port)
+    throw new Failure('this command must run in a pod, where KUBERNETES_SERVICE_HOST is set', exitCode.error);
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await readOnce(`https://${joinHostPort(host, Number(port))}`, api, resource);
+    } catch (cause) {
+      if (attempt === attemptsMax) throw new Failure(`cannot read ${resource}: ${faultText(cause)}`, exitCode.error);
+      await sleep(500);
+    }
+  }
+}
+
+async function readOnce(origin: string, api: string, resource: string): Promise<KubernetesObject | undefined> {
+  const own = (name: string) => readFileSync(`${account}/${name}`, 'utf8').trim();
+  const path = `/${api}/namespaces/${own('namespace')}/${resource}`;
+  const headers = { Authorization: `Bearer ${own('token')}`, Accept: 'application/json' };
+  const dialing = new SecureDialing({ ca: `${account}/ca.crt` }, silentLogger);
+  const { status, body } = await request(origin, { method: 'GET', path, headers, dialing, proxy: 'none', timeoutMs });
+  const answer = Object(parseJson(body));
+  if (status === 200 && answer.metadata !== undefined) return answer;
+  if (answer.reason === 'NotFound') return undefined;
+  throw new Error(String(answer.message ?? `unexpected response with status ${status}`));
+}

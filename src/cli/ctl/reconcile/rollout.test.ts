@@ -1,0 +1,29 @@
+// Proves: a rollout is refused exactly if Kubernetes would stop a member that the quorum needs.
+import { equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { keepsQuorum } from './rollout.js';
+
+const cases: [pods: string, replicas: number, isSafe: boolean][] = [
+  ['', 3, true],
+  ['+', 1, true],
+  ['+', 3, true],
+  ['+++', 3, true],
+  ['-++', 3, false],
+  ['+-+', 3, false],
+  ['++-', 3, true],
+  ['+--', 3, true],
+  ['-++', 1, false],
+  ['-++', 5, false],
+  ['-++++', 5, true],
+  ['-++++', 3, false],
+  ['-+-++', 5, false],
+  ['-+++-', 5, true],
+  ['+++--', 3, true],
+];
+
+for (const [pods, replicas, isSafe] of cases) {
+  test(`pods "${pods}" ${isSafe ? 'can' : 'cannot'} roll to ${replicas}`, () => {
+    const ready = Array.from(pods, (pod) => pod === '+');
+    equal(keepsQuorum(ready, replicas), isSafe);
+  });
+}

@@ -1,0 +1,36 @@
+/**
+ * `quoratectl reconcile check`. With the pod management policy `Parallel`, Kubernetes replaces a StatefulSet's pods from
+ * the highest ordinal down. It waits for each, but ignores the lower ones and the disruption budget.
+ */
+import { quorumOf } from '../../../cluster/readiness.js';
+import { exitCode, Failure } from '../failure.js';
+import type { Session } from '../session.js';
+import { isPodReady, replicasOf } from './api-server.js';
+
+export async function checkRollout(session: Session): Promise<void> {
+  const statefulSet = session.onlyArgument('reconcile check needs the name of a StatefulSet');
+  // Argo CD also runs this before the first installation.
+  const pods = Array.from({ length: (await replicasOf(statefulSet)) ?? 0 }, (_, i) => `${statefulSet}-${i}`);
+  const ready = await Promise.all(pods.map(isPodReady));
+  if (keepsQuorum(ready, Number(session.text('replicas')) || pods.length))
+    return session.print('A rollout stops no member that the quorum needs.\n');
+  const down = pods.filter((_, i) => !ready[i]).join(', ');
+  throw new Failure(
+    `a rollout would stop a member that the quorum needs, because these pods are not ready: ${down}. ` +
+      "Fix them first, or set the chart's value skipQuorumCheck for one upgrade and accept an outage",
+    exitCode.error,
+  );
+}
+
+/** `ready` has the present pods by ordinal. `replicas` is their number after the change. */
+export function keepsQuorum(ready: readonly boolean[], replicas: number): boolean {
+  const count = (pods: readonly boolean[]) => pods.filter(Boolean).length;
+  // There is no quorum left to lose, and the rollout may be the remedy.
+  if (count(ready) < quorumOf(ready.length)) return true;
+  const staying = ready.slice(0, replicas);
+  const { length } = staying;
+  if (count(staying) < quorumOf(length)) return false;
+  const upWithout = (i: number) => count(staying.slice(0, i)) + (length - 1 - i);
+  // Fewer than three members have an outage in every restart.
+  return length < 3 || staying.every((_, i) => upWithout(i) >= quorumOf(length));
+}

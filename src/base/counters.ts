@@ -184,6 +184,8 @@ export class PeerCount {
   active = 0;
   /** Whether the peer has ever responded. */
   seen = false;
+  /** Whose certificate was rejected when this member last dialed the peer. */
+  rejectedCertificate: 'peer' | 'own' | undefined = undefined;
   disconnected = 0;
   sentBytes = 0;
   receivedBytes = 0;

@@ -80,3 +80,12 @@ export function decodeContext(bytes: Bytes): ChangeContext {
 export function decodeMember(bytes: Bytes): Member {
   return decodeContext(bytes).member;
 }
+
+/**
+ * Whether none of the peer URLs in a member's flags is the one that its cluster has for it. The flag counts only at the
+ * first start, so the default may just mean that it was removed afterwards.
+ */
+export function hasStalePeerUrls({ peerUrls }: Member, advertised: readonly string[]): boolean {
+  const chosen = advertised.filter((url) => url !== 'http://localhost:2380' && !url.endsWith(':0'));
+  return chosen.length > 0 && !advertised.some((url) => peerUrls.includes(url));
+}

@@ -81,6 +81,24 @@ export const advice = {
   },
   ownCertificateExpired: { title: 'Your certificate in {flag} expired {agoSeconds} ago.', steps: replacingOwn },
   ownCertificateExpires: { title: 'Your certificate in {flag} expires in {leftSeconds}.', steps: replacingOwn },
+  peerCertificateRejected: {
+    title: 'The peer certificate of {name} is rejected by {others}.',
+    text: 'These members are running, but cannot connect to each other.',
+    steps: [
+      { text: 'Search their logs for "rejected connection on peer endpoint".' },
+      {
+        text: 'The certificate must cover the host in its peer URL, and be signed by a CA in their --peer-trusted-ca-file.',
+      },
+    ],
+  },
+  peerUrlsDiffer: {
+    title: 'The peer URL of {name} in the member list differs from the one in its flags.',
+    text: 'Other members, including new ones, look for it at {listed}.',
+    steps: [
+      { text: 'If it has moved:', command: 'quoratectl member update {id} --peer-urls={urls}' },
+      { text: 'Otherwise, correct its --initial-advertise-peer-urls.' },
+    ],
+  },
   diskFull: {
     title: 'The disk of {name} is full.',
     text: '{freeBytes} of {diskBytes} free. The cluster rejects writes.',
@@ -151,7 +169,10 @@ export const advice = {
   heapHigh: {
     title: 'The heap of {name} is nearly full.',
     text: 'It is using {usedBytes} of its {limitBytes} limit. It will crash if it reaches the limit.',
-    steps: [{ text: 'Give it more memory, or raise --max-old-space-size in NODE_OPTIONS.' }],
+    steps: [
+      { text: 'Raise the memory limit of its container or service, and restart it.' },
+      { text: 'If it runs from the npm package, also raise --max-old-space-size in NODE_OPTIONS.' },
+    ],
   },
   descriptorsHigh: {
     title: '{name} is running out of file descriptors.',

@@ -8,7 +8,14 @@ import { certificateFindings } from './certificates.js';
 import { dataFindings, integrityFindings } from './data.js';
 import type { Finding } from './finding.js';
 import { clustersOf, majorityOf } from './groups.js';
-import { absence, leaderFindings, quorumAmong, quorumFindings, versionFindings } from './membership.js';
+import {
+  absence,
+  leaderFindings,
+  peeringFindings,
+  quorumAmong,
+  quorumFindings,
+  versionFindings,
+} from './membership.js';
 import { resourceFindings, spaceFindings } from './space.js';
 import { speedFindings } from './speed.js';
 import type { ClusterState } from './state.js';
@@ -30,7 +37,7 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
   return [
     ...quorumFindings(quorum, members),
     ...others.map((member): Finding => ({ kind: 'otherCluster', level: 'broken', member })),
-    ...own.members.flatMap((member) => absence(member, quorum.up >= quorum.needed)),
+    ...own.members.flatMap((member) => peeringFindings(member, own.members, quorum.up >= quorum.needed)),
     ...dataFindings(cluster),
     ...integrityFindings(own),
     ...leaderFindings(own),

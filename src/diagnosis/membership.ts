@@ -1,6 +1,7 @@
 /** Rules about membership: the quorum, unresponsive members, the leader and versions. */
-import { type Details, type Finding, risky } from './finding.js';
-import { type ClusterState, type MemberState, type Members, quorumOf } from './state.js';
+import { shellWord } from '../base/shell-word.js';
+import { broken, type Details, type Finding, risky } from './finding.js';
+import { type ClusterState, type MemberState, type Members, namesOf, quorumOf } from './state.js';
 import { thresholds } from './thresholds.js';
 
 type Quorum = Details['noQuorum'];
@@ -41,6 +42,20 @@ export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
   if (failsHandshake(member)) return [{ kind: 'handshakeFails', level: 'broken', member }];
   if (member.clusterId !== undefined) return [{ kind: 'notServing', level: 'broken', member }];
   return [{ kind: 'silent', level: 'broken', member, hasQuorum }];
+}
+
+/** A rejected certificate also explains why its member, or the one that rejects it, waits for a leader. */
+export function peeringFindings(member: MemberState, members: Members, hasQuorum: boolean): Finding[] {
+  const rejects = (judge: MemberState, holder: MemberState) =>
+    judge.vitals?.rejectedCertificates?.[holder.id] === 'peer' ||
+    holder.vitals?.rejectedCertificates?.[judge.id] === 'own';
+  const { id, name, peerUrls, vitals } = member;
+  const judges = members.filter((other) => rejects(other, member));
+  if (judges.length > 0) return [broken('peerCertificateRejected', { name, others: namesOf(judges) })];
+  if (members.some((other) => rejects(member, other))) return [];
+  const urls = vitals?.unlistedPeerUrls;
+  if (urls === undefined) return absence(member, hasQuorum);
+  return [risky('peerUrlsDiffer', { id, name, listed: peerUrls.join(), urls: shellWord(urls) })];
 }
 
 export function leaderFindings({ members, leaderChanges = 0 }: ClusterState): Finding[] {

@@ -45,6 +45,11 @@ export const vitalMetrics = {
 
 export const certificateMetric = 'quorate_certificate_expiration_timestamp_seconds';
 
+export const peerMetrics = {
+  unlistedUrls: 'quorate_peer_urls_unlisted',
+  rejectedCertificate: 'quorate_peer_certificate_rejected',
+} as const;
+
 /** The uses of a member's certificates, and the flag that names the file of each. */
 export const certificateFlags = {
   client: '--cert-file',
@@ -59,6 +64,10 @@ export type Expirations = { readonly [Use in CertificateUse]?: number };
 
 export type Vitals = { readonly [Name in keyof typeof vitalMetrics]?: number } & {
   readonly certificates?: Expirations;
+  /** The peer URLs in its flags, if the member list has others. */
+  readonly unlistedPeerUrls?: string;
+  /** By the peer's ID: whose certificate was rejected, `peer` or `own`. */
+  readonly rejectedCertificates?: Readonly<Record<string, string>>;
 };
 
 export function vitalsOf(samplesOf: SamplesOf): Vitals {
@@ -69,7 +78,14 @@ export function vitalsOf(samplesOf: SamplesOf): Vitals {
   const certificates = samplesOf(certificateMetric).flatMap(([{ use = '' }, expiresAt]) =>
     Object.hasOwn(certificateFlags, use) && Number.isFinite(expiresAt) ? [[use, expiresAt] as const] : [],
   );
-  return { ...Object.fromEntries<number>(values), certificates: Object.fromEntries(certificates) };
+  const unlistedPeerUrls = samplesOf(peerMetrics.unlistedUrls)[0]?.[0].urls;
+  const rejected = samplesOf(peerMetrics.rejectedCertificate).map(([{ peer, certificate }]) => [peer, certificate]);
+  return {
+    ...Object.fromEntries<number>(values),
+    certificates: Object.fromEntries(certificates),
+    ...(unlistedPeerUrls !== undefined && { unlistedPeerUrls }),
+    ...(rejected.length > 0 && { rejectedCertificates: Object.fromEntries(rejected) }),
+  };
 }
 
 /** The sum over all labels. Undefined without a sample, or if it is not a finite number. */

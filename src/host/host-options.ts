@@ -9,7 +9,7 @@ import { type BootstrapOptions, bootstrapCluster } from './bootstrap/bootstrap.j
 import type { HostOptions } from './host.js';
 
 export interface HostSettings extends Omit<HostOptions, 'counters' | 'bootstrap' | 'openStorage' | 'openRepairs'> {
-  /** Called only if the log does not name the members. */
+  /** Called only if the log does not name the members, or was just restored. */
   cluster(): Pick<BootstrapOptions, 'initialCluster' | 'token' | 'discovery' | 'state'>;
   /** The files in `urls.dataDir`. Undefined for a member in memory. */
   readonly disk: Omit<DiskStorageOptions, 'dir' | 'servesV2' | 'forceNewCluster' | 'log' | 'counters'> | undefined;
@@ -28,6 +28,7 @@ export function hostOptionsOf(settings: HostSettings, log: Logger): HostOptions 
   return {
     ...settings,
     counters,
+    initialCluster: () => settings.cluster().initialCluster,
     bootstrap: (context) =>
       bootstrapCluster({
         ...settings.cluster(),

@@ -68,6 +68,8 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   /** Continue as a cluster of one, whatever members the log names. */
   readonly forceNewCluster?: boolean;
   readonly backup?: HostBackup | undefined;
+  /** The value of `--initial-cluster`. */
+  readonly initialCluster?: () => string;
   /** Finds out who this member and the others are. Called only if the log does not say. */
   bootstrap(context: BootstrapContext): Promise<Bootstrap>;
   /** Opens the log and the values. `identity` is called only if they have to be created. */
@@ -120,11 +122,16 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     storage = await options.openStorage(async () => (await bootstrap()).identity);
     const { forceNewCluster = false, urls } = options;
     const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir, directory: link.directory };
-    const startState = await startStateOf(storage, parts).catch(async (cause: unknown) => {
+    const configured = { peerUrls: urls.advertisePeerUrls, initialCluster: options.initialCluster };
+    const startState = await startStateOf(storage, { ...parts, ...configured }).catch(async (cause: unknown) => {
       await storage?.close(undefined);
       throw cause;
     });
-    warnOfCopy(storage, { name: options.member.name, advertisePeerUrls: urls.advertisePeerUrls }, log);
+    warnOfCopy(
+      storage,
+      { name: options.member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster },
+      log,
+    );
     return RunningHost.start(options, {
       log,
       turn,
@@ -298,7 +305,11 @@ function serverOf(options: HostOptions, parts: HostParts, world: World): Server 
     {
       ...options,
       member: { ...member, ...storage.identity, clientUrls },
-      endpoints: { ...options.endpoints, certificates: watchCertificates(options.tls, urls, log) },
+      endpoints: {
+        ...options.endpoints,
+        certificates: watchCertificates(options.tls, urls, log),
+        advertisePeerUrls: urls.advertisePeerUrls,
+      },
       grpc: { inflate: inflaters, ...options.grpc },
       httpApart: urls.listenClientHttpUrls.length > 0,
       bodyBytesMax: http1Limits(member.maxRequestBytes).bodyBytesMax,

@@ -14,7 +14,7 @@ import type { Serve } from '../http/exchange.js';
 import { checkYourselfRoute, hashKvHandler } from '../http/hash-kv-peers.js';
 import { HealthCounters } from '../http/health.js';
 import { leasePeerRoutes } from '../http/lease-peers.js';
-import { diagnosisFamilies, samplesAmong } from '../http/metrics/diagnosis-metrics.js';
+import { diagnosisFamilies, peeringFamilies, samplesAmong } from '../http/metrics/diagnosis-metrics.js';
 import { etcdFamilies } from '../http/metrics/etcd-metrics.js';
 import { type ProcessStats, processFamilies } from '../http/metrics/process-metrics.js';
 import type { Gzip } from '../http/metrics/scrape.js';
@@ -49,6 +49,7 @@ export interface EndpointOptions {
   readonly settings?: readonly Setting[] | undefined;
   /** When the certificates in use expire. Called for each scrape. */
   readonly certificates?: () => Expirations;
+  readonly advertisePeerUrls?: readonly string[];
   /** The debug pages exist only with a profiler. */
   readonly profiler?: Profiler | undefined;
 }
@@ -120,6 +121,7 @@ export function endpointsOf(
         ...keyRequestFamilies(keyRequests),
         ...processFamilies(around.stats()),
         ...diagnosisFamilies(options.certificates?.() ?? {}, assembled.options.autoCompaction !== undefined),
+        ...peeringFamilies(members.member(assembled.member.memberId), options.advertisePeerUrls ?? [], counters.peers),
       ];
     },
     vars: () => ({

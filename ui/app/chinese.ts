@@ -630,8 +630,19 @@ export const chinese = {
   'The heap of {name} is nearly full.': '{name} 的堆快满了。',
   'It is using {usedBytes} of its {limitBytes} limit. It will crash if it reaches the limit.':
     '已用 {usedBytes}，上限 {limitBytes}。达到上限时，它会崩溃。',
-  'Give it more memory, or raise --max-old-space-size in NODE_OPTIONS.':
-    '为它增加内存，或在 NODE_OPTIONS 中调高 --max-old-space-size。',
+  'The peer certificate of {name} is rejected by {others}.': '{name} 的对等证书被 {others} 拒绝。',
+  'These members are running, but cannot connect to each other.': '这些成员都在运行，但无法互相连接。',
+  'Search their logs for "rejected connection on peer endpoint".':
+    '在它们的日志中搜索 "rejected connection on peer endpoint"。',
+  'The certificate must cover the host in its peer URL, and be signed by a CA in their --peer-trusted-ca-file.':
+    '证书必须包含其对等 URL 中的主机，并由它们的 --peer-trusted-ca-file 中的 CA 签发。',
+  'The peer URL of {name} in the member list differs from the one in its flags.':
+    '成员列表中 {name} 的对等 URL 与其启动参数不一致。',
+  'Other members, including new ones, look for it at {listed}.': '其他成员（包括新成员）会通过 {listed} 连接它。',
+  'If it has moved:': '如果它的地址已变更：',
+  'Otherwise, correct its --initial-advertise-peer-urls.': '否则，请更正它的 --initial-advertise-peer-urls。',
+  'If it runs from the npm package, also raise --max-old-space-size in NODE_OPTIONS.':
+    '如果它通过 npm 包运行，还需在 NODE_OPTIONS 中调高 --max-old-space-size。',
   '{name} is running out of file descriptors.': '{name} 的文件描述符即将耗尽。',
   'It is using {n} of {limit}. Near the limit, it rejects new connections.':
     '已用 {n} 个，上限 {limit}。接近上限时，它会拒绝连接。',

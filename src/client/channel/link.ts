@@ -56,9 +56,10 @@ export class Link {
   /** Why there is no connection, with a guess if `http` and `https` may be mixed up. */
   get faultText(): string {
     const { fault, endpoint } = this;
-    const isMute = fault === '' || handshakeFaults.test(fault);
-    const guess = endpoint.isSecure ? '; the server may not speak TLS: try http://' : '';
-    return `${fault || 'no answer'}${isMute ? guess : ''}`;
+    if (!endpoint.isSecure) return fault || 'no answer';
+    // A member accepts connections before it has found a leader, but does not read from them.
+    if (fault === '') return 'no answer; the member may be waiting for a leader, or may not speak TLS';
+    return handshakeFaults.test(fault) ? `${fault}; the server may not speak TLS: try http://` : fault;
   }
 
   /** Whether calls can begin. A connection that has failed takes no more, but stays until its socket is closed. */

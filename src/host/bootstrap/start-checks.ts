@@ -1,9 +1,12 @@
 /** Checks before a member with data starts. They ask the other members that its data directory names. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { idToHex } from '../../base/ids.js';
 import { Unservable } from '../../base/unservable.js';
+import { hasRun, sharesUrl } from '../../cluster/first-start.js';
 import type { RunningCluster } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
+import { quorumOf } from '../../cluster/readiness.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/recorded-members.js';
@@ -47,29 +50,45 @@ const waitMs = 3000;
 const pauseMs = 200;
 
 /**
- * Refuses to start a member on a backup from which the others began, too, if it has run with them since. It would have
- * forgotten what it acknowledged, and could elect a leader that lacks it: acknowledged writes would be lost.
+ * Refuses the first start of a restored member whose cluster runs on without it. `configured` are the members that its
+ * flags name, which the restore may have left out.
  */
-export async function refuseSecondRestore(storage: Storage, dialing: SecureDialing): Promise<void> {
+export async function refuseLoneRestore(
+  storage: Storage,
+  dialing: SecureDialing,
+  configured: { readonly members: readonly Member[]; readonly ownUrls: readonly string[] },
+): Promise<void> {
   const { clusterId, memberId } = storage.identity;
-  const until = performance.now() + waitMs;
-  const hasRunWith = async (other: Member): Promise<boolean> => {
-    for (;;) {
+  const isOwn = ({ peerUrls }: Member) => peerUrls.some((url) => configured.ownUrls.includes(url));
+  const restored = otherMembersOf(storage);
+  const omitted = configured.members.filter((each) => !isOwn(each) && !restored.some((one) => sharesUrl(one, each)));
+  const untilMs = performance.now() + waitMs;
+  const askPatiently = async (other: Member) => {
+    for (; ; await sleep(pauseMs)) {
       const cluster = await clusterSeenBy(other, dialing);
-      if (cluster !== undefined) {
-        const own = cluster.members.find(({ id }) => id === memberId);
-        // A member tells the others its client URLs as soon as it runs.
-        return cluster.id === clusterId && own !== undefined && own.clientUrls.length > 0;
-      }
-      if (performance.now() > until) return false;
-      await sleep(pauseMs);
+      if (cluster !== undefined || performance.now() > untilMs) return cluster;
     }
   };
-  const answers = await Promise.all(otherMembersOf(storage).map(hasRunWith));
-  if (!answers.includes(true)) return;
-  const id = idToHex(memberId);
-  throw new Unservable(
-    `member ${id} has run in this cluster since the backup was restored, and would have forgotten what it acknowledged`,
-    `on another member: quoratectl member remove ${id}, then quoratectl member add; start this one on an empty directory with --initial-cluster-state=existing`,
-  );
+  const seen = await Promise.all([
+    ...restored.map(askPatiently),
+    ...omitted.map((each) => clusterSeenBy(each, dialing)),
+  ]);
+  for (const { id, members } of seen.filter((cluster) => cluster !== undefined)) {
+    const own = members.find((member) => (id === clusterId ? member.id === memberId : isOwn(member)));
+    if (own === undefined) continue;
+    const replacing = `on another member: quoratectl member remove ${idToHex(own.id)}, then quoratectl member add; start this one on an empty directory with --initial-cluster-state=existing`;
+    // The others began from the same backup. This member could elect a leader that lacks what it has acknowledged.
+    if (id === clusterId && hasRun(own))
+      throw new Unservable(
+        `member ${idToHex(own.id)} has run in this cluster since the backup was restored, and would have forgotten what it acknowledged`,
+        replacing,
+      );
+    // A minority that was left running must not keep the restored members from starting.
+    const running = seen.filter((cluster) => cluster?.id === id).length;
+    if (id !== clusterId && running >= quorumOf(members.filter(({ isLearner }) => !isLearner).length))
+      throw new Unservable(
+        `this member was restored from a backup, but the other members still run as cluster ${idToHex(id)} with their own data`,
+        `to go back to the backup, stop and restore all members. To keep their data, ${replacing}`,
+      );
+  }
 }

@@ -5,8 +5,10 @@
  *     the log is empty               the flags say it, or the cluster that this member joins
  *     `--force-new-cluster`          the log is rewritten for a cluster of one
  */
+
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { initialMembers } from '../../cluster/initial.js';
 import type { Member as ClusterMember } from '../../cluster/member.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Identity, Storage } from '../../disk/storage.js';
@@ -17,7 +19,7 @@ import type { RepairDirectory } from '../../member/repair/directory.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { Bootstrap } from './bootstrap.js';
-import { refuseIfOthersRun, refuseSecondRestore } from './start-checks.js';
+import { refuseIfOthersRun, refuseLoneRestore } from './start-checks.js';
 
 export interface StartState {
   readonly recovered: RecoveredLog;
@@ -32,6 +34,8 @@ export interface StartStateParts {
   readonly dataDir: string;
   readonly forceNewCluster: boolean;
   readonly dialing: SecureDialing;
+  readonly peerUrls: readonly string[];
+  readonly initialCluster: (() => string) | undefined;
   /** Undefined for a member in memory. */
   readonly directory: RepairDirectory | undefined;
   /** Finds out who this member and the others are. Called only if the log does not say. */
@@ -48,7 +52,10 @@ export async function startStateOf(storage: Storage, parts: StartStateParts): Pr
     refuseAnothersLog(storage.identity, found, parts.dataDir);
     return { recovered, founders: () => found.founders, known: found.members };
   }
-  if (isFromBackup(recovered)) await refuseSecondRestore(storage, parts.dialing);
+  if (isFromBackup(recovered)) {
+    const named = initialMembers(parts.initialCluster?.() ?? '', '');
+    await refuseLoneRestore(storage, parts.dialing, { members: named.ok ? named.value : [], ownUrls: parts.peerUrls });
+  }
   const alone = { founders: () => [], known: [] };
   if (!parts.forceNewCluster) return { recovered, ...alone };
   await refuseIfOthersRun(storage, parts.dialing);

@@ -1,7 +1,10 @@
 /** Metrics that say how a member is set up, so that a problem can be seen before it has an effect. */
+import type { PeerCounters } from '../../base/counters.js';
+import { hasStalePeerUrls, type Member } from '../../cluster/member.js';
 import {
   certificateMetric,
   type Expirations,
+  peerMetrics,
   type Sample,
   type SamplesOf,
   vitalMetrics,
@@ -21,6 +24,31 @@ export function diagnosisFamilies(certificates: Expirations, hasAutoCompaction: 
       help: '1 if the member was started with --auto-compaction-retention, otherwise 0.',
       type: 'gauge',
       samples: () => [[{}, Number(hasAutoCompaction)]],
+    },
+  ];
+}
+
+/** These have samples only while something is wrong. */
+export function peeringFamilies(
+  own: Member | undefined,
+  advertised: readonly string[],
+  { peers }: PeerCounters,
+): readonly Family[] {
+  return [
+    {
+      name: peerMetrics.unlistedUrls,
+      help: "1 if the member list has none of the peer URLs in this member's flags.",
+      type: 'gauge',
+      samples: () => (own && hasStalePeerUrls(own, advertised) ? [[{ urls: advertised.join() }, 1]] : []),
+    },
+    {
+      name: peerMetrics.rejectedCertificate,
+      help: "1 if the last connection to a peer failed because of the peer's certificate, or this member's own.",
+      type: 'gauge',
+      *samples() {
+        for (const [peer, { rejectedCertificate: certificate }] of peers)
+          if (certificate) yield [{ peer, certificate }, 1];
+      },
     },
   ];
 }

@@ -75,6 +75,7 @@ export class IncomingStream {
     this.#attempt = attempt;
     attempt.onEstablished = () => {
       this.#status.activate();
+      this.#status.count.rejectedCertificate = undefined;
       this.#setup.log.info('established TCP streaming connection with remote peer', this.#fields());
     };
     attempt.onOver = (reason, ended) => this.#over(attempt, reason, ended);

@@ -29,6 +29,7 @@ export class PeerStatus {
 
   deactivate(carrier: Carrier, action: 'dial' | 'read' | 'write' | 'heartbeat' | 'post', reason: string): void {
     const { log, id } = this;
+    if (action === 'dial') this.count.rejectedCertificate = rejectedIn(reason);
     const active = this.activeSinceMs !== undefined;
     if (!active && !log.debugEnabled) return;
     const peer = idToHex(id);
@@ -44,4 +45,9 @@ export class PeerStatus {
     this.activeSinceMs = undefined;
     this.count.active = 0;
   }
+}
+
+function rejectedIn(dialError: string): PeerCount['rejectedCertificate'] {
+  if (dialError.includes('x509: ')) return 'peer';
+  return /remote error: tls: .*certificate/.test(dialError) ? 'own' : undefined;
 }

@@ -3,6 +3,7 @@
  *
  * Requests are checked as etcd checks them, and refused with its texts.
  */
+
 import { Socket } from 'node:net';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -19,6 +20,7 @@ import type { Http1Exchange } from '../http1/exchange.js';
 import type { Peer, StreamKind } from './peer.js';
 import { featuresHeader, ownFeatures, type PeerSetup } from './peer-setup.js';
 import { PostedMessage } from './posted-message.js';
+import { logUnlessRepeated } from './repeats.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 
 /** etcd's name in the metrics for snapshots from an unknown sender. */
@@ -195,7 +197,7 @@ export class RaftEndpoints {
 
   /** Returns false if the request was refused. */
   #isOfCluster(exchange: Exchange): boolean {
-    const { log, memberId, clusterId } = this.#setup;
+    const { memberId, clusterId } = this.#setup;
     exchange.addHeaders({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
     const found = incompatibility({
       serverVersion: headerOf(exchange, 'x-server-version'),
@@ -205,7 +207,7 @@ export class RaftEndpoints {
       ownClusterId: idToHex(clusterId),
     });
     if (found === undefined) return true;
-    log.warn(found.msg, { 'local-member-id': idToHex(memberId), ...found.fields });
+    logUnlessRepeated(this.#setup, 'warn', found.msg, { 'local-member-id': idToHex(memberId), ...found.fields });
     refuse(exchange, 412, found.text);
     return false;
   }

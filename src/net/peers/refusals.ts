@@ -3,6 +3,7 @@ import { quote } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { ResponseHead } from '../../wire/peer/response-reader.js';
 import type { PeerSetup } from './peer-setup.js';
+import { logUnlessRepeated } from './repeats.js';
 
 export const removedText = 'the member has been permanently removed from the cluster';
 const incompatible = 'incompatible version';
@@ -25,9 +26,12 @@ export function streamRefusal(
   const text = body.replace(/\n$/, '');
   if (text === incompatible) {
     const error = incompatible;
-    setup.log.warn('request sent was ignored by remote peer due to server version incompatibility', { ...ids, error });
+    logUnlessRepeated(setup, 'warn', 'request sent was ignored by remote peer due to server version incompatibility', {
+      ...ids,
+      error,
+    });
   } else if (text === otherCluster) {
-    setup.log.warn('request sent was ignored by remote peer due to cluster ID mismatch', {
+    logUnlessRepeated(setup, 'warn', 'request sent was ignored by remote peer due to cluster ID mismatch', {
       'remote-peer-id': idToHex(peer),
       'remote-peer-cluster-id': headers.get('x-etcd-cluster-id') ?? '',
       'local-member-id': idToHex(setup.memberId),
@@ -57,9 +61,9 @@ export function postRefusal(setup: PeerSetup, peer: MemberId, answer: PostAnswer
   if (status !== 412) return `unexpected http status ${answer.statusText} while posting to ${quote(answer.url)}`;
   const text = body.replace(/\n$/, '');
   if (text === incompatible) {
-    setup.log.error('request sent was ignored by peer', { 'remote-peer-id': idToHex(peer) });
+    logUnlessRepeated(setup, 'error', 'request sent was ignored by peer', { 'remote-peer-id': idToHex(peer) });
   } else if (text === otherCluster) {
-    setup.log.error('request sent was ignored due to cluster ID mismatch', {
+    logUnlessRepeated(setup, 'error', 'request sent was ignored due to cluster ID mismatch', {
       'remote-peer-id': idToHex(peer),
       'remote-peer-cluster-id': answer.clusterId,
       'local-member-cluster-id': idToHex(setup.clusterId),

@@ -61,9 +61,13 @@ export const isSilent = ({ state }: Member): boolean => state === 'silent';
 
 type Reachable = Pick<MemberState, 'peerUrls'> | undefined;
 
-export const reachabilityCommand = (member: Reachable): string =>
-  `curl ${quoted(`${member?.peerUrls[0] ?? ''}/version`)}`;
+export function reachabilityCommand(member: Reachable): string {
+  const url = member?.peerUrls[0] ?? '';
+  const tls = url.startsWith('https:') ? '--cacert PEER_CA_FILE --cert PEER_CERT_FILE --key PEER_KEY_FILE ' : '';
+  return `curl ${tls}${quoted(`${url}/version`)}`;
+}
+
 export const startSteps = (member: Reachable): readonly Step[] => [
-  { text: t('On its host, check that it is running:'), command: 'systemctl status quorate' },
+  { text: t('On its host, check that it is running:'), command: "pgrep -af 'quorate|etcd'" },
   { text: t('If it is, check from another member that it is reachable:'), command: reachabilityCommand(member) },
 ];

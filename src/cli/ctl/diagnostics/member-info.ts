@@ -172,7 +172,10 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
 /** The reason alone, because the endpoint is known. Empty if there was no answer at all. */
 function faultOf(cause: unknown, endpoint: string): string {
   const [, reason = isUnanswered(cause) ? 'no answer' : errorText(cause)] = faultText(cause).split(`${endpoint}: `);
-  return reason === 'no answer' ? '' : reason.replace(/^dial .*: connect: /, '');
+  // The member has advertised this URL itself, so the client's guess at a wrong scheme does not apply.
+  return reason.startsWith('no answer')
+    ? ''
+    : reason.replace(/^dial .*: connect: |; the server may not speak TLS.*/g, '');
 }
 
 /**

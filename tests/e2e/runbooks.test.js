@@ -1,0 +1,115 @@
+// Proves: steps from runbooks and deployments that cannot work say so, and name the remedy.
+import { deepEqual, doesNotMatch, equal, match, throws } from 'node:assert/strict';
+import { copyFileSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { folderPlace, untilSaved } from '../harness/backup-places.js';
+import { Certificates } from '../harness/certificates.js';
+import { startCluster } from '../harness/cluster.js';
+import { Member, startMember } from '../harness/member.js';
+import { outputOf, run } from '../harness/processes.js';
+import { commandOf } from '../harness/programs.js';
+import { tempDir } from '../harness/scope.js';
+import { waitFor } from '../harness/wait.js';
+
+const ctl = (member, ...words) => run(commandOf('quoratectl', `--endpoints=${member.url}`, ...words));
+const restoreFlags = ({ name, dataDir, peerUrl }, initialCluster) => [
+  ...[`--name=${name}`, `--data-dir=${dataDir}`],
+  ...[`--initial-advertise-peer-urls=${peerUrl}`, `--initial-cluster=${initialCluster}`],
+];
+
+test('member/snap/db cannot be copied, also if the last release converted the directory', async (t) => {
+  const member = await startMember(t, { program: 'etcd' });
+  await member.connect().put('a', 'b');
+  const switchTo = (program) => Object.assign(member, { program }).restart();
+  const [database, copy] = [join(member.dataDir, 'member/snap/db'), join(tempDir(t), 'copy')];
+  await switchTo('quorate-2b833e84');
+  copyFileSync(database, copy);
+  await switchTo('quorate');
+  throws(() => readFileSync(database), /ENOENT/);
+  for (const path of [database, copy])
+    match((await run(commandOf('quorateutl', 'snapshot', 'status', path))).stderr, /quoratectl snapshot save/);
+  await member.stop();
+  await outputOf(commandOf('quorateutl', 'verify', member.dataDir));
+  for (const program of ['etcd-3.5', 'etcd'])
+    equal(await Object.assign(member, { program }).start().process.ended(), 2);
+  await switchTo('quorate-2b833e84');
+  equal((await member.connect().list({ prefix: 'a' })).pairs.length, 1);
+});
+
+test('a member that is forced alone at a new address is told to update it', async (t) => {
+  const old = await startMember(t);
+  await old.stop();
+  const moved = await startMember(t, { dataDir: old.dataDir, flags: ['--force-new-cluster'] });
+  const [, command] = /quoratectl (member update .*)/.exec((await ctl(moved, 'doctor')).stdout);
+  match(moved.process.stderr, new RegExp(command));
+  equal((await ctl(moved, ...command.split(' '))).code, 0);
+  doesNotMatch((await ctl(moved, 'doctor')).stdout, /peer URL/);
+});
+
+test('doctor names a peer certificate that the others reject', async (t) => {
+  const certificates = new Certificates(tempDir(t));
+  const [first, , last] = (await startCluster(t, { certificates })).members;
+  certificates.issueToClients();
+  const flagsOf = (files) => Object.entries(files).map(([flag, name]) => `--${flag}=${certificates.path(name)}`);
+  const doctor = () => ctl(first, 'doctor', ...flagsOf({ cacert: 'authority.crt', cert: 'good.crt', key: 'good.key' }));
+  await last.stop();
+  last.flags = flagsOf({ 'peer-cert-file': 'foreign.crt', 'peer-key-file': 'foreign.key' });
+  last.start();
+  await waitFor('the rejection', async () => (await first.series('quorate_peer_certificate_rejected')).length > 0);
+  const { stdout } = await doctor();
+  match(stdout, /The peer certificate of m3 is rejected by m1/);
+  doesNotMatch(stdout, /http:\/\/|Start it|member remove/);
+  last.flags = [];
+  await last.restart();
+  await waitFor('the finding to end', async () => !(await doctor()).stdout.includes('certificate'));
+});
+
+test('a member that is restored alone says so once, and exits', async (t) => {
+  const [first, , last] = (await startCluster(t)).members;
+  const file = join(tempDir(t), 'backup.db');
+  await ctl(first, 'snapshot', 'save', file);
+  await last.stop();
+  for (const initialCluster of [last.initialCluster, `${last.name}=${last.peerUrl}`]) {
+    rmSync(last.dataDir, { recursive: true });
+    await outputOf(commandOf('quorateutl', 'snapshot', 'restore', file, ...restoreFlags(last, initialCluster)));
+    equal(await last.start().process.ended(), 1);
+    equal(last.process.stderr.match(/the other members still run|ID mismatch/g).length, 1);
+  }
+});
+
+test('a standing restore replaces no data, takes late members along, and is not repeated', async (t) => {
+  const place = folderPlace(t);
+  const flags = [...place.flags, '--backup-interval=100ms'];
+  const old = await startMember(t, { flags });
+  await old.connect().put('a', 'b');
+  await untilSaved(old);
+  await old.stop();
+  const members = [];
+  for (const name of 'abc') members.push(await Member.create(t, { name, flags }));
+  const all = members.map(({ initialCluster }) => initialCluster).join();
+  const location = flags.find((flag) => flag.startsWith('--backup-to=')).split('=')[1];
+  const restore = (member, cluster = all) =>
+    run(
+      commandOf('quorateutl', 'backup', 'restore-once', location, '--deployment=db', ...restoreFlags(member, cluster)),
+    );
+  match((await restore(old, old.initialCluster)).stderr, /has data from before this restore/);
+
+  const [a, b, late] = members;
+  for (const member of [a, b]) match((await restore(member)).stdout, /^Restored revision 2 /);
+  await Promise.all([a, b].map((member) => member.start().ready()));
+  await a.connect().put('since', '');
+  await waitFor('a new chain', () => readdirSync(location).length === 3);
+  match((await restore(late)).stdout, /^Restored revision 2 /);
+  await late.start().ready();
+  deepEqual(
+    (await late.connect().list({ prefix: '' })).pairs.map(({ key }) => key),
+    ['a', 'since'],
+  );
+
+  await late.stop();
+  match((await restore(late)).stdout, /keeps its data/);
+  rmSync(late.dataDir, { recursive: true });
+  match((await restore(late)).stdout, /was made before/);
+  deepEqual(readdirSync(join(late.dataDir, 'member')), ['restored']);
+});

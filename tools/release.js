@@ -92,7 +92,7 @@ async function release(output) {
     const name = `quorate-${version}-linux-${target.arch}`;
     const installation = await writeInstallation(join(folder, name), { target, debian, staged });
     writeTarball(join(unfinished, `${name}.tar.gz`), installation.folder, options);
-    writeDeb(installation, { output: unfinished, work: join(folder, 'deb'), quick: options.quick });
+    await writeDeb(installation, { output: unfinished, work: join(folder, 'deb'), quick: options.quick });
     writeImage(installation, { file: join(unfinished, `${name}.oci.tar`), work: join(folder, 'image'), ...options });
     writeFile(join(unfinished, `${name}.cdx.json`), sbomOf(name, installation.components));
     writeFile(join(unfinished, `${name}.oci.cdx.json`), sbomOf(`${name}.oci`, installation.imageComponents));

@@ -1,5 +1,6 @@
 // @ts-check
 /** The Debian package. Its settings and maintainer scripts are in `deploy/`. */
+
 import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,6 +18,7 @@ import {
   writeLink,
 } from './files.js';
 import { documentNames, runtimeNames } from './installation.js';
+import { manualPages } from './manual-pages.js';
 import { programNames, systemFolder, version } from './targets.js';
 
 /** @import { Installation } from './installation.js' */
@@ -34,9 +36,11 @@ const deployed = (/** @type {string} */ name) => readFileSync(join(root, 'deploy
  * @param {Installation} installation
  * @param {{ output: string, work: string, quick: boolean }} options
  */
-export function writeDeb(installation, { output, work, quick }) {
+export async function writeDeb(installation, { output, work, quick }) {
   const { arch } = installation.target;
   writeContent(installation.folder, work);
+  for (const [name, page] of Object.entries(await manualPages()))
+    writeCompressed(join(work, 'usr/share/man/man1', `${name}.1`), page);
   writeControl(arch, work);
   normalizeModes(work);
   const env = { SOURCE_DATE_EPOCH: String(sourceSeconds()) };
@@ -61,11 +65,23 @@ function writeContent(installed, folder) {
 
   const doc = join(folder, 'usr/share/doc/quorate');
   for (const name of ['NOTICE', ...documentNames]) copy(join(installed, name), join(doc, name));
-  writeFile(join(doc, 'copyright'), deployed('debian/copyright'));
+  writeFile(join(doc, 'copyright'), `${deployed('debian/copyright')}\n${licences(installed)}`);
   const date = sourceDate().toUTCString().replace('GMT', '+0000');
-  const entry = `quorate (${debVersion}) unstable; urgency=medium\n\n  * Release ${version}.\n\n -- ${maintainer}  ${date}\n`;
-  writeFile(join(doc, 'changelog'), entry);
-  compress(join(doc, 'changelog'), 9);
+  const entry = `quorate (${debVersion}) unstable; urgency=medium\n\n  * Release ${version}. changelog.gz lists the changes.\n\n -- ${maintainer}  ${date}\n`;
+  writeCompressed(join(doc, 'changelog.Debian'), entry);
+  writeCompressed(join(doc, 'changelog'), readFileSync(join(root, 'CHANGELOG.md'), 'utf8'));
+}
+
+/** @type {(installed: string) => string} Debian has the text of the GPL, with which NOTICE ends, in a common file. */
+function licences(installed) {
+  const notice = readFileSync(join(installed, 'NOTICE'), 'utf8');
+  return `${notice.slice(0, notice.lastIndexOf('GNU GENERAL PUBLIC LICENSE')).trimEnd()}\n`;
+}
+
+/** @type {(path: string, content: string) => void} */
+function writeCompressed(path, content) {
+  writeFile(path, content);
+  compress(path, 9);
 }
 
 /**

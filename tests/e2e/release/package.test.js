@@ -2,6 +2,7 @@
 // system user, an upgrade keeps the settings, and neither removing nor purging it deletes the data.
 //
 // systemd does not run here. The test starts the unit's command itself, and records what the package asks of systemctl.
+
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import {
@@ -17,6 +18,7 @@ import {
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { connect } from 'node:tls';
+import { gunzipSync } from 'node:zlib';
 import { Certificates } from '../../harness/certificates.js';
 import { outputOf, run } from '../../harness/processes.js';
 import { tempDir } from '../../harness/scope.js';
@@ -52,7 +54,7 @@ function startService(t) {
 async function systemctlCalls(...args) {
   mkdirSync(path('/run/systemd/system'), { recursive: true });
   const script =
-    '#!/bin/sh\ncase "$*" in *is-enabled*) echo enabled ;; *is-active*) ;; *) echo "$*" >>/calls ;; esac\n';
+    '#!/bin/sh\ncase "$*" in *is-enabled*) echo enabled ;; *is-active* | show*) ;; *) echo "$*" >>/calls ;; esac\n';
   writeFileSync(path('/usr/bin/systemctl'), script, { mode: 0o755 });
   writeFileSync(path('/calls'), '');
   await asRoot('dpkg', ...args);
@@ -69,6 +71,24 @@ test("it installs next to Debian's etcd, and starts nothing", async () => {
   const { uid, gid, mode } = statSync(path('/var/lib/quorate'));
   deepEqual([uid, gid, mode & 0o777], [...idsOf('quorate'), 0o700]);
   ok(uid > 0 && uid < 1000);
+});
+
+test('it has manual pages, the changelog and the licences', async () => {
+  const unzipped = (name) => gunzipSync(readFileSync(path(name))).toString();
+  const expected = {
+    quorate: /--quota-backend-bytes/,
+    quoratectl: /member add <memberName>/,
+    quorateutl: /--bump-revision/,
+  };
+  for (const [name, text] of Object.entries(expected)) {
+    const input = unzipped(`/usr/share/man/man1/${name}.1.gz`);
+    const { stdout, stderr } = await run(['groff', '-man', '-Tutf8', '-P-cbou', '-ww', '-Wbreak'], { input });
+    equal(stderr, '');
+    match(stdout, text);
+  }
+  match(unzipped('/usr/share/doc/quorate/changelog.gz'), /### Before you upgrade/);
+  for (const text of [/Copyright Node\.js contributors/, /koffi/, /GCC RUNTIME LIBRARY EXCEPTION/])
+    match(read('/usr/share/doc/quorate/copyright'), text);
 });
 
 test('systemd accepts the unit', async () => {

@@ -171,11 +171,22 @@ function outOfMemory({ scope, member, disk }) {
  */
 function outOfDescriptors({ member }) {
   return async () => {
-    const first = member.process;
-    const prlimit = (/** @type {string[]} */ ...args) => outputOf(['prlimit', `--pid=${first?.pid}`, ...args]);
+    let limited = member.process;
+    const prlimit = (/** @type {string[]} */ ...args) => outputOf(['prlimit', `--pid=${limited?.pid}`, ...args]);
     const usual = (await prlimit('--nofile', '--noheadings', '--output=SOFT')).trim();
     await prlimit('--nofile=3:');
-    return () => first?.isRunning && prlimit(`--nofile=${usual}:`);
+    // etcd exits if its periodic purge of files falls into the fault. A restart must not end the fault for it alone.
+    let limiting = Promise.resolve('');
+    const timer = setInterval(() => {
+      if (member.process === limited) return;
+      limited = member.process;
+      limiting = prlimit('--nofile=3:').catch(() => '');
+    }, 10).unref();
+    return async () => {
+      clearInterval(timer);
+      await limiting;
+      await run(['prlimit', `--pid=${limited?.pid}`, `--nofile=${usual}:`]);
+    };
   };
 }
 

@@ -18,6 +18,7 @@ const nodeTest = (file) => ['--test', '--test-reporter=spec', file];
 
 const clusterTools = ['go', 'micromamba', 'unshare', 'nsenter', 'ip', 'mount', 'curl', 'pgrep'];
 const releaseTools = ['npm', 'patchelf', 'umoci'];
+const vmTools = [...releaseTools, 'go', 'unshare', 'ip', 'debootstrap', 'mkfs.ext4', 'qemu-system-x86_64', 'qemu-img'];
 
 /** @type {Suite[]} */
 export const suites = [
@@ -141,6 +142,12 @@ export const suites = [
     args: nodeTest('tests/e2e/directories.test.js'),
     needs: ['go'],
     proves: 'mount points, links, shared volumes and full disks lose nothing',
+  },
+  {
+    name: 'runbooks',
+    args: nodeTest('tests/e2e/runbooks.test.js'),
+    needs: ['go', 'git', 'npm'],
+    proves: 'a copied database, a lone or repeated restore, a moved member and a rejected certificate are reported',
   },
   {
     name: 'replacement',
@@ -309,7 +316,7 @@ export const suites = [
   {
     name: 'release',
     args: ['tests/e2e/release/run.js'],
-    needs: [...clusterTools, ...releaseTools, 'debootstrap', 'skopeo', 'systemd-analyze', 'chromium'],
+    needs: [...clusterTools, ...releaseTools, 'debootstrap', 'skopeo', 'systemd-analyze', 'groff', 'chromium'],
     proves: 'archive, Debian package and image run a member without Node, also for kubeadm, and build reproducibly',
   },
   {
@@ -318,6 +325,30 @@ export const suites = [
     needs: [...clusterTools, ...releaseTools],
     proves: "kubeadm's control plane moves from etcd 3.5 and back as its page says, and no watcher misses an event",
   },
+  {
+    name: 'vm-systemd',
+    args: ['tests/e2e/vm/run.js', 'systemd'],
+    needs: vmTools,
+    proves: "under a real systemd, members move in from etcd's units and back, and the package upgrades",
+  },
+  {
+    name: 'vm-kubeadm',
+    args: ['tests/e2e/vm/run.js', 'kubeadm'],
+    needs: [...vmTools, 'micromamba'],
+    proves: "containerd runs the image, and a real kubelet runs kubeadm's pod through a migration and a renewal",
+  },
+  {
+    name: 'vm-chart',
+    args: ['tests/e2e/vm/run.js', 'chart'],
+    needs: [...vmTools, 'micromamba', 'dnsmasq'],
+    proves: 'a real kubelet runs the chart through an upgrade, a restore and a lost volume',
+  },
+  ...['ext4', 'xfs', 'btrfs'].map((fileSystem) => ({
+    name: `vm-power-${fileSystem}`,
+    args: ['tests/e2e/vm/run.js', 'power', fileSystem],
+    needs: vmTools,
+    proves: `34 power failures of a virtual machine lose no acknowledged write on ${fileSystem}`,
+  })),
   {
     name: 'memory',
     args: nodeTest('tests/e2e/limits/memory.test.js'),
@@ -583,7 +614,7 @@ export const suites = [
   {
     name: 'deploy',
     args: ['tests/e2e/deploy/run.js'],
-    needs: ['npm', 'python3', 'systemd-notify'],
+    needs: ['npm', 'python3'],
     proves: 'members start and form clusters as the files for systemd and Compose say',
   },
   {

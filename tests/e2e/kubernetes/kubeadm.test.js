@@ -118,6 +118,11 @@ test('a control plane of kubeadm', async (t) => {
     for (const machine of machines) await runs(machine, 'quorate');
   });
 
+  await step('renews its certificates', async () => {
+    for (const machine of machines) await follow(machine, 'Renew the certificates');
+    await membersAgree();
+  });
+
   await step('lets kubeadm replace a member', async () => {
     await follow(last, 'Replace a member', 0);
     await follow(first, 'Replace a member', 1);

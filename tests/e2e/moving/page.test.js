@@ -183,7 +183,9 @@ const walks = {
 };
 
 test('every section with commands is followed', () => {
-  const followed = new Set(Object.values(walks).flatMap(([headings]) => headings));
+  // tests/e2e/vm/systemd.test.js follows these.
+  const underSystemd = ['Under systemd', 'Back under systemd', "Switch to Quorate's unit"];
+  const followed = new Set([...Object.values(walks).flatMap(([headings]) => headings), ...underSystemd]);
   deepEqual(new Set([...page.keys()].filter((heading) => page.get(heading).length > 0)), followed);
 });
 

@@ -1,0 +1,103 @@
+// Proves: containerd runs the image with a memory limit, a read-only root and another user. A real kubelet runs kubeadm's
+// static pod with its probes, through the manual's migration, certificate renewal and way back, without a restart.
+import { equal, match, notEqual } from 'node:assert/strict';
+import { once } from 'node:events';
+import { after } from 'node:test';
+import { connect } from 'node:tls';
+import { filesFolder, guestAddress } from '../../harness/vm/image.js';
+import { follow } from '../kubernetes/manual.js';
+import { kubernetesVersion } from '../kubernetes/programs.js';
+import { imageOf, unpackedArchive } from './inputs.js';
+import { bootNode, imageName, startKubelet } from './node.js';
+import { dataCheck, step, withClient } from './steps.js';
+
+const scope = { after };
+const files = { 'etcd.tar': imageOf(scope, 'etcd-3.5'), release: unpackedArchive(scope) };
+const vm = await bootNode(scope, ['kubeadm', 'kubectl'], { files });
+const node = { shell: (script) => vm.shell(`export ETCDCTL_COMMAND_TIMEOUT=1m ETCDCTL_DIAL_TIMEOUT=1m\n${script}`) };
+
+step('containerd runs the image with a memory limit, a read-only root and another user', async (t) => {
+  const url = `http://${guestAddress}:2379`;
+  const ctr = 'ctr -n k8s.io';
+  await vm.shell(`install -d -o 65532 -g 65532 /srv/data
+    ${ctr} run --detach --null-io --net-host --read-only --seccomp --user 65532:65532 --memory-limit ${256 << 20} \
+      --mount type=bind,src=/srv/data,dst=/var/lib/quorate,options=rbind:rw ${imageName} member`);
+  const checkData = dataCheck(url);
+  await checkData();
+  await withClient(url, async (etcd) => {
+    for (let i = 0; i < 270; i++) await etcd.put(`/large/${i}`, 'x'.repeat(1 << 20));
+  });
+  match(await vm.shell(`curl -s ${url}/metrics`), /^quorate_process_memory_limit_bytes 2\.?68435456/m);
+  match(await vm.shell('cat /sys/fs/cgroup/k8s.io/member/memory.events'), /^oom_kill 0$/m);
+  t.diagnostic(await vm.shell('grep -w anon /sys/fs/cgroup/k8s.io/member/memory.stat'));
+  equal(await vm.shell('stat -c %u /srv/data/member'), '65532');
+  const stop = `${ctr} task kill member; pidwait quorate || true; until ${ctr} task delete member; do sleep 1; done`;
+  await vm.shell(`${stop}; ${ctr} task start --detach --null-io member`);
+  await checkData();
+  await vm.shell(`${stop}; ${ctr} container delete member; rm -r /srv/data`);
+});
+
+const etcdImage = 'registry.example.com/etcd:test';
+let tls;
+let checkData;
+
+/** Returns the container's ID, once the kubelet's probes pass. */
+async function runs(image) {
+  const isReady = async () => {
+    const pods = await fetch(`http://${guestAddress}:10255/pods`).then(
+      (response) => response.json(),
+      () => ({}),
+    );
+    const pod = pods.items?.find(({ spec }) => spec.containers[0].image === image);
+    return pod?.status.containerStatuses?.find(({ ready }) => ready);
+  };
+  const { containerID, lastState } = await vm.waitFor(`a ready pod of ${image}`, isReady, 2000);
+  equal(lastState.terminated?.exitCode ?? 0, 0);
+  await checkData();
+  return containerID;
+}
+
+step("the kubelet runs kubeadm's etcd", async () => {
+  await vm.write(
+    '/etc/kubeadm.yaml',
+    `apiVersion: kubeadm.k8s.io/v1beta4
+kind: ClusterConfiguration
+kubernetesVersion: v${kubernetesVersion}
+etcd: { local: { imageRepository: registry.example.com, imageTag: test } }`,
+  );
+  const phases = ['ca', 'server', 'peer', 'healthcheck-client'].map((name) => `certs etcd-${name}`);
+  await vm.shell(`ln -s ${filesFolder}/release/quorate?tl /usr/local/bin
+    ctr -n k8s.io images import --base-name registry.example.com/etcd etcd.tar
+    ${[...phases, 'etcd local'].map((phase) => `kubeadm init phase ${phase} --config /etc/kubeadm.yaml`).join('\n')}`);
+  await startKubelet(vm, '--read-only-port 10255');
+  const read = (name) => vm.shell(`cat /etc/kubernetes/pki/etcd/${name}`).then(Buffer.from);
+  tls = { ca: await read('ca.crt'), cert: await read('peer.crt'), key: await read('peer.key') };
+  checkData = dataCheck(`https://${guestAddress}:2379`, { tls });
+  await runs(etcdImage);
+});
+
+step('the pod switches to Quorate', async () => {
+  await follow(node, 'Prepare each node', 1);
+  await follow(node, 'Switch a node to Quorate');
+  await runs(imageName);
+});
+
+step('it takes renewed certificates without a restart', async () => {
+  const presentedAt = async (port) => {
+    const socket = connect({ ...tls, host: guestAddress, port });
+    await once(socket, 'secureConnect');
+    const { serialNumber } = socket.getPeerCertificate();
+    socket.destroy();
+    return serialNumber;
+  };
+  const [container, client, peer] = [await runs(imageName), await presentedAt(2379), await presentedAt(2380)];
+  await follow(node, 'Renew the certificates');
+  notEqual(await presentedAt(2379), client);
+  notEqual(await presentedAt(2380), peer);
+  equal(await runs(imageName), container);
+});
+
+step('it goes back to etcd', async () => {
+  await follow(node, 'Go back to etcd');
+  await runs(etcdImage);
+});

@@ -70,9 +70,25 @@ export async function leaveEtcd(conversion: Conversion): Promise<void> {
   // Builds of formats 1 and 2 served a young directory of etcd from its log, and left its database behind.
   const applied = checkCatalog(folderInUse(valuesFolderOf(dataDir)));
   const ofEtcd = appliedInDatabase(dataDir);
+  if (applied > ofEtcd && ofEtcd > 0) keepOlderDatabase(conversion);
   // etcd creates its database before its log, and may have been killed in between.
   if (applied > ofEtcd || (ofEtcd === 0 && !logExists(walDir))) keepGoOut(dataDir);
   else await convertInPlace(conversion);
+}
+
+/** Some runbooks restore etcd by putting a backup in place of its database. It may be the only copy. */
+function keepOlderDatabase({ dataDir, log }: Conversion): void {
+  const path = databaseIn(dataDir);
+  const remedy = 'to restore a backup, use quorateutl snapshot restore';
+  // A snapshot file has a SHA-256 hash after its pages.
+  if (statSync(path).size % 512 === 32)
+    throw new Unservable(
+      `${path} is a snapshot file, but this member has newer data; nothing was changed`,
+      `move the file away; ${remedy}`,
+    );
+  const kept = `${path}.ignored-${Date.now()}`;
+  if (!tryLink(path, kept)) copyDurably(path, kept);
+  log.warn('ignored an older database of etcd', { path: kept, remedy });
 }
 
 export function appliedInDatabase(dataDir: string): number {

@@ -68,7 +68,7 @@ export async function manualPages() {
   const ofTool = (name, summary) =>
     page(name, summary, [
       ...['.SH SYNOPSIS', `.B ${name}`, '.I command', '.RI [ flags ]'],
-      ...['.SH OPTIONS', ...options(programs[name].flags)],
+      ...['.SH OPTIONS', ...options(programs[name].flags.map((flag) => ({ ...flag, hidden: false })))],
       ...['.SH COMMANDS', ...sections(programs[name].commands, name)],
     ]);
   const flags = Object.entries(optionGroups).flatMap(([title, group]) => [
@@ -82,7 +82,13 @@ export async function manualPages() {
         '.SH SYNOPSIS',
         ...forms.map(([, form = '', help = '']) => option(form, help.replace(/\s+/g, ' ').trim(), '')),
       ],
-      ...['.SH OPTIONS', escaped('Each flag has a variable, as in etcd: --data-dir is ETCD_DATA_DIR.'), ...flags],
+      ...[
+        '.SH OPTIONS',
+        escaped(
+          'Each flag has a variable, as in etcd: --data-dir is ETCD_DATA_DIR. The service reads them from /etc/default/quorate.',
+        ),
+        ...flags,
+      ],
       ...[
         '.SH COMMANDS',
         '.SS "quorate dev"',

@@ -22,7 +22,8 @@ writeFileSync(
     podAntiAffinity: 'none',
     resources: { requests: { cpu: '300m', memory: '256Mi' }, limits: { memory: '256Mi' } },
     // The machine is emulated.
-    extraArgs: ['--heartbeat-interval=500', '--election-timeout=10000'],
+    extraArgs: ['--heartbeat-interval=1000', '--election-timeout=10000'],
+    livenessProbe: { periodSeconds: 30, timeoutSeconds: 30 },
     backup: { to: '/backups/db', verifyInterval: 0 },
     extraVolumes: [{ name: 'backups', persistentVolumeClaim: { claimName: 'backups' } }],
     extraVolumeMounts: [{ name: 'backups', mountPath: '/backups' }],
@@ -43,7 +44,7 @@ async function settled() {
         ...(status.initContainerStatuses ?? []),
       ])
         if (restartCount > 0)
-          throw new Error(await kubectl('logs', metadata.name, '-c', name, '--previous', '--tail=30'));
+          throw new Error(`${name} was restarted:\n${await kubectl('describe', 'pod', metadata.name)}`);
     const { metadata, status } = await plane.call('GET', '/apis/apps/v1/namespaces/shop/statefulsets/quorate');
     return (
       status.observedGeneration === metadata.generation && status.updatedReplicas === 3 && status.readyReplicas === 3
@@ -56,6 +57,16 @@ async function deploy(...flags) {
   await helm('upgrade', '--install', 'quorate', chart, `--values=${values}`, '--timeout=9m', ...flags);
   await settled();
 }
+
+step('the quorum check passes before an installation, where Argo CD runs it', async () => {
+  const hook = join(tempDir(scope), 'hook.yaml');
+  writeFileSync(hook, await helm('template', 'quorate', chart, `--values=${values}`, '--show-only=templates/quorum-check.yaml'));
+  await kubectl('apply', '--filename', hook);
+  const ended = async () => (await get('pods')).items.find(({ status }) => /Succeeded|Failed/.test(status.phase));
+  const { metadata } = await vm.waitFor('the check', ended, 1000);
+  match(await kubectl('logs', metadata.name), /^A rollout stops no member/);
+  await kubectl('delete', '--filename', hook);
+});
 
 step('it installs', async () => {
   await plane.call('POST', '/api/v1/namespaces/shop/persistentvolumeclaims', {

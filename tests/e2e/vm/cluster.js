@@ -16,7 +16,7 @@ import { bootNode, podNetwork, startKubelet } from './node.js';
 /** @param {Scope} scope */
 export async function startKubernetes(scope) {
   const plane = await ControlPlane.start(scope, ['endpointslice', 'persistentvolume-binder', 'garbagecollector']);
-  const vm = await bootNode(scope, ['kube-proxy'], { files: {}, cores: 2, bridge: 'pods' });
+  const vm = await bootNode(scope, ['kube-proxy'], { files: {}, bridge: 'pods' });
   const { env } = plane;
   startProcess(scope, ['kube-scheduler', `--kubeconfig=${env.KUBECONFIG}`, '--leader-elect=false', '--secure-port=0']);
   serveNames(scope, plane);

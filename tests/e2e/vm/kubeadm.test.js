@@ -19,9 +19,20 @@ const node = { shell: (script) => vm.shell(`export ETCDCTL_COMMAND_TIMEOUT=1m ET
 step('containerd runs the image with a memory limit, a read-only root and another user', async (t) => {
   const url = `http://${guestAddress}:2379`;
   const ctr = 'ctr -n k8s.io';
-  await vm.shell(`install -d -o 65532 -g 65532 /srv/data
-    ${ctr} run --detach --null-io --net-host --read-only --seccomp --user 65532:65532 --memory-limit ${256 << 20} \
-      --mount type=bind,src=/srv/data,dst=/var/lib/quorate,options=rbind:rw ${imageName} member`);
+  // This version of ctr has no flag for the user.
+  const spec = JSON.parse(
+    await vm.shell(`${ctr} container create --net-host --read-only --seccomp --memory-limit ${256 << 20} \
+        --mount type=bind,src=/srv/data,dst=/var/lib/quorate,options=rbind:rw ${imageName} member
+      ${ctr} container info --spec member; ${ctr} container delete member`),
+  );
+  Object.assign(spec.process, { user: { uid: 65532, gid: 65532 }, capabilities: {} });
+  spec.root.path = '/srv/root';
+  // Unlike Docker and the kubelet, ctr does not show a container its cgroup.
+  spec.linux.namespaces.push({ type: 'cgroup' });
+  spec.mounts.push({ destination: '/sys/fs/cgroup', type: 'cgroup', source: 'cgroup', options: ['ro'] });
+  await vm.write('/srv/spec.json', JSON.stringify(spec));
+  await vm.shell(`install -d -o 65532 -g 65532 /srv/data /srv/root; ${ctr} images mount --rw ${imageName} /srv/root
+    ${ctr} run --detach --null-io --config /srv/spec.json member`);
   const checkData = dataCheck(url);
   await checkData();
   await withClient(url, async (etcd) => {

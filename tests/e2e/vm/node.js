@@ -36,6 +36,7 @@ const kubeletConfig = {
   clusterDomain: 'cluster.local',
   // It walks directories again and again, which is slow under emulation.
   localStorageCapacityIsolation: false,
+  runtimeRequestTimeout: '10m',
 };
 
 /**
@@ -70,5 +71,6 @@ export async function bootNode(scope, programs, options) {
 export async function startKubelet(vm, flags = '') {
   await vm.write('/etc/kubelet.json', JSON.stringify(kubeletConfig));
   await vm.shell(`mkdir -p /etc/kubernetes/manifests
-    systemd-run --unit kubelet kubelet --config /etc/kubelet.json --node-ip ${guestAddress} ${flags}`);
+    systemd-run --unit kubelet kubelet --config /etc/kubelet.json --node-ip ${guestAddress} \
+      --housekeeping-interval 5m ${flags}`);
 }

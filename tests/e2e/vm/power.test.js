@@ -42,7 +42,7 @@ function keepWriting(etcd, round, acknowledged) {
 async function checkWrites(etcd, prefix, acknowledged) {
   const stored = new Map((await etcd.list({ prefix })).pairs.map((pair) => [pair.key, pair]));
   const isLost = ([key, { value, revision }]) =>
-    key.startsWith(prefix) && (stored.get(key)?.value !== value || stored.get(key).modRevision !== revision);
+    key.startsWith(prefix) && (stored.get(key)?.text() !== value || stored.get(key).modRevision !== revision);
   deepEqual(
     [...acknowledged].filter(isLost).map(([key]) => key),
     [],
@@ -77,7 +77,9 @@ async function suffer(t, fileSystem, rounds, flags = '') {
   await withClient(url, async (etcd) => {
     for (let round = 0; round < rounds; round++) await checkWrites(etcd, `/small/${round}/`, acknowledged);
   });
-  const { code, output } = await vm.run('pkill quorate; pidwait quorate || true; release/quorateutl verify /srv/data');
+  const { code, output } = await vm.run(
+    'pkill quorate; pidwait quorate || true; release/quorateutl verify --data-dir /srv/data',
+  );
   equal(code, 0, output);
   t.diagnostic(`${acknowledged.size} acknowledged keys; in ${withUnflushed} failures, the disk had unflushed writes`);
 }

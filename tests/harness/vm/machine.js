@@ -17,7 +17,6 @@ import { execute, filesFolder, guestAddress, guestImage, hostAddress, shellPort 
 /**
  * @typedef {object} MachineOptions
  * @property {Record<string, string>} files The paths of files or folders, by the names that they get in `filesFolder`.
- * @property {number} [cores]
  * @property {boolean} [withoutSystemd] Boots straight into the test's shell, and forgets changes to the root disk.
  * @property {string} [diskSocket] An NBD server, which becomes `/dev/vdb`.
  * @property {string} [bridge] A bridge that has `hostAddress` already.
@@ -61,14 +60,16 @@ export class VirtualMachine {
   }
 
   async boot() {
-    const { cores = 1, withoutSystemd, diskSocket } = this.#options;
+    const { withoutSystemd, diskSocket } = this.#options;
     const init = withoutSystemd ? 'init=/usr/local/sbin/test-shell' : '';
-    const kernelFlags = 'console=ttyS0 quiet mitigations=off net.ifnames=0 panic=-1 cryptomgr.notests tsc=reliable';
+    // With `norandmaps`, QEMU translates a program once, and not each time that it starts.
+    const kernelFlags =
+      'console=ttyS0 quiet norandmaps mitigations=off net.ifnames=0 panic=-1 cryptomgr.notests tsc=reliable';
     // The kernel has the drivers for NVMe and ext4 built in, so it needs no initrd.
     const root = `file=${this.#dir}/root.disk,if=none,id=root,cache=unsafe,snapshot=${withoutSystemd ? 'on' : 'off'}`;
     const qemu = new TestProcess([
       'qemu-system-x86_64',
-      ...['-accel', 'tcg', '-cpu', 'Westmere,+rdrand', '-smp', `${cores}`, '-m', withoutSystemd ? '1G' : '4G'],
+      ...['-accel', 'tcg,tb-size=1536', '-cpu', 'Westmere,+rdrand', '-m', withoutSystemd ? '1G' : '4G'],
       ...['-nodefaults', '-no-reboot', '-display', 'none', '-serial', 'stdio'],
       ...['-kernel', guestImage().kernel, '-append', `root=/dev/nvme0n1 rootwait rw ${kernelFlags} ${init}`],
       ...['-drive', root, '-device', 'nvme,drive=root,serial=root'],

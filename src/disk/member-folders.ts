@@ -10,3 +10,4 @@ export const logFolderOf = ({ dataDir, walDir }: { readonly dataDir: string; rea
 
 /** The file in `member` that names the last request of `quorateutl backup restore-once`. */
 export const restoreMarkerName = 'restored';
+export const restoreMarkerIn = (dataDir: string): string => join(dataDir, 'member', restoreMarkerName);

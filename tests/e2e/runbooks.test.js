@@ -1,6 +1,6 @@
 // Proves: steps from runbooks and deployments that cannot work say so, and name the remedy.
 import { deepEqual, doesNotMatch, equal, match, throws } from 'node:assert/strict';
-import { copyFileSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { folderPlace, untilSaved } from '../harness/backup-places.js';
@@ -30,11 +30,27 @@ test('member/snap/db cannot be copied, also if the last release converted the di
   for (const path of [database, copy])
     match((await run(commandOf('quorateutl', 'snapshot', 'status', path))).stderr, /quoratectl snapshot save/);
   await member.stop();
-  await outputOf(commandOf('quorateutl', 'verify', member.dataDir));
+  await outputOf(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir));
   for (const program of ['etcd-3.5', 'etcd'])
     equal(await Object.assign(member, { program }).start().process.ended(), 2);
   await switchTo('quorate-2b833e84');
   equal((await member.connect().list({ prefix: 'a' })).pairs.length, 1);
+});
+
+test('a backup that is put in place of member/snap/db is reported and kept', async (t) => {
+  const member = await startMember(t);
+  const [file, snap] = [join(tempDir(t), 'backup.db'), join(member.dataDir, 'member/snap')];
+  await ctl(member, 'snapshot', 'save', file);
+  await member.connect().put('newer', '');
+  await member.stop();
+  copyFileSync(file, join(snap, 'db'));
+  equal(await member.start().process.ended(), 1);
+  match(member.process.stderr, /is a snapshot file/);
+  const database = readFileSync(join(snap, 'db')).subarray(0, -32);
+  writeFileSync(join(snap, 'db'), database);
+  await member.start().ready();
+  const [kept] = /db\.ignored-\d+/.exec(member.process.stderr);
+  deepEqual(readFileSync(join(snap, kept)), database);
 });
 
 test('a member that is forced alone at a new address is told to update it', async (t) => {
@@ -76,6 +92,11 @@ test('a member that is restored alone says so once, and exits', async (t) => {
     equal(await last.start().process.ended(), 1);
     equal(last.process.stderr.match(/the other members still run|ID mismatch/g).length, 1);
   }
+  const unlisted = await Member.create(t, { name: 'unlisted' });
+  const founders = `${last.initialCluster},${unlisted.initialCluster}`;
+  await outputOf(commandOf('quorateutl', 'snapshot', 'restore', file, ...restoreFlags(unlisted, founders)));
+  equal(await unlisted.start().process.ended(), 1);
+  match(unlisted.process.stderr, /the other members still run/);
 });
 
 test('a standing restore replaces no data, takes late members along, and is not repeated', async (t) => {
@@ -112,4 +133,6 @@ test('a standing restore replaces no data, takes late members along, and is not 
   rmSync(late.dataDir, { recursive: true });
   match((await restore(late)).stdout, /was made before/);
   deepEqual(readdirSync(join(late.dataDir, 'member')), ['restored']);
+  late.initialCluster = `${late.name}=${late.peerUrl}`;
+  equal(await late.start().process.ended(), 1, 'it founds no empty cluster');
 });

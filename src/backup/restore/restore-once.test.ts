@@ -7,7 +7,7 @@ import { type RestoreRecord, type Step, stepsFor, verdictOn } from './restore-on
 
 test('a standing request restores once', () => {
   let restores = 0;
-  forSeeds(2000, (random) => {
+  forSeeds(2500, (random) => {
     const records: RestoreRecord[] = [];
     const pods = [...'abcde'].map((name) => ({
       name,

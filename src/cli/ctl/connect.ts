@@ -9,9 +9,13 @@ import type { Session } from './session.js';
 export type Identity = Pick<ChannelOptions, 'user' | 'password' | 'authToken'>;
 
 /** `identity` overrides the user that the flags name. */
-export async function openChannel(session: Session, identity?: Identity): Promise<Channel> {
+export async function openChannel(
+  session: Session,
+  identity?: Identity,
+  endpoints?: readonly string[],
+): Promise<Channel> {
   const options: ChannelOptions = {
-    endpoints: await endpointsOf(session),
+    endpoints: endpoints ?? (await endpointsOf(session)),
     order: 'given',
     ...securityOf(session),
     ...(identity ?? (await session.identity())),

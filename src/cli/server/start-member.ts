@@ -1,10 +1,11 @@
 /** Starts a member from the program's configuration. */
 
+import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { quotaBytesOf } from '../../apply/quota.js';
 import { printBytes } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
-import { logFolderOf } from '../../disk/member-folders.js';
+import { logFolderOf, restoreMarkerIn } from '../../disk/member-folders.js';
 import { logExists } from '../../disk/wal.js';
 import { bcryptCosts } from '../../host/bcrypt-passwords.js';
 import { tokensOf } from '../../host/credentials/auth-token.js';
@@ -58,7 +59,9 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       initialCluster: config.initialCluster,
       token: config.initialClusterToken,
       discovery: discoveryOf(config),
-      state: config.initialClusterState === 'existing' ? 'existing' : 'new',
+      // A member that `backup restore-once` has left empty must not found an empty cluster.
+      state:
+        config.initialClusterState === 'existing' || existsSync(restoreMarkerIn(config.dataDir)) ? 'existing' : 'new',
     }),
     forceNewCluster: config.forceNewCluster,
     localAddress,

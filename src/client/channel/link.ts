@@ -58,7 +58,8 @@ export class Link {
     const { fault, endpoint } = this;
     if (!endpoint.isSecure) return fault || 'no answer';
     // A member accepts connections before it has found a leader, but does not read from them.
-    if (fault === '') return 'no answer; the member may be waiting for a leader, or may not speak TLS';
+    if (fault === '')
+      return 'no answer; the member may be waiting for a leader, or the server may not speak TLS: try http://';
     return handshakeFaults.test(fault) ? `${fault}; the server may not speak TLS: try http://` : fault;
   }
 

@@ -75,10 +75,11 @@ export async function refuseLoneRestore(
   ]);
   for (const { id, members } of seen.filter((cluster) => cluster !== undefined)) {
     const own = members.find((member) => (id === clusterId ? member.id === memberId : isOwn(member)));
-    if (own === undefined) continue;
-    const replacing = `on another member: quoratectl member remove ${idToHex(own.id)}, then quoratectl member add; start this one on an empty directory with --initial-cluster-state=existing`;
+    if (own === undefined && !members.some((member) => restored.some((one) => sharesUrl(one, member)))) continue;
+    const removing = own === undefined ? '' : `quoratectl member remove ${idToHex(own.id)}, then `;
+    const replacing = `on another member: ${removing}quoratectl member add; start this one on an empty directory with --initial-cluster-state=existing`;
     // The others began from the same backup. This member could elect a leader that lacks what it has acknowledged.
-    if (id === clusterId && hasRun(own))
+    if (id === clusterId && own !== undefined && hasRun(own))
       throw new Unservable(
         `member ${idToHex(own.id)} has run in this cluster since the backup was restored, and would have forgotten what it acknowledged`,
         replacing,

@@ -21,6 +21,8 @@ export class Pod {
   isDeleted = false;
   /** Its container is not started again, as on a node that has failed. */
   isHalted = false;
+  /** @type {unknown} The process that the test has ended. */
+  #halted;
   /** @type {string[]} Everything that went wrong. */
   faults = [];
   #plane;
@@ -122,9 +124,11 @@ export class Pod {
       if (isReady !== this.isReady) await this.#report('Running', isReady);
       if (isReady && !this.isDeleted && !(await this.#passes('livenessProbe')) && process.isRunning && !this.isHalted)
         this.faults.push(`${this.name} is ready, but not alive`);
+      if (this.isHalted) this.#halted = process;
       if (process.isRunning || this.isDeleted || this.isHalted) continue;
       // A removed member ends with 0, and another pod may remove this one before it has seen its own deletion.
-      if ((await process.exited) !== 0) this.faults.push(`${this.name} ended by itself: ${process.tail}`);
+      if (process !== this.#halted && (await process.exited) !== 0)
+        this.faults.push(`${this.name} ended by itself: ${process.tail}`);
       await sleep(1000);
       if (!this.isDeleted) process = await this.#startContainer();
     }

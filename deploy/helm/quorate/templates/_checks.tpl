@@ -73,13 +73,13 @@
 {{- if hasPrefix (printf "%s/" (trimSuffix "/" .mountPath)) (printf "%s/" $v.backup.to) }}{{ $isMounted = true }}{{ end -}}
 {{- end -}}
 {{- if not $isMounted }}{{ fail (printf "backup.to is the folder %s, which is in none of extraVolumeMounts" $v.backup.to) }}{{ end -}}
-{{- else if and (hasPrefix "s3://" $v.backup.to) (not (or $v.backup.credentialsSecret $v.serviceAccount.name $v.serviceAccount.annotations $v.extraEnv $v.extraArgs)) -}}
+{{- else if and (hasPrefix "s3://" $v.backup.to) (not (or $v.backup.credentialsSecret $v.serviceAccount.name (and $v.serviceAccount.create $v.serviceAccount.annotations) $v.extraEnv $v.extraArgs)) -}}
 {{- fail "backup.to is a bucket, so it needs backup.credentialsSecret, with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. For a role of the pod or the node, set serviceAccount.name or serviceAccount.annotations" -}}
 {{- end -}}
 
 {{- $point := include "quorate.restorePoint" . -}}
 {{- if and $point (not $v.backup.to) }}{{ fail "backup.restoreTo needs backup.to, which it restores from" }}{{ end -}}
-{{- if not (regexMatch "^(|latest|[1-9][0-9]*|[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9:.]{5,} ?(Z|UTC|[+-][0-9:]+))$" $point) -}}
+{{- if not (regexMatch "^(|latest|[1-9][0-9]*|[0-9]{4}-(0[1-9]|1[0-2])-([0-2][0-9]|3[01])[T ]([01][0-9]|2[0-3]):[0-5][0-9:.]+ ?(Z|UTC|[+-][0-9:]+))$" $point) -}}
 {{- fail (printf "backup.restoreTo is %q, but must be a time with a zone such as 2026-03-01T14:30:00Z, a revision, or latest" $point) -}}
 {{- end -}}
 {{- range concat $v.extraContainers $v.extraInitContainers -}}
@@ -107,8 +107,8 @@
 {{- if and $before (ne (contains "=https://" $before) $v.tls.enabled) -}}
 {{- fail "tls.enabled cannot be changed, because the members know each other by their URLs: restore a backup into a new release" -}}
 {{- end -}}
-{{- if and $point (ne $point (dig "data" "restored-to" "" .)) -}}
-{{- fail "backup.restoreTo does not replace the data of an installed release: uninstall it, and install one on new volumes" -}}
+{{- if and $point (ne (include "quorate.restoreRequest" $) (dig "data" "restored-to" "" .)) -}}
+{{- fail "backup.restoreTo does not replace the data of an installed release: uninstall it, and install one on new volumes. To change backup.to, remove backup.restoreTo" -}}
 {{- end -}}
 {{- if and $before (not $v.replaceLostMembers) (gt (int $v.replicaCount) (len (splitList "," $before))) -}}
 {{- fail "a higher replicaCount needs replaceLostMembers, because new members add themselves" -}}

@@ -5,6 +5,11 @@
 {{- with .Values.backup.restoreTo }}{{ ternary . (int64 .) (kindIs "string" .) }}{{ end -}}
 {{- end }}
 
+{{/* Identifies the restore. In another location, pods would not find its records, and would restore again. */}}
+{{- define "quorate.restoreRequest" -}}
+{{- with include "quorate.restorePoint" . }}{{ list . $.Values.backup.to $.Values.backup.restoreChain | compact | join " " }}{{ end -}}
+{{- end }}
+
 {{- define "quorate.restoreContainer" -}}
 {{- $point := include "quorate.restorePoint" . -}}
 {{- $backup := .Values.backup -}}

@@ -7,6 +7,6 @@ metadata:
   labels: {{- include "quorate.labels" . | nindent 4 }}
 data:
   initial-cluster: {{ include "quorate.initialCluster" . }}
-  {{- with include "quorate.restorePoint" . }}
+  {{- with include "quorate.restoreRequest" . }}
   restored-to: {{ . | quote }}
   {{- end }}

@@ -3,7 +3,9 @@
 Kubernetes rolls out without regard to the quorum, so a Job checks first. Argo CD also runs it before the first
 installation, so it brings its own account and Role.
 */ -}}
-{{- if and .Values.rbac.create (not .Values.skipQuorumCheck) }}
+{{- $tag := toString .Values.image.tag }}
+{{- $lacksCommand := and (has $tag (list "0.1.0" "0.2.0")) (ne $tag .Chart.AppVersion) }}
+{{- if and .Values.rbac.create (not .Values.skipQuorumCheck) (not $lacksCommand) }}
 {{- $set := include "quorate.name" . }}
 {{- $name := printf "%s-check" $set }}
 {{- $account := ternary $name (include "quorate.serviceAccount" .) (not (empty .Values.serviceAccount.create)) }}
@@ -21,6 +23,7 @@ metadata: {{- $metadata | nindent 2 }}
 rules:
   - { apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [{{ $set | quote }}], verbs: [get] }
   - { apiGroups: [""], resources: [pods], verbs: [get] }
+  - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $set | quote }}], verbs: [get] }
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding
@@ -30,5 +33,6 @@ subjects:
   - { kind: ServiceAccount, name: {{ $account | quote }} }
 ---
 {{- $args := list "reconcile" "check" $set (printf "--replicas=%d" (int .Values.replicaCount)) }}
+{{- with include "quorate.restoreRequest" . }}{{ $args = append $args (printf "--restored-to=%s" .) }}{{ end }}
 {{ include "quorate.job" (dict "top" . "name" "check" "hooks" $hooks "weight" 1 "args" $args "account" $account) }}
 {{- end }}

@@ -18,14 +18,18 @@ export function passwordIn(path: string): string {
   }
 }
 
-export async function untilDone(session: Session, attempt: (etcd: Etcd) => Promise<void>): Promise<void> {
+export async function untilDone(
+  session: Session,
+  attempt: (etcd: Etcd) => Promise<void>,
+  endpoints?: readonly string[],
+): Promise<void> {
   session.configure();
   const path = session.text('root-password-file');
   const root = path === '' ? undefined : { user: 'root', password: passwordIn(path) };
   const untilMs = performance.now() + session.durationMs('timeout');
   for (let last = ''; ; await sleep(pauseMs)) {
     // Behind a Service, a new connection may reach another member.
-    const channel = await openChannel(session, root);
+    const channel = await openChannel(session, root, endpoints);
     try {
       return await attempt(new Etcd(channel));
     } catch (cause) {

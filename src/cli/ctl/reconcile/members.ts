@@ -39,7 +39,7 @@ export async function reconcileMembers(session: Session): Promise<void> {
 /** Delays this pod's stop while the quorum needs its member. Kubernetes ends the wait with the grace period. */
 async function untilSpare(session: Session): Promise<void> {
   const untilMs = performance.now() + session.durationMs('timeout');
-  await untilDone(session, async (etcd) => {
+  const wait = async (etcd: Etcd) => {
     // Without a quorum there is no answer, and nothing to wait for.
     const members = await etcd.cluster.members({ timeoutMs: membersMs }).catch(unlessBug);
     const voters = members?.filter(({ isLearner }) => !isLearner) ?? [];
@@ -50,7 +50,9 @@ async function untilSpare(session: Session): Promise<void> {
       if (statuses.filter((status) => status?.leaderId).length >= quorumOf(voters.length)) return;
     }
     throw new Failure('this member stops although the quorum still needs it', exitCode.error);
-  });
+  };
+  // It asks its own member, because the Service may still lead to a pod whose node has died.
+  await untilDone(session, wait, process.env.ETCD_ADVERTISE_CLIENT_URLS?.split(','));
 }
 
 /** 3 for `quorate-3.quorate-members`. Undefined if the host is no pod of the StatefulSet. */

@@ -28,7 +28,10 @@ const checkCommand: Command = {
 
 It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale and its pods.`,
   isOwn: true,
-  flags: [uint('replicas', 'The number of replicas after the rollout (default: unchanged)')],
+  flags: [
+    uint('replicas', 'The number of replicas after the rollout (default: unchanged)'),
+    text('restored-to', "Also fail if the StatefulSet's ConfigMap does not record this restore"),
+  ],
   run: inSession(async (session) => (await import('./rollout.js')).checkRollout(session)),
 };
 

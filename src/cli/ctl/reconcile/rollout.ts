@@ -5,10 +5,17 @@
 import { quorumOf } from '../../../cluster/readiness.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { isPodReady, replicasOf } from './api-server.js';
+import { configMapData, isPodReady, replicasOf } from './api-server.js';
 
 export async function checkRollout(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile check needs the name of a StatefulSet');
+  const restore = session.text('restored-to');
+  const installed = restore === '' ? undefined : await configMapData(statefulSet);
+  if (installed !== undefined && installed['restored-to'] !== restore)
+    throw new Failure(
+      'backup.restoreTo cannot be set or changed on an installed release, and neither can backup.to while it is set',
+      exitCode.error,
+    );
   // Argo CD also runs this before the first installation.
   const pods = Array.from({ length: (await replicasOf(statefulSet)) ?? 0 }, (_, i) => `${statefulSet}-${i}`);
   const ready = await Promise.all(pods.map(isPodReady));

@@ -10,7 +10,7 @@ import { utf8 } from '../../../base/bytes.js';
 import { parseJson } from '../../../base/json.js';
 import { forgetMember } from '../../../disk/data-dir.js';
 import { makeDurableFolders } from '../../../disk/make-folders.js';
-import { restoreMarkerName } from '../../../disk/member-folders.js';
+import { restoreMarkerIn, restoreMarkerName } from '../../../disk/member-folders.js';
 import { renameNow, syncFolderNow } from '../../../disk/platform.js';
 import { UnfinishedFile } from '../../../disk/unfinished-file.js';
 import { pointFlags } from '../../backup-flags.js';
@@ -28,7 +28,7 @@ export const restoreOnceCommand = backupSubcommand(
     short: 'Restores a member before its first start, and does nothing before later ones',
     long: `Restores a member before its first start, and does nothing before later ones. The Helm chart runs it in an init container.
 
-It records the restore in the backup location, and does not repeat it for a member that loses its data. It fails if the directory has data from before. Start the member with --initial-cluster-state=existing.`,
+It records the restore in the backup location, and does not repeat it for a member that loses its data. It fails if the directory has data from before.`,
     // So that abbreviations of `restore` keep their meaning.
     isOwn: true,
     flags: [
@@ -45,7 +45,7 @@ async function restoreOnce(invocation: Invocation): Promise<number> {
   const request = requestOf(invocation);
   const target = required(await restoreTarget(flags));
   const { dataDir, own } = target;
-  const marker = markerOf(dataDir);
+  const marker = restoreMarkerIn(dataDir);
   const isMarked = existsSync(marker) && readFileSync(marker, 'utf8') === request;
   const verdict = verdictOn({ hasData: hasFiles(join(dataDir, 'member'), leftByEmptyStart), isMarked });
   if (verdict === 'refuse')
@@ -85,6 +85,7 @@ async function restoreOnce(invocation: Invocation): Promise<number> {
       if (existsSync(join(dataDir, 'member'))) forgetMember(dataDir);
       renameNow(join(staging, 'member'), join(dataDir, 'member'));
       syncFolderNow(dataDir);
+      output.out(`Moved the restored data into ${dataDir}\n`);
     },
     mark() {
       writeMarker(dataDir, request);
@@ -103,14 +104,15 @@ If that cluster is lost, choose a newer restore point. To repeat this restore, d
 }
 
 /** Names the request. Two spellings of one time give the same name. */
-function requestOf({ flags, choice: { target } }: Invocation): string {
+function requestOf({ flags, choice: { target, chain } }: Invocation): string {
   const deployment = flags.get('deployment') ?? '';
   if (!/^\w[\w.-]*$/.test(deployment))
     throw new BadArguments('--deployment needs a name of letters, digits, dots and hyphens');
   if (isRelativeTime(flags.get('time') ?? ''))
     throw new BadArguments('a relative time would differ at each start: give a time such as 2026-03-01T14:30:00Z');
-  if (target.kind === 'time') return `${deployment}_${timeText(target.timeMs).replace(/[-:]/g, '')}`;
-  return `${deployment}_${target.kind === 'revision' ? target.revision : 'latest'}`;
+  const start = chain ? `${deployment}_${chain.replace(/[^\w-]/g, '')}` : deployment;
+  if (target.kind === 'time') return `${start}_${timeText(target.timeMs).replace(/[-:]/g, '')}`;
+  return `${start}_${target.kind === 'revision' ? target.revision : 'latest'}`;
 }
 
 async function readRecords(store: ObjectStore, folder: string): Promise<RestoreRecord[]> {
@@ -133,11 +135,9 @@ function hasFiles(folder: string, except: readonly string[]): boolean {
   );
 }
 
-const markerOf = (dataDir: string): string => join(dataDir, 'member', restoreMarkerName);
-
 function writeMarker(dataDir: string, request: string): void {
   makeDurableFolders(join(dataDir, 'member'));
-  const file = new UnfinishedFile(markerOf(dataDir), '.tmp');
+  const file = new UnfinishedFile(restoreMarkerIn(dataDir), '.tmp');
   try {
     file.write(utf8(request));
     file.finish();

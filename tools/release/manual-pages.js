@@ -73,7 +73,9 @@ export async function manualPages() {
     ]);
   const flags = Object.entries(optionGroups).flatMap(([title, group]) => [
     `.SS "${escaped(title)}"`,
-    ...Object.values(group).map(({ flag, about, type, fallback }) => option(`--${flag}`, about, type.print(fallback))),
+    ...Object.values(group).map(({ flag, about, type, fallback }) =>
+      option(`--${flag}`, about, type.print(/** @type {never} */ (fallback))),
+    ),
   ]);
   const forms = [...usage.matchAll(/^ {2}(\S.*)\n((?: {4}.*\n)+)/gm)];
   return {

@@ -60,7 +60,10 @@ async function deploy(...flags) {
 
 step('the quorum check passes before an installation, where Argo CD runs it', async () => {
   const hook = join(tempDir(scope), 'hook.yaml');
-  writeFileSync(hook, await helm('template', 'quorate', chart, `--values=${values}`, '--show-only=templates/quorum-check.yaml'));
+  writeFileSync(
+    hook,
+    await helm('template', 'quorate', chart, `--values=${values}`, '--show-only=templates/quorum-check.yaml'),
+  );
   await kubectl('apply', '--filename', hook);
   const ended = async () => (await get('pods')).items.find(({ status }) => /Succeeded|Failed/.test(status.phase));
   const { metadata } = await vm.waitFor('the check', ended, 1000);

@@ -45,14 +45,20 @@ async function read(api: string, resource: string): Promise<KubernetesObject | u
     try {
       return await readOnce(`https://${joinHostPort(host, Number(port))}`, api, resource, timeoutMs);
     } catch (cause) {
-      if (attempt === timeoutsMs.length - 1) throw new Failure(`cannot read ${resource}: ${faultText(cause)}`, exitCode.error);
+      if (attempt === timeoutsMs.length - 1)
+        throw new Failure(`cannot read ${resource}: ${faultText(cause)}`, exitCode.error);
       await sleep(500);
     }
   }
   return undefined;
 }
 
-async function readOnce(origin: string, api: string, resource: string, timeoutMs: number): Promise<KubernetesObject | undefined> {
+async function readOnce(
+  origin: string,
+  api: string,
+  resource: string,
+  timeoutMs: number,
+): Promise<KubernetesObject | undefined> {
   const own = (name: string) => readFileSync(`${account}/${name}`, 'utf8').trim();
   const path = `/${api}/namespaces/${own('namespace')}/${resource}`;
   const headers = { Authorization: `Bearer ${own('token')}`, Accept: 'application/json' };

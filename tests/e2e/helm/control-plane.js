@@ -69,7 +69,7 @@ export class ControlPlane {
 
   /** @param {string} dir */
   constructor(dir) {
-    new Certificates(dir).issue('api', { hosts: [nodeAddress] });
+    new Certificates(dir).issue('api', { hosts: [nodeAddress, '10.96.0.1'] });
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     writeFileSync(join(dir, 'sa.key'), privateKey.export({ type: 'sec1', format: 'pem' }));
     writeFileSync(join(dir, 'tokens.csv'), `${this.#token},admin,admin,system:masters\n`);

@@ -10,8 +10,9 @@ import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { exitCode, Failure } from '../failure.js';
 
 const account = '/var/run/secrets/kubernetes.io/serviceaccount';
-/** Of each attempt. A pod that only restarts waits for them too, so only the last one allows for an overloaded node. */
-const timeoutsMs = [4000, 4000, 20_000];
+/** A pod that only restarts waits for this too, so it is short. */
+const timeoutMs = 4000;
+const attemptsMax = 3;
 
 interface KubernetesObject {
   readonly metadata?: { readonly deletionTimestamp?: string };
@@ -41,24 +42,17 @@ async function read(api: string, resource: string): Promise<KubernetesObject | u
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = process.env;
   if (!host || !port)
     throw new Failure('this command must run in a pod, where KUBERNETES_SERVICE_HOST is set', exitCode.error);
-  for (const [attempt, timeoutMs] of timeoutsMs.entries()) {
+  for (let attempt = 1; ; attempt++) {
     try {
-      return await readOnce(`https://${joinHostPort(host, Number(port))}`, api, resource, timeoutMs);
+      return await readOnce(`https://${joinHostPort(host, Number(port))}`, api, resource);
     } catch (cause) {
-      if (attempt === timeoutsMs.length - 1)
-        throw new Failure(`cannot read ${resource}: ${faultText(cause)}`, exitCode.error);
+      if (attempt === attemptsMax) throw new Failure(`cannot read ${resource}: ${faultText(cause)}`, exitCode.error);
       await sleep(500);
     }
   }
-  return undefined;
 }
 
-async function readOnce(
-  origin: string,
-  api: string,
-  resource: string,
-  timeoutMs: number,
-): Promise<KubernetesObject | undefined> {
+async function readOnce(origin: string, api: string, resource: string): Promise<KubernetesObject | undefined> {
   const own = (name: string) => readFileSync(`${account}/${name}`, 'utf8').trim();
   const path = `/${api}/namespaces/${own('namespace')}/${resource}`;
   const headers = { Authorization: `Bearer ${own('token')}`, Accept: 'application/json' };

@@ -31,7 +31,12 @@ export function step(name, body) {
  * @param {ConnectOptions} [options]
  */
 export async function withClient(url, use, options) {
-  const etcd = connect(url, { requestTimeoutMs: 180_000, dialTimeoutMs: 180_000, ...options });
+  const etcd = connect(url, {
+    requestTimeoutMs: 180_000,
+    keepaliveTimeoutMs: 120_000,
+    dialTimeoutMs: 180_000,
+    ...options,
+  });
   try {
     return await use(etcd);
   } finally {

@@ -26,7 +26,7 @@ const checkCommand: Command = {
   short: 'Fails if a rollout of a Kubernetes StatefulSet would stop a member that the quorum needs',
   long: `Fails if a rollout of a Kubernetes StatefulSet would stop a member that the quorum needs.
 
-It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale and its pods.`,
+It runs in a pod of the same namespace, whose service account may get the StatefulSet's scale, pods and ConfigMap.`,
   isOwn: true,
   flags: [
     uint('replicas', 'The number of replicas after the rollout (default: unchanged)'),

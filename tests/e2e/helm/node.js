@@ -43,10 +43,7 @@ export class Node {
     defer(scope, async () => {
       this.#isStopped = true;
       await running;
-      for (const pod of this.pods.values()) {
-        pod.isDeleted = true;
-        await Promise.all([pod.process?.stop('SIGKILL'), pod.sandbox?.stop()]);
-      }
+      for (const pod of this.pods.values()) await pod.kill();
       await once(proxy.close(), 'close');
     });
   }

@@ -23,6 +23,7 @@ export class Pod {
   isHalted = false;
   /** @type {unknown} The process that the test has ended. */
   #halted;
+  #isKilled = false;
   /** @type {string[]} Everything that went wrong. */
   faults = [];
   #plane;
@@ -62,6 +63,12 @@ export class Pod {
     this.sandbox = undefined;
   }
 
+  /** Ends it without its hook. Nothing starts in it afterwards. */
+  async kill() {
+    this.isDeleted = this.#isKilled = true;
+    await Promise.all([this.process?.stop('SIGKILL'), this.sandbox?.stop()]);
+  }
+
   /** Updates the files of Secrets, as a kubelet does from time to time. */
   async updateVolumes() {
     for (const volume of this.object.spec.volumes)
@@ -71,7 +78,7 @@ export class Pod {
 
   /** @param {readonly string[]} command */
   exec(command) {
-    if (this.sandbox === undefined) throw new Error(`${this.name} does not run`);
+    if (this.sandbox === undefined || this.#isKilled) throw new Error(`${this.name} does not run`);
     return this.sandbox.start(command, { env: this.#env, logFile: join(this.#dirs.node, `${this.name}.log`) });
   }
 

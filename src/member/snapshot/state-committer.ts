@@ -4,7 +4,7 @@
  *     log      ... [kept for slow followers] snapshot ........ durable ............ applied ... committed
  *                                            .snap file        values and records    in memory
  *
- * The value store is committed every 100 ms or 10,000 entries. Its records (applied index, term, membership) are part
+ * The value store is committed every 0.1 to 1 s, or 10,000 entries. Its records (applied index, term, membership) are part
  * of the same transaction. A snapshot is taken at an index that is already durable in the value store, never at a later
  * one. Only then may the log before it be dropped. Entries may be large, so their size counts as well as their number:
  * the entries that raft keeps in memory stay near `logBytesMax`.
@@ -32,6 +32,10 @@ const awaitedFactor = { withFiles: 2, withoutFiles: 16 };
 const awaitedEntriesMax = 1_000_000;
 /** About as much as `--max-wals` keeps on disk anyway. */
 const onDiskBytesMax = 256 << 20;
+
+/** Slow commits compete with the log for the disk or the CPU, so they take only this share of the time. */
+const commitShareMax = 0.1;
+const intervalMsMax = 1000;
 
 /** The state that is made durable. */
 export interface CommittedState {
@@ -195,7 +199,9 @@ export class StateCommitter {
     this.#recordedChanges = this.#state.changes;
     this.#state.record();
     this.#world.values.commit(() => {
-      this.#commitSeconds.observe((this.#world.nowMs() - beganMs) / 1000);
+      const tookMs = this.#world.nowMs() - beganMs;
+      this.#commitSeconds.observe(tookMs / 1000);
+      this.#commitAtMs = Math.max(this.#commitAtMs, beganMs + Math.min(intervalMsMax, tookMs / commitShareMax));
       this.committingSinceMs = Number.POSITIVE_INFINITY;
       this.#durable = position.index;
       if (!this.#paused) this.#snapshot(position);

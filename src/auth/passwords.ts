@@ -7,6 +7,8 @@
 export interface PasswordCall {
   /** `127.0.0.1:51312` */
   readonly peer: string;
+  /** The size of its request, which stays in memory while it waits. */
+  readonly requestBytes?: number;
   /** True once the client no longer waits. Its password is then skipped, and `done` is never called. */
   readonly ended: boolean;
 }

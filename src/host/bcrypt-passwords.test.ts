@@ -1,8 +1,6 @@
 // Proves: passwords are hashed as by Go's bcrypt. Clients take turns, no client can queue without limit, and a name that
 // does not exist costs as much work as a wrong password.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
-import { constants, getPriority } from 'node:os';
 import { after, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import { BcryptPasswords } from './bcrypt-passwords.js';
@@ -66,66 +64,33 @@ test('a user who does not exist, or has no valid hash, costs as much work as a w
     match(task.kind === 'check' ? task.hash : '', /^\$2a\$04\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{31}$/);
 });
 
-test('programs that log in together do not have the low priority of a flood', async (t) => {
+test('programs that log in together share one check, but guesses do not', async (t) => {
   const sent = t.mock.method(Worker.prototype, 'postMessage');
   const [password = '', hashed] = hashesOfGo[2] ?? [];
-  await Promise.all(Array.from({ length: 6 }, () => check(password, hashed)));
-  equal(new Set(sent.mock.calls.map((call) => call.this)).size, 1);
-  equal(lowThreads(), 0);
+  const answers = await Promise.all(Array.from({ length: 250 }, () => check(password, hashed)));
+  deepEqual([[...new Set(answers)], sent.mock.callCount()], [[true], 1]);
+  await Promise.all([password, 'a', password].map((guess) => check(guess, hashed)));
+  equal(sent.mock.callCount(), 4);
 });
 
-test('a single login does not have the low priority of a flood', async (t) => {
-  const sent = t.mock.method(Worker.prototype, 'postMessage');
-  await check('a', undefined);
-  equal(lowThreads(), 0);
-  await Promise.all([check('a', undefined), check('a', undefined), check('a', undefined)]);
-  const [single, ...threads] = sent.mock.calls.map((call) => call.this);
-  deepEqual(
-    threads.map((thread) => thread === single),
-    [true, false, true],
-    'the second was checked while the third waited',
-  );
-  // Elsewhere, threads have no priority of their own. A process with the lowest one cannot go lower.
-  equal(lowThreads(), process.platform === 'linux' && getPriority() < constants.priority.PRIORITY_LOW ? 1 : 0);
-});
-
-/** Number of threads with a lower priority than the process. */
-function lowThreads(): number {
-  if (process.platform !== 'linux') return 0;
-  return readdirSync('/proc/self/task').filter((id) => getPriority(Number(id)) > getPriority()).length;
-}
-
-test('clients take turns, whatever the number of their connections', async () => {
+test('hosts take turns, whatever the number of their connections', async () => {
   const order: string[] = [];
-  const asked = ['10.0.0.1:1', '10.0.0.1:2', '10.0.0.1:3', '10.0.0.2:1', '[::1]:1', '[::1]:2', '10.0.0.2:9'].map(
-    (peer) =>
-      new Promise<void>((resolve) =>
-        passwords.check(from(peer), 'a', undefined, () => {
-          order.push(peer);
-          resolve();
-        }),
-      ),
+  const asked = ['[::1]:1', '[::1]:2', '[::1]:3', '10.0.0.2:1'].map(
+    (peer) => new Promise((resolve) => passwords.check(from(peer), 'a', undefined, () => resolve(order.push(peer)))),
   );
   await Promise.all(asked);
-  deepEqual(order, ['10.0.0.1:1', '10.0.0.1:2', '10.0.0.2:1', '[::1]:1', '10.0.0.1:3', '10.0.0.2:9', '[::1]:2']);
+  deepEqual(order, ['[::1]:1', '[::1]:2', '10.0.0.2:1', '[::1]:3']);
 });
 
-test('a client can have a hundred passwords waiting, and others still get their turn', async () => {
-  const answers = Array.from({ length: 150 }, () => check('a', undefined));
-  const other = new Promise((resolve) => passwords.check(from('10.0.0.2:1'), 'a', undefined, resolve));
-  const refused = (await Promise.all(answers)).filter((answer) => answer === undefined);
-  equal(refused.length, 49, 'one is being checked, and a hundred wait');
-  equal(await other, false);
-  equal(await check('a', undefined), false, 'there is room again');
-});
-
-test('the passwords of clients that have gone are skipped, and leave room for others', async () => {
-  const guesses = Array.from({ length: 101 }, () => from('127.0.0.1:1'));
+test('only the host that fills the queue is refused, and the passwords of clients that have gone are skipped', async () => {
+  const guesses = Array.from({ length: 5001 }, () => from('127.0.0.1:1'));
   const checked: unknown[] = [];
   for (const guess of guesses) passwords.check(guess, 'a', undefined, (right) => checked.push(right));
   equal(await check('a', undefined), undefined);
+  const other = new Promise((resolve) => passwords.check(from('10.0.0.2:1'), 'a', undefined, resolve));
   for (const guess of guesses) guess.ended = true;
-  equal(await check('a', undefined), false);
+  equal(await other, false);
+  equal(await check('a', undefined), false, 'there is room again');
   deepEqual(checked, [false], 'only the first was checked');
 });
 

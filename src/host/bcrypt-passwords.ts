@@ -1,125 +1,165 @@
 /**
- * Runs bcrypt outside the main thread, one password at a time. Clients take turns, and each may have only a few passwords
- * waiting, so a client that floods the member with wrong passwords delays nobody else for long.
+ * Runs bcrypt outside the main thread. Hosts take turns, so one that floods the member with wrong passwords delays nobody
+ * else for long, and it gets only one thread.
  *
- * A flood is checked in a thread with the lowest priority, so that it slows down only logins. Other passwords have the
- * usual priority: with the lowest, each takes ten seconds on a busy machine, and programs that start together would not
- * get in.
+ * The instances of a program usually start together with one password. Once that is found right, all of them are let in.
  */
+import { createHash } from 'node:crypto';
+import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
+import { hostOfPeer } from '../base/usage.js';
 import { nativeFault } from '../disk/native-packages.js';
-import type { PasswordTask, Priority } from './password-worker.js';
+import type { PasswordTask } from './password-worker.js';
 
 /** Source: bcrypt in Go. A cost of 10 takes some 50 ms. */
 export const bcryptCosts = { min: 4, max: 31, default: 10 };
-/** A client that waits for more passwords than this is refused. */
-const waitingMax = 100;
-/** A client with this many is a flood even if its passwords are right. */
-const floodMin = waitingMax / 2;
+/** Of all hosts together. A request counts once more for each KiB. */
+const waitingMax = 5000;
+/** A host with fewer than this many waiting is never refused. */
+const shareMin = 20;
+/** Another thread starts for every so many waiting passwords. */
+const waitingPerThread = 4;
 const validHash = /^\$2[abxy]\$\d\d\$[./\w]{53}$/;
 
 interface Waiting {
   readonly call: PasswordCall;
   readonly task: PasswordTask;
+  /** Equal for checks of the same password against the same hash. Comparing it reveals nothing about either. */
+  readonly digest: string;
+  readonly weight: number;
   readonly done: (result: string | boolean) => void;
+}
+
+interface Host {
+  readonly name: string;
+  queue: Waiting[];
+  weight: number;
+  running: number;
+  wasRight: boolean;
 }
 
 export class BcryptPasswords implements Passwords {
   readonly #cost: number;
+  readonly #threadsMax: number;
   /** Called in the event of every result, to let the server act on it. */
   readonly #onResult: () => void;
-  /** Clients with waiting passwords. The first one is next. */
-  readonly #clients = new Map<string, Waiting[]>();
-  readonly #threads = new Map<Priority, Worker>();
-  #current: Waiting | undefined;
-  #wasLastWrong = false;
+  /** Those with waiting or running passwords. The first one is next. */
+  readonly #hosts = new Map<string, Host>();
+  readonly #threads = new Set<Worker>();
+  #idle: Worker | undefined;
+  #weight = 0;
   /** The hash of no password, for users who do not exist or have no valid hash. */
   readonly #decoy: string;
 
   /** Throws if bcrypt cannot be loaded. Otherwise its thread would fail at the first password, and end the member. */
-  constructor(cost: number, onResult: () => void) {
+  constructor(cost: number, onResult: () => void, bufferScale = 1) {
     const fault = nativeFault('@node-rs/bcrypt');
     if (fault !== undefined) throw new Error(fault);
     this.#cost = cost;
+    // Each takes some 10 MB while it exists.
+    this.#threadsMax = Math.max(2, Math.min(16 * bufferScale, availableParallelism() - 1));
     this.#decoy = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
     this.#onResult = onResult;
   }
 
   /** Number of passwords that are being hashed or checked, or wait for it. */
   get waiting(): number {
-    let count = this.#current === undefined ? 0 : 1;
-    for (const queue of this.#clients.values()) count += queue.length;
-    return count;
+    return [...this.#hosts.values()].reduce((count, { queue, running }) => count + queue.length + running, 0);
   }
 
   hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void): void {
-    const task = { kind: 'hash', password, cost: this.#cost } as const;
-    if (!this.#add({ call, task, done: (hash) => done(String(hash)) })) done(undefined);
+    if (!this.#add(call, { kind: 'hash', password, cost: this.#cost }, (hash) => done(String(hash)))) done(undefined);
   }
 
   check(call: PasswordCall, password: string, hash = '', done: (right: boolean | undefined) => void): void {
     const task = { kind: 'check', password, hash: validHash.test(hash) ? hash : this.#decoy } as const;
-    if (!this.#add({ call, task, done: (right) => done(right === true) })) done(undefined);
+    if (!this.#add(call, task, (right) => done(right === true))) done(undefined);
   }
 
   async close(): Promise<void> {
-    this.#clients.clear();
-    this.#current = undefined;
-    await Promise.all([...this.#threads.values()].map((thread) => thread.terminate()));
+    this.#hosts.clear();
+    await Promise.all([...this.#threads].map((thread) => thread.removeAllListeners('message').terminate()));
   }
 
-  /** Returns false if the client has too many passwords waiting. */
-  #add(waiting: Waiting): boolean {
-    const { peer } = waiting.call;
-    // All connections of one host count as one client.
-    const client = peer.slice(0, Math.max(0, peer.lastIndexOf(':')));
-    let queue = this.#clients.get(client) ?? [];
-    if (queue.length >= waitingMax) queue = queue.filter(({ call }) => !call.ended);
-    if (queue.length >= waitingMax) return false;
-    queue.push(waiting);
-    this.#clients.set(client, queue);
-    this.#next();
+  /** Returns false if too many passwords are waiting, and this host has its share of them. */
+  #add(call: PasswordCall, task: PasswordTask, done: Waiting['done']): boolean {
+    const name = hostOfPeer(call.peer);
+    const host = this.#hosts.get(name) ?? { name, queue: [], weight: 0, running: 0, wasRight: false };
+    const weight = 1 + Math.floor((call.requestBytes ?? task.password.length) / 1024);
+    const share = Math.max(shareMin, waitingMax / (2 * Math.max(1, this.#hosts.size)));
+    if (this.#weight >= waitingMax && host.weight + weight > share) return false;
+    const digest =
+      task.kind === 'check'
+        ? createHash('sha256')
+            .update(task.hash + task.password)
+            .digest('base64')
+        : '';
+    host.queue.push({ call, task, digest, weight, done });
+    this.#addWeight(host, weight);
+    this.#hosts.set(name, host);
+    this.#startWaiting();
     return true;
   }
 
-  #next(): void {
-    if (this.#current !== undefined) return;
-    let isFlood = false;
-    for (const [client, queue] of this.#clients) {
-      this.#clients.delete(client);
-      const first = queue.findIndex(({ call }) => !call.ended);
-      if (first < 0) continue;
-      this.#current = queue[first];
-      const rest = queue.slice(first + 1);
-      // The client's next password waits until the others had their turn.
-      if (rest.length > 0) this.#clients.set(client, rest);
-      isFlood = rest.length >= floodMin || (this.#wasLastWrong && this.#clients.size > 0);
-      break;
-    }
-    if (this.#current === undefined) return;
-    this.#thread(isFlood ? 'lowest' : 'usual').postMessage(this.#current.task);
+  #addWeight(host: Host, weight: number): void {
+    host.weight += weight;
+    this.#weight += weight;
   }
 
-  #thread(priority: Priority): Worker {
-    const started = this.#threads.get(priority);
-    if (started !== undefined) return started;
+  #startWaiting(): void {
+    for (const host of this.#hosts.values()) {
+      const { size } = this.#threads;
+      if (this.#idle === undefined && (size >= this.#threadsMax || this.#weight < size * waitingPerThread)) return;
+      const next = host.running === 0 || host.wasRight ? host.queue.shift() : undefined;
+      if (next === undefined) continue;
+      this.#addWeight(host, -next.weight);
+      host.running++;
+      this.#hosts.delete(host.name);
+      this.#hosts.set(host.name, host);
+      const thread = this.#idle ?? this.#startThread();
+      this.#idle = undefined;
+      thread.once('message', (result) => this.#finished(thread, host, next, result)).postMessage(next.task);
+    }
+  }
+
+  #finished(thread: Worker, host: Host, checked: Waiting, result: string | boolean): void {
+    host.running--;
+    host.wasRight = result !== false;
+    // A wrong password is not shared: all unknown users have the same hash, so the timing would reveal them.
+    const alike = this.#take(result === true ? checked : undefined);
+    if (this.#idle === undefined) this.#idle = thread;
+    else if (this.#threads.delete(thread)) void thread.terminate();
+    this.#startWaiting();
+    checked.done(result);
+    for (const { call, done } of alike) if (!call.ended) done(result);
+    this.#onResult();
+  }
+
+  /**
+   * Takes the calls that have ended, and those with the `right` password. Only a host's first guess for that hash counts,
+   * or somebody else's login would test thousands of guesses for it.
+   */
+  #take(right: Waiting | undefined): Waiting[] {
+    const hashOf = ({ task }: Waiting) => (task.kind === 'check' ? task.hash : undefined);
+    return [...this.#hosts.values()].flatMap((host) => {
+      const first = right && host.queue.find((waiting) => hashOf(waiting) === hashOf(right));
+      const isTaken = ({ call, digest }: Waiting) =>
+        call.ended || (digest === right?.digest && digest === first?.digest);
+      const taken = host.queue.filter(isTaken);
+      if (taken.length > 0) host.queue = host.queue.filter((waiting) => !isTaken(waiting));
+      for (const { weight } of taken) this.#addWeight(host, -weight);
+      if (host.queue.length + host.running === 0) this.#hosts.delete(host.name);
+      return taken;
+    });
+  }
+
+  #startThread(): Worker {
     // The path also holds for the bundle, which lies in the folder next to this one. Some flags of Node that a program
     // may have been started with, such as --input-type, would make the thread fail.
-    const worker = new Worker(new URL('../host/password-worker.js', import.meta.url), {
-      execArgv: [],
-      workerData: priority,
-    });
-    worker.unref();
-    worker.on('message', (result: string | boolean) => {
-      const current = this.#current;
-      this.#current = undefined;
-      this.#wasLastWrong = result === false;
-      this.#next();
-      current?.done(result);
-      this.#onResult();
-    });
-    this.#threads.set(priority, worker);
-    return worker;
+    const thread = new Worker(new URL('../host/password-worker.js', import.meta.url), { execArgv: [] });
+    thread.unref();
+    this.#threads.add(thread);
+    return thread;
   }
 }

@@ -111,7 +111,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   const { reusePort = false, isBackground = false } = options;
   const limits = http1Limits(options.member.maxRequestBytes);
   const ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
-  const passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin());
+  const passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), options.member.bufferScale);
   const watch = new ProcessWatch({
     clientConnections: () => shares.clients.count,
     waitingPasswords: () => passwords.waiting,

@@ -135,7 +135,7 @@ class SlowPasswords implements Passwords {
   }
 }
 
-test('a login with a password that changes in the meantime fails, and other changes only delay it', () => {
+test('a login with a password that changes in the meantime fails, and other changes do not delay it', () => {
   const passwords = new SlowPasswords();
   const servers = new MemoryServers(3, {}, passwords);
   servers.enableAuth('ada', 'bob');
@@ -161,7 +161,6 @@ test('a login with a password that changes in the meantime fails, and other chan
   servers.until(() => passwords.waiting.length > 0, 'a check');
   servers.request(3, roleAdd, { name: 'new' }, root);
   servers.settle();
-  checkNext();
   checkNext();
   servers.until(() => bob.ended, 'a login');
   deepEqual(accepting(servers, bob.answers[0]?.token ?? ''), [1, 2, 3]);

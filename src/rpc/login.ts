@@ -3,7 +3,7 @@
  *
  *     read index -> check the password -> propose the name -> applied on every member -> token
  *
- * If users or roles have changed in the meantime, the password may be a new one, so it is checked again.
+ * If the user's password has changed in the meantime, it is checked again.
  * A local login needs neither the read index nor the log: see `auth/local-logins.ts`.
  */
 
@@ -77,34 +77,39 @@ class Login {
     if (!store.isEnabled) return this.#reply.refuse('authNotEnabled');
     const user = store.user(this.#name);
     if (user?.options?.noPassword === true) return this.#refuse('noPasswordUser');
-    const { revision } = store;
-    passwords.check(call, this.#password, user && text(user.password), (isRight) => {
+    const hash = this.#hash;
+    passwords.check(call, this.#password, hash, (isRight) => {
       if (isRight === undefined) this.#reply.refuse('tooManyRequests');
       else if (!isRight) this.#refuse('authFailed');
-      else if (this.#isLocal) this.#admitHere(revision);
-      else this.#propose(revision);
+      else if (this.#isLocal) this.#admitHere(hash);
+      else this.#propose(hash);
     });
   }
 
-  #admitHere(checkedRevision: number): void {
-    const { answers, store, localLogins } = this.#parts;
-    if (store.revision !== checkedRevision) return this.checkPassword();
+  get #hash(): string | undefined {
+    const { store } = this.#parts;
+    const user = store.isEnabled ? store.user(this.#name) : undefined;
+    return user && text(user.password);
+  }
+
+  #admitHere(checkedHash: string | undefined): void {
+    const { answers, localLogins } = this.#parts;
+    if (this.#hash !== checkedHash) return this.checkPassword();
     this.#reply.answer({ header: generatedHeader(answers), token: localLogins.issue(this.#name) });
   }
 
-  /** `checkedRevision` is the auth revision for which the password is right. */
-  #propose(checkedRevision: number): void {
+  #propose(checkedHash: string | undefined): void {
     const { answers, tokens } = this.#parts;
     const login = create(InternalAuthenticateRequestSchema, { name: this.#name, simpleToken: tokens.secret() });
     const bytes = toBinary(InternalAuthenticateRequestSchema, login);
-    const answer = whenApplied(this.#reply, (outcome) => this.#applied(outcome, checkedRevision));
+    const answer = whenApplied(this.#reply, (outcome) => this.#applied(outcome, checkedHash));
     answers.front.propose(requestField.authenticate, bytes, 0, bytes.length, answer);
   }
 
-  #applied(outcome: Outcome, checkedRevision: number): void {
-    const { answers, store } = this.#parts;
+  #applied(outcome: Outcome, checkedHash: string | undefined): void {
+    const { answers } = this.#parts;
     if (outcome.kind !== 'login') return;
-    if (store.revision !== checkedRevision) return this.checkPassword();
+    if (this.#hash !== checkedHash) return this.checkPassword();
     this.#reply.answer({ header: generatedHeader(answers, outcome.revision), token: outcome.token });
   }
 

@@ -201,8 +201,8 @@ test('an unknown user costs an attacker as much work as a wrong password', async
 // Passwords may have a single letter, so an attacker can try them all. etcd leaves their length to administrators. Here,
 // a host that tries too many at a time is refused. This test is the last one, because the others would wait for it.
 test('CVE-2020-15115', async () => {
-  const guesses = Array.from({ length: 200 }, (_, i) =>
+  const guesses = Array.from({ length: 5200 }, (_, i) =>
     refused(stranger, Auth.method.authenticate, { name: 'root', password: String.fromCharCode(32 + i) }),
   );
-  for (const answer of await Promise.all(guesses.slice(150))) equal(answer, 'etcdserver: too many requests');
+  for (const answer of await Promise.all(guesses.slice(5150))) equal(answer, 'etcdserver: too many requests');
 });

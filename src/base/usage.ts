@@ -1,0 +1,103 @@
+/** What clients and prefixes use of one member. Nothing here is replicated. */
+
+export interface UsageCounts {
+  requests: number;
+  receivedBytes: number;
+  sentBytes: number;
+  /** Time on the main thread. The part of a write that is shared with its batch is estimated. */
+  workMs: number;
+  delayed: number;
+  refused: number;
+}
+
+export const countNames = ['requests', 'receivedBytes', 'sentBytes', 'workMs', 'delayed', 'refused'] as const;
+
+function countsFrom(countOf: (name: keyof UsageCounts) => number): UsageCounts {
+  const counts = { requests: 0, receivedBytes: 0, sentBytes: 0, workMs: 0, delayed: 0, refused: 0 };
+  for (const name of countNames) counts[name] = countOf(name);
+  return counts;
+}
+
+const zero = countsFrom(() => 0);
+
+export class Usage implements UsageCounts {
+  requests = 0;
+  receivedBytes = 0;
+  sentBytes = 0;
+  workMs = 0;
+  delayed = 0;
+  refused = 0;
+  // What a client holds now.
+  watchers = 0;
+  watchBytes = 0;
+  writeBytes = 0;
+  leaseBytes = 0;
+  /** The last turn in which one of its requests began, and the last round in which its watchers caught up. */
+  turn = -1;
+  round = -1;
+  /** False once the table has dropped it. Whoever still has it must look it up again. */
+  isListed = true;
+  /** The counts when the previous period began, and when the current one did. */
+  marks: readonly [UsageCounts, UsageCounts] = [zero, zero];
+
+  /** `name` is such as `user:root`, `cert:kube-apiserver` or `ip:10.0.0.1`, or a prefix. */
+  constructor(readonly name: string) {}
+}
+
+const entriesMax = 1024;
+/** Rates cover the previous period and the current one. */
+const periodMs = 5000;
+
+/** A bounded table. When it is full, the less busy half is dropped. */
+export class UsageTable {
+  readonly #entries = new Map<string, Usage>();
+  #marksMs: readonly [number, number];
+
+  constructor(nowMs: number) {
+    this.#marksMs = [nowMs, nowMs];
+  }
+
+  get size(): number {
+    return this.#entries.size;
+  }
+
+  of(name: string): Usage {
+    const known = this.#entries.get(name);
+    if (known !== undefined) return known;
+    if (this.#entries.size >= entriesMax) {
+      for (const dropped of this.busiest().slice(entriesMax / 2)) {
+        dropped.isListed = false;
+        this.#entries.delete(dropped.name);
+      }
+    }
+    const usage = new Usage(name);
+    this.#entries.set(name, usage);
+    return usage;
+  }
+
+  busiest(): Usage[] {
+    const recent = (usage: Usage) => loadOf(usage) - loadOf(usage.marks[0]);
+    return [...this.#entries.values()].sort((a, b) => recent(b) - recent(a));
+  }
+
+  perSecond(usage: Usage, nowMs: number): UsageCounts {
+    const seconds = Math.max(1, (nowMs - this.#marksMs[0]) / 1000);
+    return countsFrom((name) => Math.round((100 * (usage[name] - usage.marks[0][name])) / seconds) / 100);
+  }
+
+  tick(nowMs: number): void {
+    if (nowMs - this.#marksMs[1] < periodMs) return;
+    this.#marksMs = [this.#marksMs[1], nowMs];
+    for (const usage of this.#entries.values()) usage.marks = [usage.marks[1], totalsOf(usage)];
+  }
+}
+
+export const totalsOf = (usage: Usage): UsageCounts => countsFrom((name) => usage[name]);
+
+/** Work in milliseconds, with an allowance for what is not timed. */
+export function loadOf({ workMs, requests, sentBytes, watchers = 0 }: UsageCounts & { watchers?: number }): number {
+  return workMs + requests / 100 + sentBytes / 1e6 + watchers / 1000;
+}
+
+/** `10.0.0.1` for `10.0.0.1:51312`, `::1` for `[::1]:51312`. Clients of a unix socket have no address. */
+export const hostOfPeer = (peer: string): string => /^\[?(.*?)\]?:\d+$/.exec(peer)?.[1] ?? 'local';

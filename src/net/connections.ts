@@ -7,7 +7,7 @@
  *     the rest    7/8 for clients, 1/8 for peers and metrics
  *
  * When a port exceeds its share, it closes the oldest connection that has never sent anything. If all have, it closes
- * the newest one. Client ports accept a few visitors beyond their share, so that health probes are always answered.
+ * the newest one of the host with the most. Client ports accept a few visitors beyond their share, so that health probes are always answered.
  * gRPC clients cannot use these slots.
  *
  * Source: etcd reserves 150 descriptors (`reservedInternalFDNum`) and leaves all further connections, including probes,
@@ -28,6 +28,7 @@ const logEveryMs = 60_000;
 /** The part of a socket that this module uses. */
 interface Peer {
   readonly bytesRead: number;
+  readonly remoteAddress?: string | undefined;
   destroy(): unknown;
   once(event: 'close', closed: () => void): unknown;
 }
@@ -37,7 +38,9 @@ export class Connections {
   readonly #max: () => number;
   readonly #visitorsMax: number;
   readonly #closed: () => void;
-  readonly #open = new Set<Peer>();
+  /** Each with its host. */
+  readonly #open = new Map<Peer, string>();
+  readonly #countByHost = new Map<string, number>();
   /** Connections that had not sent anything when last checked, oldest first. */
   readonly #silent = new Set<Peer>();
 
@@ -53,7 +56,9 @@ export class Connections {
 
   /** Registers a new connection. Destroys it if there is no room. */
   admit(socket: Peer): void {
-    this.#open.add(socket);
+    const host = socket.remoteAddress ?? '';
+    this.#open.set(socket, host);
+    this.#countByHost.set(host, (this.#countByHost.get(host) ?? 0) + 1);
     this.#silent.add(socket);
     socket.once('close', () => this.#forget(socket));
     this.#keepTo(this.#max() + this.#visitorsMax, socket);
@@ -66,7 +71,7 @@ export class Connections {
 
   #keepTo(max: number, latest: Peer): boolean {
     while (this.#open.size > max) {
-      const leaving = this.#longestSilent(latest) ?? latest;
+      const leaving = this.#longestSilent(latest) ?? this.#ofGreediestHost(latest);
       this.#forget(leaving);
       leaving.destroy();
       this.#closed();
@@ -84,7 +89,20 @@ export class Connections {
     return undefined;
   }
 
+  /** Another host loses a connection only if it has far more, so that equal hosts do not displace each other. */
+  #ofGreediestHost(latest: Peer): Peer {
+    const own = this.#countByHost.get(this.#open.get(latest) ?? '') ?? 0;
+    const [host, most] = [...this.#countByHost].reduce((a, b) => (b[1] > a[1] ? b : a));
+    if (most <= Math.max(2 * own, this.#open.size / 16)) return latest;
+    return [...this.#open.keys()].findLast((socket) => this.#open.get(socket) === host) ?? latest;
+  }
+
   #forget(socket: Peer): void {
+    const host = this.#open.get(socket);
+    if (host === undefined) return;
+    const left = (this.#countByHost.get(host) ?? 0) - 1;
+    if (left > 0) this.#countByHost.set(host, left);
+    else this.#countByHost.delete(host);
     this.#open.delete(socket);
     this.#silent.delete(socket);
   }

@@ -41,6 +41,8 @@ export interface Machine<S extends Stream> {
   readonly hasDeadline?: boolean;
   receive(chunk: Bytes, nowMs: number): void;
   takeOutput(): Bytes[];
+  /** Begins calls that have waited for the client to read. Returns true if there were any. */
+  resumeDelayed?(): boolean;
   tick(nowMs: number): void;
   lost(): void;
   /** Starts a graceful shutdown. */
@@ -99,14 +101,14 @@ export class MachineSocket<S extends Stream> implements Flushable {
   };
 
   /**
-   * A client that keeps sending requests without reading the replies is not read until it does.
+   * A client that keeps sending frames without reading the replies is not read until it does. Queued data does not count:
+   * the connection delays calls for that, and its keep-alives must still arrive.
    *
    * Our own client always reads, because its queue holds requests. If both sides waited for the other one to read,
    * neither ever would.
    */
   #waitsForReader({ http2: { isServer, sender } }: Machine<S>): boolean {
-    if (!isServer || !sender.blocked) return false;
-    return sender.queuedBytes > unreadBytesMax || this.socket.writableLength > unreadBytesMax;
+    return isServer && sender.blocked && this.socket.writableLength > unreadBytesMax;
   }
 
   /**
@@ -139,6 +141,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
       if (sender.blocked || sender.output.pendingBytes === 0) break;
     }
     if (machine.http2.finished) this.#finish();
+    else if (machine.resumeDelayed?.()) this.turn.begin();
   }
 
   #write(chunks: readonly Bytes[]): void {

@@ -359,7 +359,7 @@ test('unread responses are limited across all connections, and well-behaved clie
   const heldBytes = greedy.reduce((sum, { connection }) => sum + connection.http2.sender.queuedBytes, 0);
   ok(heldBytes > 2_900_000 && heldBytes < 3_300_000, `holds ${heldBytes}`);
   const [first, second] = greedy as [RawClient, RawClient];
-  deepEqual(second.resets(39), [errorCode.refusedStream]);
+  deepEqual([second.resets(39), second.headersOf(39)], [[], {}]);
 
   const modest = new RawClient(server).greet();
   ask(modest, 0);
@@ -367,7 +367,7 @@ test('unread responses are limited across all connections, and well-behaved clie
 
   first.connection.lost();
   ask(second, 20);
-  deepEqual(second.resets(41), []);
+  deepEqual([second.resets(41), second.headersOf(41)[':status']], [[], '200']);
 });
 
 test('calls above the limit of concurrent streams are refused', () => {

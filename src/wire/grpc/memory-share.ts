@@ -2,7 +2,7 @@
  * One connection's share of the memory used for a server's clients: incomplete messages, and responses that wait to be
  * sent.
  *
- * Rule: further calls are refused because of what their own client holds. The total of all clients only counts against
+ * Rule: further calls are delayed or refused because of what their own client holds. The total of all clients only counts against
  * clients that hold more than a small share.
  */
 export interface MemoryLimits {
@@ -32,8 +32,13 @@ export class MemoryShare {
   }
 
   get isExceeded(): boolean {
+    return this.exceeds(1);
+  }
+
+  /** Whether this multiple of the limits is exceeded. */
+  exceeds(factor: number): boolean {
     const { heldBytesMax, heldTotalBytesMax, heldShareBytes } = this.#limits;
-    if (this.#bytes > heldBytesMax) return true;
-    return this.#bytes > heldShareBytes && this.#total.bytes > heldTotalBytesMax;
+    if (this.#bytes > factor * heldBytesMax) return true;
+    return this.#bytes > heldShareBytes && this.#total.bytes > factor * heldTotalBytesMax;
   }
 }

@@ -1,11 +1,13 @@
 /** One call on the server: the `Call` that its method sees, and what the connection stores about it. */
+
 import { type Bytes, noBytes } from '../../base/bytes.js';
+import type { Usage } from '../../base/usage.js';
 import type { Span } from '../traces/span.js';
 import { MessageStream } from './message-receiver.js';
 import type { PlainExchange } from './plain.js';
 import { type RequestHead, uncounted } from './request-head.js';
 import type { ServerConnection } from './server.js';
-import type { Call, GrpcCode, Method } from './service.js';
+import type { Call, CallObserver, GrpcCode, Method } from './service.js';
 
 export class ServerCall extends MessageStream implements Call {
   path = '';
@@ -16,6 +18,8 @@ export class ServerCall extends MessageStream implements Call {
   /** Length of the response, if it is sent in parts. */
   answerBytes = 0;
   state: unknown = undefined;
+  usage: Usage | undefined = undefined;
+  observer: CallObserver | undefined = undefined;
   span: Span | undefined = undefined;
 
   head: RequestHead | undefined = undefined;
@@ -56,6 +60,10 @@ export class ServerCall extends MessageStream implements Call {
 
   get receivedMs(): number {
     return this.connection.http2.nowMs;
+  }
+
+  get isBackedUp(): boolean {
+    return this.connection.isBackedUp;
   }
 
   get writable(): boolean {

@@ -12,8 +12,10 @@
  * place if they lie within one chunk. `reply`, `end` or `fail` ends the call. A unary reply is written in one piece:
  * headers, message and trailers, with header blocks that are encoded once per connection.
  */
+
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { ClientCounters, type MethodCounters } from '../../base/counters.js';
+import type { Usage } from '../../base/usage.js';
 import type { ConnectionFacts } from '../connection-facts.js';
 import { errors } from '../errors.js';
 import { Connection } from '../http2/connection.js';
@@ -99,7 +101,10 @@ export function createGrpcServer(services: Services, options: GrpcServerOptions 
     held: { bytes: 0 },
     inboxes: new InboxPool(),
   };
-  return { limits, connect: (host) => new ServerConnection(parts, limits, host) };
+  // On a TLS port that also serves HTTP, etcd's gRPC runs inside Go's HTTP server, which has no policy for pings.
+  const anyPings = { ...limits, keepalive: { ...limits.keepalive, minTimeMs: 0, permitWithoutStream: true } };
+  const limitsOf = ({ secure }: ConnectionFacts) => (secure && plain !== undefined ? anyPings : limits);
+  return { limits, connect: (host) => new ServerConnection(parts, limitsOf(host.facts), host) };
 }
 
 /** What all connections of a server share. */
@@ -126,6 +131,10 @@ const lyingPrefixResets = 21;
  */
 const overlongResets = 3;
 
+const streamIdMax = 0x7fff_ffff;
+const delayedCallBytes = 512;
+const resumedMax = 16;
+
 const statusOk: Header = { name: ':status', value: '200' };
 
 export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<ServerCall> {
@@ -146,6 +155,10 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   readonly #okHeaders: RepeatedBlock;
   readonly #okTrailers: RepeatedBlock;
   readonly #deadlines = new CallDeadlines();
+  /** Calls whose requests are not read until the client has taken earlier responses. Oldest first. */
+  readonly #delayed = new Set<ServerCall>();
+  /** The client of the latest call that got a response. */
+  #usage: Usage | undefined;
   #draining = false;
 
   constructor(parts: ServerParts, limits: GrpcLimits, host: ConnectionHost) {
@@ -169,6 +182,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   receive(chunk: Bytes, nowMs: number): void {
     if (this.#slow !== undefined) this.#slow.seenMs = nowMs;
     this.http2.receive(chunk, nowMs);
+    this.resumeDelayed();
   }
 
   takeOutput(): Bytes[] {
@@ -179,13 +193,14 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   tick(nowMs: number): void {
     if (this.#slow !== undefined) this.#slow.seenMs = nowMs;
     this.http2.tick(nowMs);
+    this.resumeDelayed();
     this.#reportMemory();
     if (this.#deadlines.isDue(nowMs)) this.#passDeadlines(nowMs);
   }
 
   /** Whether a call's deadline or the end of a shutdown may come within a second. */
   get hasDeadline(): boolean {
-    return this.#draining || this.#deadlines.isDue(this.http2.nowMs + 1000);
+    return this.#draining || this.#delayed.size > 0 || this.#deadlines.isDue(this.http2.nowMs + 1000);
   }
 
   /** Bytes of incomplete messages, and of data that no method has taken yet. */
@@ -195,14 +210,55 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   // Starting calls
 
-  accept(id: number): ServerCall | undefined {
+  /** A refusal usually fails the request: grpc-go retries it once, at once, and etcd's client repeats only reads. */
+  accept(id: number, block: HeaderBlock): ServerCall | undefined {
     this.#reportMemory();
-    // gRPC clients retry a refused call later.
-    return this.#memory.isExceeded ? undefined : new ServerCall(id, this);
+    const call = new ServerCall(id, this);
+    if (!this.#memory.isExceeded && !this.#waitsForReader) return call;
+    const { method } = this.#registry.headOf(block);
+    // Keep-alives and watches must get through, whatever else their client does.
+    if (method?.standing === true && !this.#memory.exceeds(2)) return call;
+    if (method !== undefined && this.#requestBytes < this.#limits.heldBytesMax / 2 && this.#waitsForReader) {
+      call.paused = true;
+      this.#delayed.add(call);
+    } else if (this.#memory.isExceeded) {
+      if (this.#usage !== undefined) this.#usage.refused++;
+      return undefined;
+    }
+    return call;
+  }
+
+  get #requestBytes(): number {
+    return this.#intake.heldBytes + this.#delayed.size * delayedCallBytes;
+  }
+
+  /** Whether unread responses fill the socket, or most of the memory, so that there is room once the client reads. */
+  get #waitsForReader(): boolean {
+    const { blocked, queuedBytes } = this.http2.sender;
+    if (blocked && queuedBytes > this.#limits.heldShareBytes) return true;
+    return this.#memory.isExceeded && queuedBytes > this.#requestBytes;
+  }
+
+  get isBackedUp(): boolean {
+    this.#reportMemory();
+    return this.#waitsForReader && this.#memory.exceeds(2);
+  }
+
+  /** A few at a time, because the response to a linearizable read takes its memory only later. */
+  resumeDelayed(): boolean {
+    if (this.#delayed.size === 0) return false;
+    let resumed = 0;
+    for (const call of this.#delayed) {
+      this.#reportMemory();
+      if (this.#waitsForReader || resumed++ === resumedMax) break;
+      this.#delayed.delete(call);
+      call.resume();
+    }
+    return resumed > 0;
   }
 
   #reportMemory(): void {
-    this.#memory.report(this.#intake.heldBytes + this.http2.sender.queuedBytes);
+    this.#memory.report(this.#requestBytes + this.http2.sender.queuedBytes);
   }
 
   headers(call: ServerCall, block: HeaderBlock, ended: boolean): void {
@@ -216,6 +272,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     call.path = head.path;
     if (head.plain && this.#plain !== undefined) {
       call.plain = new PlainExchange(this, call);
+      call.isServed = this.#limits.concurrentStreamsMax > streamIdMax && head.path === '/v3/watch';
       return this.#plain.request(call.plain);
     }
     if (head.refusal !== undefined) return this.#refuse(call, head.contentType, head.refusal);
@@ -280,6 +337,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const { method } = call;
     if (method === undefined || call.ended) return;
     call.messages++;
+    // With a limit on streams, canceling would be a way around it (CVE-2023-44487).
+    if (this.#limits.concurrentStreamsMax > streamIdMax) call.isServed = true;
     call.counters.received++;
     this.#traffic.receivedBytes += end - start;
     switch (method.kind) {
@@ -340,6 +399,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   /** Sends a complete unary response, in one piece if the flow-control windows allow it. */
   reply(call: ServerCall, message: Bytes, start: number, end: number) {
     this.#slow?.ended(call, message, start, end);
+    call.observer?.replied(message, start, end);
     const { sender } = this.http2;
     const length = end - start + messagePrefixBytes;
     if (call.headersSent || !sender.canSend(call, length) || call.head?.contentType !== grpcContentType) {
@@ -347,8 +407,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       return this.end(call);
     }
     this.#ended(call, grpcCode.ok);
-    call.counters.sent++;
-    this.#traffic.sentBytes += end - start;
+    this.#countSent(call, end - start);
     const headers = this.#okHeaders.bytes();
     this.#append(headers, (frameType.headers << 8) | flag.endHeaders, call.id);
     const at = sender.output.reserve(frameHeaderBytes + length);
@@ -359,6 +418,13 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     sender.sent(call, length);
     this.#append(this.#okTrailers.bytes(), (frameType.headers << 8) | flag.endHeaders | flag.endStream, call.id);
     this.http2.endWritten(call);
+  }
+
+  #countSent({ counters, usage }: ServerCall, bytes: number): void {
+    counters.sent++;
+    this.#traffic.sentBytes += bytes;
+    this.#usage = usage;
+    if (usage !== undefined) usage.sentBytes += bytes;
   }
 
   #append(block: Bytes, kind: number, id: number): void {
@@ -372,6 +438,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   #sendHeaders(call: ServerCall): void {
     if (call.headersSent) return;
     call.headersSent = true;
+    // The work is done, so a cancel cannot leave it running beyond the limit on streams.
+    call.isServed = true;
     const contentType = call.head?.contentType ?? grpcContentType;
     const { sender } = this.http2;
     const block =
@@ -383,8 +451,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   send(call: ServerCall, message: Bytes, start: number, end: number, owned: boolean): void {
     this.#sendHeaders(call);
-    call.counters.sent++;
-    this.#traffic.sentBytes += end - start;
+    this.#countSent(call, end - start);
     sendMessage(this.http2.sender, call, message, start, end, owned, false);
   }
 
@@ -392,8 +459,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (call.method?.kind === 'unary') this.#slow?.reached('begun', call, length);
     call.answerBytes = length;
     this.#sendHeaders(call);
-    call.counters.sent++;
-    this.#traffic.sentBytes += length;
+    this.#countSent(call, length);
     const prefix = new Uint8Array(messagePrefixBytes);
     writePrefix(prefix, 0, length);
     this.sendPart(call, prefix);
@@ -437,6 +503,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   /** Marks the call as ended. The method receives no further events, but queued data is still sent. */
   #ended(call: ServerCall, code: GrpcCode, text = ''): void {
     call.ended = true;
+    call.observer?.ended(code, text);
+    if (call.paused) this.#delayed.delete(call);
     if (call.span !== undefined) endCall(call.span, code, text);
     const { handled } = call.counters;
     handled[code] = (handled[code] as number) + 1;

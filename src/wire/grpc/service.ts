@@ -4,7 +4,9 @@
  * The transport (`server.ts`) implements `Call`, and the services in `rpc/` implement `Method`. Nothing here blocks: a
  * method may answer in the same turn or in a later one, and checks `writable` before it sends more than one message.
  */
+
 import type { Bytes } from '../../base/bytes.js';
+import type { Usage } from '../../base/usage.js';
 import type { Span } from '../traces/span.js';
 
 /** The numeric codes of gRPC. Source: grpc/grpc `doc/statuscodes.md`. */
@@ -29,6 +31,12 @@ export const grpcCode = {
 } as const;
 export type GrpcCode = (typeof grpcCode)[keyof typeof grpcCode];
 
+export interface CallObserver {
+  /** The response of a unary call in `message[start, end)`, or some of its fields. */
+  replied(message: Bytes, start: number, end: number): void;
+  ended(code: GrpcCode, text: string): void;
+}
+
 export interface Call {
   /** `/etcdserverpb.KV/Put` */
   readonly path: string;
@@ -46,18 +54,24 @@ export interface Call {
   readonly peer: string;
   /** The common name of the client's certificate, if the port verifies one. etcd treats it as a user name. */
   readonly commonName?: string | undefined;
+  readonly certificateName?: string | undefined;
   /** True once either side has ended the call. Sending on an ended call does nothing. */
   readonly ended: boolean;
   /** False while the call has more data queued than it may. `Method.drained` is called when it becomes true again. */
   readonly writable: boolean;
   /** Bytes queued for this call that flow control holds back. */
   readonly queuedBytes: number;
+  /** Whether its connection holds more unread responses than it may. */
+  readonly isBackedUp?: boolean;
   /** For the method's own data about this call. The transport never uses it. */
   state: unknown;
   /** The span of this call, if it is traced. Services add spans below it. */
   readonly span?: Span | undefined;
   /** For the services' data about the client. All calls of a connection share it. */
   client: unknown;
+  /** The services set these two. The transport counts what it sends, and reports how the call ends. */
+  usage?: Usage | undefined;
+  observer?: CallObserver | undefined;
 
   /** The first value of a request header, by lower-case name. A `-bin` value is returned as the client sent it. */
   metadata(name: string): string | undefined;

@@ -270,11 +270,12 @@ export class Connection<S extends Stream> implements FrameSink {
       return this.spend(offence.longHeaderList);
     }
     if (!isKnownRequest(block)) return this.#streamError(id, errorCode.protocolError);
-    if (!this.#drain.allows(id) || this.#streams.size >= this.limits.concurrentStreamsMax) {
+    if (!this.#drain.allows(id)) return this.#refuse(id);
+    if (this.#streams.size >= this.limits.concurrentStreamsMax) {
       return this.#streamError(id, errorCode.refusedStream);
     }
-    const stream = this.events.accept(id);
-    if (stream === undefined) return this.#streamError(id, errorCode.refusedStream);
+    const stream = this.events.accept(id, block);
+    if (stream === undefined) return this.#refuse(id);
     if (ends && block.contentLength > 0) return this.#streamError(id, errorCode.protocolError);
     stream.contentLength = block.contentLength;
     stream.openedMs = this.nowMs;
@@ -286,6 +287,14 @@ export class Connection<S extends Stream> implements FrameSink {
     if (ends) this.#endedByPeer.add(id);
     this.events.headers(stream, block, ends);
     if (ends) this.#settle(stream);
+  }
+
+  /** The client could not foresee this refusal, so it pays neither for it nor for the frames that are on their way. */
+  #refuse(id: number): void {
+    this.sender.reset(id, errorCode.refusedStream);
+    this.#endedByPeer.forget(id);
+    this.#conduct?.callBegun();
+    this.#conduct?.callEnded();
   }
 
   /** Response headers, or trailers. */
@@ -330,7 +339,8 @@ export class Connection<S extends Stream> implements FrameSink {
     }
     this.#endedByPeer.add(id);
     this.#abort(stream, readUint32(bytes, at));
-    this.#chargeReset(stream, offence.callGivenUp);
+    if (stream.isServed) this.#conduct?.callEnded();
+    else this.#chargeReset(stream, offence.callGivenUp);
   }
 
   /** Charges the peer for a call that it canceled, or that we had to reset because of it. */

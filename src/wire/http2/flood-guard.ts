@@ -4,7 +4,7 @@
  * Every known HTTP/2 flood consists of such work. There are two budgets: one for frames that carry little, and one for
  * canceled calls. Calls that complete refill both. A client that overdraws either is disconnected.
  *
- * Rule: waiting is never penalised. Canceling a call late costs nothing.
+ * Rule: waiting is never penalised. Canceling a call late, or after its request, costs nothing.
  */
 import { Budget } from './budget.js';
 

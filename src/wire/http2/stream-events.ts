@@ -8,7 +8,7 @@ export interface StreamEvents<S extends Stream> {
    * The peer opens a stream (server only). Returns the object for this stream, or undefined to refuse it. Called before
    * any other event of the stream.
    */
-  accept(id: number): S | undefined;
+  accept(id: number, block: HeaderBlock): S | undefined;
   /** Headers, or trailers if the stream has had headers before. `ended` means that they end the stream. */
   headers(stream: S, block: HeaderBlock, ended: boolean): void;
   /** Data of a stream. The user calls `granted` for the bytes that it has consumed. */

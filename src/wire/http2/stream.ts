@@ -30,6 +30,8 @@ export class Stream {
   /** RFC 9113, 8.1.1: bytes of the body still expected according to `content-length`, or -1. */
   contentLength = -1;
   openedMs = 0;
+  /** It has carried a real request, so canceling it is no sign of a flood. */
+  isServed = false;
 
   /** 0 while a client's call waits for permission to open its stream. */
   id: number;

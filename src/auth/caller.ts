@@ -2,6 +2,7 @@
  * Where a request comes from. A caller belongs to the connection and goes with each request. The log entry keeps its
  * user, because permissions are checked when the entry is applied.
  */
+import type { Usage } from '../base/usage.js';
 
 /** The user on whose behalf a request is applied. This is the part of a caller that a log entry keeps. */
 export interface Identity {
@@ -22,6 +23,9 @@ export interface Credentials {
 }
 
 export class Caller implements Identity {
+  /** What its client uses of this member. Undefined for the member itself. */
+  usage: Usage | undefined = undefined;
+
   constructor(
     /** The client's address, or `this member`. */
     readonly from: string,

@@ -121,11 +121,13 @@ export const routeDemands = {
     // Lists only the keys that the user may read.
     '/quorate/keys': 'user',
     '/quorate/size': 'user',
+    '/quorate/du': 'user',
     '/quorate/history': 'user',
     '/quorate/locks': 'user',
     '/quorate/backups': 'root',
     '/quorate/backups/chain': 'user',
     '/quorate/backups/snapshot': 'root',
+    '/quorate/usage': 'root',
     '/quorate/slow': 'root',
     '/quorate/configuration': 'root',
     // The page itself holds no data.
@@ -170,6 +172,7 @@ export const routeDemands = {
     '/quorate/backup': 'nothing',
     // These come with the token of the user who asked the other member.
     '/quorate/member/backups': 'root',
+    '/quorate/member/usage': 'root',
     '/quorate/member/slow': 'root',
     '/quorate/member/configuration': 'root',
     '/raft': 'nothing',

@@ -61,7 +61,7 @@ export class UserGuard implements Guard {
     const { from, username, authRevision } = caller;
     if (this.isOpen || isNobody(caller) || authRevision >= this.revision) return caller;
     if (!this.#parts.store.isLoggedIn(username, authRevision)) return 'invalidAuthToken';
-    return new Caller(from, username, this.revision);
+    return Object.assign(new Caller(from, username, this.revision), { usage: caller.usage });
   }
 
   /** A Go member refuses to apply the revocation of an expired lease, unless the entry names root as its user. */

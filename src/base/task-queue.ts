@@ -4,27 +4,46 @@
  *
  * The owner of the loop calls `run` once per turn. The result says when to call it again: at once, after some time, or
  * only after a task has been woken.
+ *
+ * Every other slice is reserved for the member's own tasks. The rest rotate by client, and within a client by task.
  */
+import type { Usage } from './usage.js';
 
 /**
  * One long task. A step takes about 2 ms, because the budget of a whole turn is 10 ms. It returns how many milliseconds
  * the task rests: 0 for no rest, `Infinity` until it is woken.
  */
 export interface BackgroundTask {
+  /** The client that it works for. It must not change. Undefined for the member's own work. */
+  readonly usage?: Usage | undefined;
   step(nowMs: number): number;
 }
 
 /** Slices per turn. The limit keeps a turn short however many clients ask for long work. */
 const slicesPerTurn = 4;
+/** While clients compete, no further slices begin after this time, once the member and a client have had one each. */
+const contendedTurnMs = 0.5;
+
+/** The tasks of one owner, with the time of each one's next step. The one that has waited longest is first. */
+type Tasks = Map<BackgroundTask, number>;
+
+/** The slices of a turn, each with its task unless that may run again. */
+type Stepped = (BackgroundTask | undefined)[];
 
 export class TaskQueue {
-  /** The time of each task's next step. */
-  readonly #due = new Map<BackgroundTask, number>();
+  /** Set while more than one client is active. */
+  isContended = false;
+  readonly #nowMs: () => number;
+  readonly #own: Tasks = new Map();
+  /** The client that has waited longest is first. */
+  readonly #ofClients = new Map<Usage, Tasks>();
   #paused = false;
-  /** Whether a task has been woken since the last `run` began. */
-  #woken = false;
   /** Called when a task wants to run sooner than the last `run` announced. */
   #onWake: () => void = () => {};
+
+  constructor(nowMs: () => number = () => 0) {
+    this.#nowMs = nowMs;
+  }
 
   onWake(listener: () => void): void {
     this.#onWake = listener;
@@ -32,18 +51,26 @@ export class TaskQueue {
 
   /** Adds a task, or wakes it if it is resting. */
   wake(task: BackgroundTask): void {
-    this.#due.set(task, 0);
-    this.#woken = true;
+    const { usage } = task;
+    if (usage !== undefined && !this.#ofClients.has(usage)) this.#ofClients.set(usage, new Map());
+    this.#tasksOf(usage)?.set(task, 0);
     this.#onWake();
   }
 
   remove(task: BackgroundTask): void {
-    this.#due.delete(task);
+    const { usage } = task;
+    const tasks = this.#tasksOf(usage);
+    tasks?.delete(task);
+    if (usage !== undefined && tasks?.size === 0) this.#ofClients.delete(usage);
+  }
+
+  #tasksOf(usage: Usage | undefined): Tasks | undefined {
+    return usage === undefined ? this.#own : this.#ofClients.get(usage);
   }
 
   /** Whether there is any task, running or resting, and tasks are not paused. */
   get busy(): boolean {
-    return this.#due.size > 0 && !this.#paused;
+    return this.#own.size + this.#ofClients.size > 0 && !this.#paused;
   }
 
   /** Stops all tasks until `resume`, because the data that they work on is being replaced. */
@@ -57,35 +84,67 @@ export class TaskQueue {
   }
 
   /**
-   * Runs one slice of each task that is due, or of those that have waited longest. Returns the number of milliseconds
-   * until the next call, or `Infinity` if there is nothing left to do.
+   * Runs one slice each of a few tasks that are due. Returns the number of milliseconds until the next call, or
+   * `Infinity` if there is nothing left to do.
    */
   run(nowMs: number): number {
-    let rest = Number.POSITIVE_INFINITY;
-    if (this.#paused) return rest;
-    this.#woken = false;
-    let slices = 0;
-    for (const [task, due] of [...this.#due]) {
-      if (due > nowMs) {
-        rest = Math.min(rest, due - nowMs);
-        continue;
-      }
-      if (slices++ === slicesPerTurn) return 0;
-      // The task moves to the end of the queue.
-      this.#due.delete(task);
-      this.#due.set(task, due);
-      const asked = task.step(nowMs);
-      // The step may have removed or woken its own task. In that case the rest that it asked for no longer applies.
-      if (this.#due.get(task) !== due) {
-        if (this.#due.has(task)) rest = 0;
-        continue;
-      }
-      if (asked === Number.POSITIVE_INFINITY) this.#due.delete(task);
-      else this.#due.set(task, nowMs + asked);
-      rest = Math.min(rest, asked);
+    const stepped: Stepped = [];
+    for (let before = -1; stepped.length > before && stepped.length < slicesPerTurn && !this.#paused; ) {
+      before = stepped.length;
+      this.#stepOne(this.#own, nowMs, stepped);
+      if (stepped.length < slicesPerTurn && !this.#paused) this.#stepClient(nowMs, stepped);
+      if (this.isContended && this.#nowMs() - nowMs >= contendedTurnMs) break;
     }
-    // The step may have woken other tasks.
-    if (this.#woken) for (const due of this.#due.values()) if (due <= nowMs) return 0;
-    return rest;
+    return this.#paused ? Number.POSITIVE_INFINITY : this.#restMs(nowMs);
   }
+
+  #stepClient(nowMs: number, stepped: Stepped): void {
+    for (const [usage, tasks] of this.#ofClients) {
+      const beganMs = this.#nowMs();
+      if (!this.#stepOne(tasks, nowMs, stepped)) continue;
+      usage.workMs += this.#nowMs() - beganMs;
+      const left = this.#ofClients.get(usage);
+      if (this.#ofClients.delete(usage) && left !== undefined) this.#ofClients.set(usage, left);
+      return;
+    }
+  }
+
+  /** Returns false if none of the tasks is due. */
+  #stepOne(tasks: Tasks, nowMs: number, stepped: Stepped): boolean {
+    for (const [task, due] of tasks) {
+      if (due > nowMs || stepped.includes(task)) continue;
+      tasks.delete(task);
+      tasks.set(task, stepping);
+      const restMs = task.step(nowMs);
+      // The step may have removed or woken its own task. In that case the rest that it asked for no longer applies.
+      const isUntouched = tasks.get(task) === stepping;
+      stepped.push(isUntouched ? task : undefined);
+      if (!isUntouched) return true;
+      if (restMs === Number.POSITIVE_INFINITY) this.remove(task);
+      else tasks.set(task, nowMs + restMs);
+      return true;
+    }
+    return false;
+  }
+
+  #restMs(nowMs: number): number {
+    let dueMs = firstDueMs(this.#own, nowMs);
+    for (const tasks of this.#ofClients.values()) {
+      if (dueMs <= nowMs) break;
+      dueMs = Math.min(dueMs, firstDueMs(tasks, nowMs));
+    }
+    return dueMs - nowMs;
+  }
+}
+
+const stepping = -1;
+
+/** Never before `nowMs`. */
+function firstDueMs(tasks: Tasks, nowMs: number): number {
+  let first = Number.POSITIVE_INFINITY;
+  for (const due of tasks.values()) {
+    if (due <= nowMs) return nowMs;
+    first = Math.min(first, due);
+  }
+  return first;
 }

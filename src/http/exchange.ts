@@ -61,6 +61,10 @@ function merged(common: ResponseHeaders, headers: ResponseHeaders): ResponseHead
 export abstract class Exchange {
   /** Headers of the response, whichever endpoint sends it. */
   protected common: ResponseHeaders = noHeaders;
+  /** Called once, with the status of the response and the number in its counter header. */
+  onStatus: ((status: number, count: number) => void) | undefined = undefined;
+  /** The v2 user whose password was sent, and whether it was right. */
+  login: { readonly user: string; readonly isRight: boolean } | undefined = undefined;
 
   constructor(
     public head: HttpHead,
@@ -79,6 +83,8 @@ export abstract class Exchange {
   abstract readonly writable: boolean;
   /** Sends the head at once. Otherwise it may wait for the first part of the body. */
   sendHead(): void {}
+  /** The next `lengthBytes` bytes form one chunk of HTTP/1.1, however many writes they take. */
+  beginChunk(_lengthBytes: number): void {}
   /** Takes over the bytes: the caller must not change them afterwards. */
   abstract write(bytes: Bytes): void;
   /** Ends the response, optionally with a last piece. */
@@ -102,7 +108,15 @@ export abstract class Exchange {
   keep(_serve: Serve): void {}
 
   begin(status: number, headers: ResponseHeaders): void {
+    this.reportStatus(status);
     this.writeHead(status, headers, this.common);
+  }
+
+  /** `status` is 0 if the client has left without a response. */
+  reportStatus(status: number, count = 0): void {
+    const { onStatus } = this;
+    this.onStatus = undefined;
+    onStatus?.(status, count);
   }
 
   /**
@@ -110,6 +124,7 @@ export abstract class Exchange {
    * `kind.counter` names.
    */
   reply({ status, headers, counter }: ReplyKind, body: Bytes, count = 0): void {
+    this.reportStatus(status, count);
     const counted = counter !== undefined && { [counter]: String(count) };
     this.begin(status, { ...headers, ...counted, 'Content-Length': String(body.length) });
     this.end(body.slice());

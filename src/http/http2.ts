@@ -16,7 +16,10 @@ export function plainHandler(serve: Serve, { bodyBytesMax }: { readonly bodyByte
     },
     data: (plain, bytes, start, end) => receiverOf(plain).data?.(bytes, start, end),
     requestEnded: (plain) => receiverOf(plain).received?.(),
-    aborted: (plain) => receiverOf(plain).gone?.(),
+    aborted(plain) {
+      if (plain.state instanceof Http2Exchange) plain.state.reportStatus(0);
+      receiverOf(plain).gone?.();
+    },
     drained: (plain) => receiverOf(plain).drained?.(),
   };
 }

@@ -8,10 +8,13 @@
  *
  * While the value store lags by as many bytes, writes are held back instead of proposed. They then count as unanswered.
  *
- * Leases, alarms, compactions and the members' own records are counted apart, so no other load causes them to be
- * refused. Raft's messages and keep-alives do not pass through here.
+ * At a limit, only clients that hold more than a small share are refused. Clients' leases are counted apart, and so are
+ * expiry, alarms, compactions and the members' own records, so no other load causes them to be refused.
+ * Raft's messages and keep-alives do not pass through here.
  */
+
 import { type RequestField, requestField } from '../apply/request-field.js';
+import type { Usage } from '../base/usage.js';
 
 /** Source: etcd `maxGapBetweenApplyAndCommitIndex`. */
 const applyGapMax = 5000;
@@ -20,11 +23,12 @@ export const inFlightBytesMax = 128 << 20;
 /** The limit is not lowered below this, so an election or a stalled disk causes no refusals under an ordinary load. */
 const backlogBytesMax = 8 << 20;
 /** The memory of a call that waits, apart from its request. */
-const callBytes = 1024;
+export const callBytes = 1024;
+/** A client that holds less is admitted up to twice the limit. */
+const smallShareBytes = 64 << 10;
 const measuredMs = 1000;
 
 const urgentFields: ReadonlySet<RequestField> = new Set([
-  requestField.leaseGrant,
   requestField.leaseRevoke,
   requestField.leaseCheckpoint,
   requestField.alarm,
@@ -41,11 +45,22 @@ export class InFlight {
   lowestBytes = 0;
   appliedBytes = 0;
 
-  add(requestBytes: number): void {
+  /** `share` is where each client's part is counted. */
+  constructor(readonly share?: 'writeBytes' | 'leaseBytes') {}
+
+  #addTo(usage: Usage | undefined, bytes: number): void {
+    if (usage === undefined) return;
+    if (this.share === 'writeBytes') usage.writeBytes += bytes;
+    else if (this.share === 'leaseBytes') usage.leaseBytes += bytes;
+  }
+
+  add(requestBytes: number, usage?: Usage): void {
+    this.#addTo(usage, requestBytes + callBytes);
     this.bytes += requestBytes + callBytes;
   }
 
-  remove(requestBytes: number, isApplied: boolean): void {
+  remove(requestBytes: number, isApplied: boolean, usage?: Usage): void {
+    this.#addTo(usage, -requestBytes - callBytes);
     this.bytes -= requestBytes + callBytes;
     if (isApplied) this.appliedBytes += requestBytes + callBytes;
     if (this.bytes < this.lowestBytes) this.lowestBytes = this.bytes;
@@ -53,7 +68,8 @@ export class InFlight {
 }
 
 export class Admission {
-  readonly #ordinary = new InFlight();
+  readonly #ordinary = new InFlight('writeBytes');
+  readonly #leases = new InFlight('leaseBytes');
   readonly #urgent = new InFlight();
   readonly bytesMax: number;
   /** Set while the value store lags. */
@@ -69,13 +85,21 @@ export class Admission {
 
   /** An urgent write takes the others of its batch along. */
   get holdsBack(): boolean {
-    return this.isStoreBehind && this.#urgent.bytes === 0;
+    return this.isStoreBehind && this.#urgent.bytes + this.#leases.bytes === 0;
   }
 
   /** Returns where the write must be counted, or undefined if it is refused. */
-  admit(field: RequestField, applyGap: number): InFlight | undefined {
+  admit(field: RequestField, applyGap: number, usage?: Usage): InFlight | undefined {
+    if (field === requestField.leaseGrant || (field === requestField.leaseRevoke && usage !== undefined))
+      return this.#leases.bytes < this.bytesMax ? this.#leases : this.#forSmallShare(this.#leases, usage?.leaseBytes);
     if (urgentFields.has(field)) return this.#urgent.bytes < this.bytesMax ? this.#urgent : undefined;
-    return applyGap <= applyGapMax && this.#ordinary.bytes < this.#limitBytes ? this.#ordinary : undefined;
+    if (applyGap <= applyGapMax && this.#ordinary.bytes < this.#limitBytes) return this.#ordinary;
+    // A login has no client yet, and bcrypt limits its rate.
+    return this.#forSmallShare(this.#ordinary, field === requestField.authenticate ? 0 : usage?.writeBytes);
+  }
+
+  #forSmallShare(pool: InFlight, heldBytes = smallShareBytes): InFlight | undefined {
+    return heldBytes < smallShareBytes && pool.bytes < 2 * this.bytesMax ? pool : undefined;
   }
 
   tick(nowMs: number): void {

@@ -3,9 +3,11 @@
  *
  * All have the same timeout, so they expire in the order of their ids, and only the oldest must be checked.
  */
+
 import type { Outcome } from '../apply/outcome.js';
 import type { Bytes } from '../base/bytes.js';
 import { SerialMap } from '../base/serial-map.js';
+import type { Usage } from '../base/usage.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { InFlight } from './admission.js';
 import type { ProposalWaiter } from './member-api.js';
@@ -13,6 +15,7 @@ import type { ProposalWaiter } from './member-api.js';
 class Pending {
   /** The log entry, in case it has to be proposed again. */
   entry: Bytes | undefined = undefined;
+  readonly usage: Usage | undefined;
 
   constructor(
     readonly id: number,
@@ -20,7 +23,9 @@ class Pending {
     readonly startedMs: number,
     readonly inFlight: InFlight | undefined,
     readonly bytes: number,
-  ) {}
+  ) {
+    this.usage = waiter.caller?.usage;
+  }
 }
 
 export class Proposals {
@@ -38,8 +43,8 @@ export class Proposals {
 
   /** The request's `bytes` count in `inFlight` until it has ended. */
   wait(id: number, waiter: ProposalWaiter, nowMs: number, inFlight?: InFlight, bytes = 0): Pending {
-    inFlight?.add(bytes);
     const pending = new Pending(id, waiter, nowMs, inFlight, bytes);
+    inFlight?.add(bytes, pending.usage);
     this.#pending.add(id, pending);
     return pending;
   }
@@ -54,7 +59,7 @@ export class Proposals {
 
   #take(id: number, isApplied = false): Pending | undefined {
     const pending = this.#pending.take(id);
-    pending?.inFlight?.remove(pending.bytes, isApplied);
+    pending?.inFlight?.remove(pending.bytes, isApplied, pending.usage);
     return pending;
   }
 

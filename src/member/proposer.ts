@@ -41,7 +41,7 @@ export class Proposer {
       return id;
     }
     const { member, admission, batch, proposals, ids } = this.#parts;
-    const inFlight = admission.admit(field, member.committed - member.applied);
+    const inFlight = admission.admit(field, member.committed - member.applied, waiter.caller?.usage);
     if (this.#stopped || inFlight === undefined) {
       waiter.failed(this.#stopped ? 'stopped' : 'tooManyRequests');
       return noRequest;

@@ -28,6 +28,8 @@ export interface History {
   /** Target of the last requested compaction, -1 if there was none. Older revisions must not be read. */
   readonly compactedRevision: number;
   readonly values: ValueStore;
+  /** The revision of the key's last change up to `until`; 0 if none is kept. */
+  changedAt?(key: Bytes, until: number): number;
   /**
    * The encoded `KeyValue` of `key` as of `revision`, or undefined if the key was not alive then. Valid until the next
    * call to the store.

@@ -37,6 +37,14 @@ export type KeyVisitor = (key: Bytes, state: KeyState) => boolean;
 /** Called for each revision that a compaction drops. */
 export type DroppedVisitor = (main: number, sub: number, tombstone: boolean) => void;
 
+/** Where `KeyIndex.measure` continues: at this key, with its revisions up to `until`. */
+export type SizeCursor = { readonly key: Bytes; readonly until: number };
+/** `liveBytes` is 0 for a deleted key. A long history is reported in several calls, and only the first has `liveBytes`. */
+export type SizeVisitor = (key: Bytes, liveBytes: number, oldRevisions: number, historyBytes: number) => void;
+
+/** A deletion is stored as the key alone. */
+export const tombstoneBytesOf = (key: Bytes): number => key.length + 2;
+
 /** In all methods, an undefined `end` means "every key from `key` on", and `revision` 0 means "the newest". */
 export interface KeyIndex {
   /** Number of live keys at the newest revision. */
@@ -87,6 +95,9 @@ export interface KeyIndex {
    * before it.
    */
   count(key: Bytes, end: Bytes | undefined, revision: number): number;
+
+  /** Visits all keys before `end` that have a revision, in order. Stops after about `revisionsMax` revisions. */
+  measure(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined;
 
   /**
    * Runs one slice of a compaction to `revision`, which handles about `maxKeys` keys and dropped revisions. It starts

@@ -5,9 +5,11 @@
  * off-heap index has a bug (`--plain-index`), so the two share no code. It takes more memory, and the garbage collector
  * has to walk every revision.
  */
+
 import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import type { DroppedVisitor, KeyIndex, KeyState, KeyVisitor } from './key-index.js';
+import { type SizeCursor, type SizeVisitor, tombstoneBytesOf } from './key-index.js';
 
 interface Change {
   readonly main: number;
@@ -184,6 +186,24 @@ export class PlainIndex implements KeyIndex {
       if (change === undefined) continue;
       fill(state, change);
       if (!visit(entry.key, state)) return undefined;
+    }
+    return undefined;
+  }
+
+  measure(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined {
+    let left = revisionsMax;
+    for (const { key, changes, isAlive } of this.#entries.from(from.key)) {
+      if (end !== undefined && compareBytes(key, end) >= 0) break;
+      if (left <= 0) return { key: key.slice(), until: Infinity };
+      const sizes = changes.map(({ tombstone, storedBytes }) => (tombstone ? tombstoneBytesOf(key) : storedBytes));
+      const liveBytes = isAlive ? (sizes.pop() ?? 0) : 0;
+      visit(
+        key,
+        liveBytes,
+        sizes.length,
+        sizes.reduce((sum, bytes) => sum + bytes, 0),
+      );
+      left -= changes.length;
     }
     return undefined;
   }

@@ -150,7 +150,9 @@ export class Store implements History {
   /** The error if a range that needs this much memory cannot begin now. */
   memoryRefusal(bytes: number): ErrorName | undefined {
     if (bytes > this.#selectionBytes) return 'sortExceedsMemory';
-    return bytes > 0 && this.pins.heldBytes + bytes > this.#selectionBytes ? 'tooManyRequests' : undefined;
+    // Small ranges, such as those of locks, get through while large ones use up the memory.
+    const limit = bytes < 65_536 ? 1.25 * this.#selectionBytes : this.#selectionBytes;
+    return bytes > 0 && this.pins.heldBytes + bytes > limit ? 'tooManyRequests' : undefined;
   }
 
   /** The error if `revision` cannot be read now. 0 and below mean the newest revision. */
@@ -175,6 +177,10 @@ export class Store implements History {
     const state = this.#state;
     const isThere = this.isChanging ? this.index.findAt(key, this.revision, state) : this.index.find(key, state);
     return isThere ? this.stored(state.main, state.sub) : undefined;
+  }
+
+  changedAt(key: Bytes, until: number): number {
+    return this.index.changedAt(key, until);
   }
 
   valueAt(key: Bytes, revision: number): Bytes | undefined {

@@ -75,9 +75,10 @@ export class Answers {
   /** Identifies the caller; undefined if the call was refused because its token is invalid. */
   callerOf(call: Call): Caller | undefined {
     const caller = this.guard.identify(call);
-    if (typeof caller !== 'string') return caller;
-    refuse(call, caller);
-    return undefined;
+    if (typeof caller === 'string') return void refuse(call, caller);
+    // The connection's caller may have been replaced while the request waited.
+    caller.usage ??= call.usage;
+    return caller;
   }
 
   /**
@@ -124,6 +125,7 @@ export class Answers {
 
 export function refuse(call: Call, name: ErrorName): void {
   const { code, text } = errors[name];
+  if (call.usage !== undefined && (name === 'tooManyRequests' || name === 'tooManyWatchers')) call.usage.refused++;
   call.fail(code, text);
 }
 

@@ -7,6 +7,7 @@ import { isDeferred, type Piece } from '../apply/answer-body.js';
 import { answerBytesMax } from '../apply/outcome.js';
 import type { CallPermission } from '../auth/call-permission.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
+import type { Usage } from '../base/usage.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import { refuse, refuseTooLarge } from './answers.js';
@@ -20,6 +21,7 @@ interface LargeAnswerParts {
 }
 
 export class LargeAnswer implements BackgroundTask {
+  readonly usage: Usage | undefined;
   readonly #call: Call;
   readonly #pieces: Piece[];
   readonly #ranges: DeferredRanges | undefined;
@@ -36,6 +38,7 @@ export class LargeAnswer implements BackgroundTask {
     const deferred = pieces.filter(isDeferred);
     this.#ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
     this.#call = call;
+    this.usage = call.usage;
     this.#pieces = pieces;
     this.#taskQueue = taskQueue;
     this.#permission = permission;

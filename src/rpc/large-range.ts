@@ -5,10 +5,12 @@
  * The response starts with its length, so the length is computed before the first value is read. Only one part is in
  * memory at a time.
  */
+
 import { answerBytesMax } from '../apply/outcome.js';
 import type { CallPermission } from '../auth/call-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
+import type { Usage } from '../base/usage.js';
 import type { RangeCursor } from '../mvcc/range-cursor.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
@@ -23,6 +25,7 @@ const planKeys = 8000;
 const partsPerSlice = 2;
 
 export class LargeRange implements BackgroundTask {
+  readonly usage: Usage | undefined;
   readonly #call: Call;
   readonly #cursor: RangeCursor;
   readonly #answers: Answers;
@@ -44,6 +47,7 @@ export class LargeRange implements BackgroundTask {
     { revision, request }: { readonly revision: number; readonly request: Bytes },
   ) {
     this.#call = call;
+    this.usage = call.usage;
     this.#cursor = cursor;
     this.#answers = parts.answers;
     this.#taskQueue = parts.taskQueue;

@@ -27,5 +27,10 @@ export function checkLease(
   const { guard } = answers;
   const slot = guard.isOpen ? -1 : leases.slotOf(asked.id);
   if (slot < 0) return checked(undefined);
-  inSlices(taskQueue, (budget) => leaseRefusal({ guard, caller, leases, budget }, slot, asked.access), checked);
+  inSlices(
+    taskQueue,
+    (budget) => leaseRefusal({ guard, caller, leases, budget }, slot, asked.access),
+    checked,
+    caller.usage,
+  );
 }

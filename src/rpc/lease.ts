@@ -157,13 +157,18 @@ function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Met
       }
       return writer;
     }
-    inSlices(taskQueue, list, (listed) => {
-      if (typeof listed === 'string') return reply.refuse(listed);
-      const writer = answers.begin(answers.front.revision);
-      answers.header.write(writer);
-      writer.raw(listed.bytes, 0, listed.at);
-      reply.call.reply(writer.bytes, 0, writer.at);
-    });
+    inSlices(
+      taskQueue,
+      list,
+      (listed) => {
+        if (typeof listed === 'string') return reply.refuse(listed);
+        const writer = answers.begin(answers.front.revision);
+        answers.header.write(writer);
+        writer.raw(listed.bytes, 0, listed.at);
+        reply.call.reply(writer.bytes, 0, writer.at);
+      },
+      caller.usage,
+    );
   });
 }
 

@@ -4,9 +4,11 @@
  * Source: etcd's `rangeStream`. The first chunk has 10 keys. The number doubles while chunks are small, and halves when
  * they are large. Only the last chunk has the header, `more` and `count`.
  */
+
 import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
+import type { Usage } from '../base/usage.js';
 import { sliceCost, type Work } from '../base/work.js';
 import type { ReadWaiter } from '../member/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
@@ -72,6 +74,7 @@ export class RangeStreamMethod implements Method {
 }
 
 class RangeStream implements BackgroundTask, ReadWaiter {
+  readonly usage: Usage | undefined;
   readonly #call: Call;
   readonly #request: RangeRequest;
   readonly #parts: RangeStreamParts;
@@ -87,6 +90,7 @@ class RangeStream implements BackgroundTask, ReadWaiter {
 
   constructor(call: Call, request: RangeRequest, parts: RangeStreamParts) {
     this.#call = call;
+    this.usage = call.usage;
     this.#request = request;
     this.#parts = parts;
     this.#cursor = new RangeCursor(parts.store);

@@ -2,6 +2,7 @@
  * `KV.Range`: answered within the call if the member can serve reads right away, and otherwise when the read index is
  * confirmed. A range that is too large for one turn continues as a `LargeRange`.
  */
+
 import { requestField } from '../apply/request-field.js';
 import { beginRequest } from '../apply/request-span.js';
 import type { Bytes } from '../base/bytes.js';
@@ -17,6 +18,7 @@ import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { writeRangeEnd, writeRangeKv } from '../wire/messages/kv-responses.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { type Answers, refuse, refuseMalformed } from './answers.js';
+import type { FairShares } from './clients/fair-shares.js';
 import { LargeRange, wholeBytesMax, wholeKeysMax } from './large-range.js';
 import { PendingRead } from './pending-read.js';
 import { validateRange } from './validate.js';
@@ -26,6 +28,7 @@ export interface RangeParts {
   readonly store: Store;
   readonly taskQueue: TaskQueue;
   readonly counters: ServerCounters;
+  readonly shares?: FairShares;
 }
 
 export class RangeMethod implements Method {
@@ -61,12 +64,13 @@ export class RangeMethod implements Method {
     if (request.serializable || this.#front.readsNow) return this.#answerTimed(call, request, beganMs);
     const kept = bytes.slice(start, end);
     call.state = kept;
-    this.#front.readIndex(
-      new PendingRead(call, () => {
-        request.decode(kept, 0, kept.length);
-        this.#answerTimed(call, request, beganMs);
-      }),
-    );
+    const read = () => {
+      request.decode(kept, 0, kept.length);
+      this.#answerTimed(call, request, beganMs);
+    };
+    // All reads of a round are confirmed at once, and a list may take a millisecond.
+    const shares = isPlainGet(request) ? undefined : this.#parts.shares;
+    this.#front.readIndex(new PendingRead(call, shares === undefined ? read : () => shares.continueRead(call, read)));
   }
 
   drained(call: Call): void {

@@ -2,10 +2,12 @@
  * Read-only transactions. They are not proposed. They read this member's state at one revision, which is protected from
  * compaction until they end. A transaction that is too expensive for one turn continues in slices.
  */
+
 import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
+import type { Usage } from '../base/usage.js';
 import { sliceCost, type Work } from '../base/work.js';
 import type { Pinned } from '../mvcc/pins.js';
 import type { Store } from '../mvcc/store.js';
@@ -69,6 +71,7 @@ export class ReadTxns {
 
 export class LargeReadTxn implements BackgroundTask, Pinned {
   readonly pinnedRevision: number;
+  readonly usage: Usage | undefined;
   readonly #call: Call;
   readonly #work: Work<Outcome>;
   readonly #applier: TxnApplier;
@@ -91,6 +94,7 @@ export class LargeReadTxn implements BackgroundTask, Pinned {
     parts: ReadTxnParts,
   ) {
     this.#call = call;
+    this.usage = call.usage;
     this.#work = reading.work;
     this.#applier = applier;
     this.#parts = parts;

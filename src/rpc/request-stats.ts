@@ -68,6 +68,7 @@ export function logRequestStats(parts: RequestStatsParts, slow: SlowCall): void 
     'response count': counts.responseCount,
     'response size': kind === undefined ? -1 : answerBytes,
     'request content': counts.content,
+    client: call.usage?.name,
   };
   if (log.debugEnabled) log.debug('request stats', fields);
   else log.warn('request stats', fields);

@@ -21,6 +21,7 @@ export interface RequestTracesParts extends Omit<RequestStatsParts, 'warningMs'>
 }
 
 export interface Trace {
+  readonly client?: string | undefined;
   readonly operation: string;
   readonly details: Details;
   readonly tookMs: number;
@@ -113,7 +114,8 @@ export class RequestTraces {
     const longMs = traceMs / (steps.length + 1);
     const shownSteps = steps.filter(([, stepMs]) => stepMs > longMs);
     const details = [...kind.details(this.#requestOf(kind, slow)), ...detailsOf(kind, answer)];
-    this.#parts.seen({ operation: kind.operation, details, tookMs, steps });
+    const client = call.usage?.name;
+    this.#parts.seen({ operation: kind.operation, details, tookMs, steps, client });
     log.info('trace', {
       trace_id: ++this.#lastId,
       operation: kind.operation,
@@ -123,6 +125,7 @@ export class RequestTraces {
       end: timeAgo(0),
       steps: shownSteps.map(([name, stepMs]) => `'${name}'  (duration: ${printDuration(stepMs)})`),
       step_count: shownSteps.length,
+      ...(client !== undefined && { client }),
     });
   }
 

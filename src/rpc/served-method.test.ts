@@ -1,13 +1,17 @@
 // Proves: a stream that requires a leader ends when there has been none for three election timeouts, and no sooner.
 // Messages that arrive while the store is being replaced are delivered afterwards, in order.
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Credentials } from '../auth/caller.js';
+import { openGuard } from '../auth/guard.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import type { ReadWaiter } from '../member/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { Call, Method } from '../wire/grpc/service.js';
+import { FairShares } from './clients/fair-shares.js';
+import { Meter } from './clients/meter.js';
 import { LeaderWatch } from './leader-watch.js';
 import { ServedMethod, Waiting } from './served-method.js';
 
@@ -92,6 +96,13 @@ function served(kind: Method['kind'] = 'bidi') {
       },
       leaders,
       waiting,
+      meter: new Meter(openGuard, 0),
+      shares: new FairShares({
+        member: { requestTimeoutMs: 7000, nowMs: () => 0 },
+        taskQueue: { isContended: false },
+        counters: { fastestWriteMs: 1 },
+        bufferScale: 1,
+      }),
       guard,
       member,
     }),

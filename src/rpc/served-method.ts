@@ -1,8 +1,9 @@
 /**
  * Wraps a method for a member of a cluster. Messages wait while a snapshot from the leader replaces the store, and while
  * this member has not yet applied the login that created the caller's token. Streams that require a leader end if there
- * is none.
+ * is none. Each request is counted for its client, and begins when that client's share allows.
  */
+
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
@@ -10,6 +11,8 @@ import type { ReadWaiter } from '../member/member-api.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { refuse } from './answers.js';
+import type { FairShares, Lane } from './clients/fair-shares.js';
+import type { Meter } from './clients/meter.js';
 import type { LeaderWatch } from './leader-watch.js';
 
 /** Limit for the memory of all waiting messages together. Further messages are refused. */
@@ -33,6 +36,8 @@ export interface ServedMethodParts {
   readonly boundary: Pick<Boundary, 'isHalted' | 'caught'>;
   readonly leaders: LeaderWatch;
   readonly waiting: Waiting;
+  readonly meter: Meter;
+  readonly shares: FairShares;
   readonly guard: Pick<Guard, 'isOpen' | 'loginEntry'>;
   readonly member: { readonly applied: number; readIndex(waiter: ReadWaiter): void };
 }
@@ -41,11 +46,14 @@ export class ServedMethod implements Method {
   readonly kind: Method['kind'];
   readonly standing: boolean;
   readonly #method: Method;
+  /** Undefined for a method that is never delayed. */
+  readonly #lane: Lane | undefined;
   readonly #parts: ServedMethodParts;
   /** What each call whose token is not known yet still has to deliver, in order. */
   readonly #early = new Map<Call, (() => void)[]>();
 
-  constructor(method: Method, parts: ServedMethodParts) {
+  constructor(method: Method, parts: ServedMethodParts, lane?: Lane) {
+    this.#lane = lane;
     this.kind = method.kind;
     this.standing = method.standing === true;
     this.#method = method;
@@ -53,13 +61,14 @@ export class ServedMethod implements Method {
   }
 
   open(call: Call): void {
+    if (this.kind === 'bidi') this.#parts.meter.clientOf(call);
     if (this.kind === 'unary' || this.#parts.leaders.admit(call, this.#method)) this.#method.open?.(call);
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
     const { restoring, guard } = this.#parts;
     if (!restoring.active && (guard.isOpen || !this.#isEarly(call))) {
-      return this.#deliver(call, bytes, start, end);
+      return this.#begin(call, bytes, start, end);
     }
     const { waiting } = this.#parts;
     const held = end - start + messageBytes;
@@ -68,7 +77,7 @@ export class ServedMethod implements Method {
     const kept = bytes.slice(start, end);
     this.#later(call, () => {
       waiting.bytes -= held;
-      if (!call.ended) this.#deliver(call, kept, 0, kept.length);
+      if (!call.ended) this.#begin(call, kept, 0, kept.length);
     });
   }
 
@@ -90,6 +99,21 @@ export class ServedMethod implements Method {
     } catch (cause) {
       boundary.caught(cause);
     }
+  }
+
+  #begin(call: Call, bytes: Bytes, start: number, end: number): void {
+    const { meter, shares } = this.#parts;
+    const usage = meter.count(call, bytes, start, end);
+    const lane = this.#lane;
+    if (shares.arrived(usage, lane, call.receivedMs)) {
+      const beganMs = shares.nowMs();
+      this.#deliver(call, bytes, start, end);
+      shares.charge(usage, beganMs, call.ended ? 0 : end - start);
+    } else if (lane !== undefined) this.#delay(call, lane, bytes.slice(start, end));
+  }
+
+  #delay(call: Call, lane: Lane, kept: Bytes): void {
+    this.#parts.shares.delay(call, lane, kept.length, () => this.#deliver(call, kept, 0, kept.length));
   }
 
   #deliver(call: Call, bytes: Bytes, start: number, end: number): void {

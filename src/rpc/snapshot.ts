@@ -5,12 +5,14 @@
  * As in etcd, each message has 32 KiB and says how many bytes remain. The database is generated as fast as the client
  * reads, so only a few pieces are in memory.
  */
+
 import type { CallPermission } from '../auth/call-permission.js';
 import type { Bytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
 import { printBytes, printDuration } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import type { BackgroundTask, TaskQueue } from '../base/task-queue.js';
+import type { Usage } from '../base/usage.js';
 import type { DatabaseDump } from '../member/snapshot/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
@@ -75,6 +77,7 @@ class SnapshotMethod implements Method {
 }
 
 class SnapshotStream implements BackgroundTask {
+  readonly usage: Usage | undefined;
   readonly #call: Call;
   readonly #parts: SnapshotParts;
   readonly #permission: CallPermission;
@@ -88,6 +91,7 @@ class SnapshotStream implements BackgroundTask {
 
   constructor(call: Call, parts: SnapshotParts, permission: CallPermission) {
     this.#call = call;
+    this.usage = call.usage;
     this.#parts = parts;
     this.#permission = permission;
     this.#version = parts.storageVersion();

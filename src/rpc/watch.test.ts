@@ -197,7 +197,7 @@ test('progress on request and at intervals', () => {
   deepEqual(client.progress(), []);
 });
 
-test('a full stream gets no events, its requests are not read, and no event is lost', () => {
+test('a full stream gets no events, only its cancels are read without end, and no event is lost', () => {
   const server = new Server();
   const client = server.open();
   client.create({ key });
@@ -205,9 +205,11 @@ test('a full stream gets no events, its requests are not read, and no event is l
   server.put('k', '1');
   server.put('k', '2');
   equal(server.hub.slowWatchers, 1);
-  client.cancel(7n);
-  ok(client.call.paused);
+  for (let i = 0; i < 200; i++) client.cancel(7n);
+  equal(client.call.paused, false);
   deepEqual(client.take(), []);
+  for (let i = 0; i < 101; i++) client.create({ key: Uint8Array.of(i) });
+  ok(client.call.paused);
   client.call.drain();
   equal(client.call.paused, false);
   while (server.hub.catchUp());

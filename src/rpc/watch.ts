@@ -3,7 +3,7 @@
  * cancel.
  *
  * The client's half-close does not end the stream: it gets events until it cancels. While the client reads too slowly,
- * the hub holds its events back and catches up later, and its messages are not read.
+ * the hub holds its events back and catches up later.
  */
 
 import { type Caller, callerOf } from '../auth/caller.js';
@@ -12,6 +12,7 @@ import type { Bytes } from '../base/bytes.js';
 import { compareBytes, text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { endOfKey } from '../base/range-ends.js';
+import type { Usage } from '../base/usage.js';
 import type { MemberApi } from '../member/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
 import type { WatchHub } from '../mvcc/watch/hub.js';
@@ -29,6 +30,8 @@ import { invalidWatchId, WatchAnswers } from './watch-answers.js';
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
 const overheadBytes = 512 * 1024;
 export const progressNotifyMinMs = 100;
+const unreadResponsesMax = 100;
+const smallShareBytes = 256 << 10;
 const smallestKey = Uint8Array.of(0);
 
 export interface WatchParts {
@@ -49,6 +52,9 @@ export interface WatchOptions {
 /** One client's stream. */
 class ClientWatch implements WatchSink {
   readonly stream: WatchStream;
+  readonly usage: Usage | undefined;
+  /** Requests since the client stopped reading, apart from those that cancel a watcher. */
+  unreadResponses = 0;
   /** The last caller who was permitted to watch, and the auth revision for which that holds. */
   caller: Caller | undefined;
   #checkedRevision = 0;
@@ -65,6 +71,7 @@ class ClientWatch implements WatchSink {
     /** When the next progress notifications are due. */
     public progressDueMs: number,
   ) {
+    this.usage = call.usage;
     this.stream = hub.open(this);
   }
 
@@ -129,7 +136,7 @@ export class WatchMethod implements Method {
   }
 
   open(call: Call): void {
-    if (this.#hub.memoryBytes > this.#watcherBytes()) return refuse(call, 'tooManyWatchers');
+    if (this.#isFullFor(call)) return refuse(call, 'tooManyWatchers');
     const client = new ClientWatch(
       call,
       this.#answers,
@@ -171,8 +178,15 @@ export class WatchMethod implements Method {
       case 'none':
         break;
     }
-    // Responses to requests are sent even to a slow client, so its requests are paused instead.
-    if (!call.writable) call.pause();
+    // Responses are sent even to a slow client, so its requests are paused instead. Cancels are bounded by its watchers,
+    // and must be read on: etcd's client does not read while it sends them.
+    if (!call.writable && union.kind !== 'cancel' && ++client.unreadResponses > unreadResponsesMax) call.pause();
+  }
+
+  /** A client with few watchers gets some more when others have used up the memory. */
+  #isFullFor({ usage }: Call): boolean {
+    const isSmall = usage !== undefined && usage.watchBytes < smallShareBytes;
+    return this.#hub.memoryBytes > this.#watcherBytes() * (isSmall ? 1.125 : 1);
   }
 
   canceled(call: Call): void {
@@ -181,8 +195,9 @@ export class WatchMethod implements Method {
 
   drained(call: Call): void {
     if (!(call.state instanceof ClientWatch)) return;
+    call.state.unreadResponses = 0;
     call.resume();
-    this.#hub.drained(call.state.stream);
+    if (call.state instanceof ClientWatch) this.#hub.drained(call.state.stream);
   }
 
   /**
@@ -252,7 +267,7 @@ export class WatchMethod implements Method {
     const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
     if (forbidden !== undefined) return reasonOf(forbidden);
     client.caller = typeof caller === 'string' ? undefined : caller;
-    if (this.#hub.memoryBytes > this.#watcherBytes()) return errors.tooManyWatchers.text;
+    if (this.#isFullFor(client.call)) return errors.tooManyWatchers.text;
     const isEmpty = rangeEnd.length > 0 && !isOpenEnd(rangeEnd) && compareBytes(key, rangeEnd) >= 0;
     return isEmpty ? errors.watchRangeEmpty.text : undefined;
   }

@@ -63,7 +63,11 @@ export class WriteReply implements ProposalWaiter {
         const writer = answers.begin(outcome.revision);
         answers.header.write(writer);
         const [body = noBytes, ...rest] = outcome.body;
-        if (rest.length > 0) return LargeAnswer.send(call, [writer.copy(), body, ...rest], this.parts, permission);
+        if (rest.length > 0) {
+          call.observer?.replied(writer.bytes, 0, writer.at);
+          call.observer?.replied(body, 0, body.length);
+          return LargeAnswer.send(call, [writer.copy(), body, ...rest], this.parts, permission);
+        }
         writer.raw(body, 0, body.length);
         return call.reply(writer.bytes, 0, writer.at);
       }

@@ -7,6 +7,7 @@ import type { TaskQueue } from '../base/task-queue.js';
 import type { Expirations } from '../diagnosis/vitals.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { AccessRules } from '../http/access.js';
+import { withAudit } from '../http/audited-routes.js';
 import { backupStatusRoute } from '../http/backup-status.js';
 import { type ClientPort, clientPort, metricsPort, versionRoute } from '../http/client-port.js';
 import type { Profiler } from '../http/debug/profiler.js';
@@ -92,7 +93,7 @@ export function endpointsOf(
 ): Endpoints {
   const { member, members, reconfiguration, storageVersion, counters, log } = assembled;
   const { recorder, slowRequests, gateway, taskQueue } = parts;
-  const { lessor, hashing, localLogins } = parts.services;
+  const { lessor, hashing, localLogins, meter } = parts.services;
   const identity = {
     memberId: idToHex(member.memberId),
     clusterVersion: () => members.version,
@@ -134,12 +135,12 @@ export function endpointsOf(
   const comparison = parts.services.hashCheck;
   const vitalsReader = new VitalsReader(() => samplesAmong(port.families()));
   const settings = options.settings ?? [];
-  const instruments = { recorder, comparison, slowRequests, settings, taskQueue, vitalsReader, localLogins };
+  const instruments = { recorder, comparison, slowRequests, settings, taskQueue, vitalsReader, localLogins, meter };
   const views = bodilessRoutes(withinBoundary(assembled.boundary, viewRoutes(assembled, instruments, options.rules)));
   const page = options.page === undefined ? [] : pageRoutes(options.page);
   const old = assembled.options.servesV2 ? v2RoutesOf(assembled, keyRequests, parts) : [];
   return {
-    client: clientPort(port, options.rules, gateway, new Map([...views, ...page, ...old])),
+    client: withAudit(meter, clientPort(port, options.rules, gateway, new Map([...views, ...page, ...old]))),
     metrics: metricsPort(port),
     peer: portRouter(
       'peer',
@@ -169,12 +170,17 @@ export function endpointsOf(
   };
 }
 
-function v2RoutesOf(assembled: Assembled, requests: KeyRequests, { taskQueue, passwords }: EndpointParts): Routes {
+function v2RoutesOf(
+  assembled: Assembled,
+  requests: KeyRequests,
+  { taskQueue, passwords, services }: EndpointParts,
+): Routes {
   const { resources: room, reconfiguration, restoring, wallMs } = assembled;
   const isRestoring = () => restoring.active;
   const { usersByCertificate } = assembled.options;
   const own = {
     requests,
+    meter: services.meter,
     changes: reconfiguration,
     room,
     taskQueue,

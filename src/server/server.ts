@@ -19,6 +19,7 @@ import { Recorder } from '../http/ui-api/recorder.js';
 import { SlowRequests } from '../http/ui-api/slow-requests.js';
 import { type Assembled, type AssemblyParts, assemble } from '../member/assembly.js';
 import type { MemberOptions } from '../member/options.js';
+import type { AuditSink } from '../rpc/clients/audit-log.js';
 import { learnerServices } from '../rpc/learner.js';
 import { logRequestStats } from '../rpc/request-stats.js';
 import { RequestTraces, traceMs } from '../rpc/request-traces.js';
@@ -47,6 +48,7 @@ export interface ServerOptions {
   readonly httpApart: boolean;
   /** Handlers that need the whole body of an HTTP request refuse longer ones. */
   readonly bodyBytesMax: number;
+  readonly audit?: AuditSink | undefined;
 }
 
 /** The environment of a server. */
@@ -64,7 +66,7 @@ export class Server {
   readonly gateway: Gateway;
   /** The HTTP endpoints of each kind of port. */
   readonly http: { readonly client: Serve; readonly metrics: Serve; readonly peer: Serve };
-  readonly #taskQueue = new TaskQueue();
+  readonly #taskQueue: TaskQueue;
   readonly #compaction: CompactionTask;
   readonly #catchUp: BackgroundTask;
   readonly #slowRequests: SlowRequests;
@@ -73,12 +75,14 @@ export class Server {
     const assembled = assemble(options.member, parts);
     const { world } = parts;
     this.assembled = assembled;
+    this.#taskQueue = new TaskQueue(() => world.nowMs());
     const maintenance = storeMaintenance(assembled, this.#taskQueue, (done) => parts.defragment(done));
     this.services = memberServices(assembled, this.#taskQueue, maintenance, {
       maxTxnOps: options.maxTxnOps,
       progressNotifyMs: options.progressNotifyMs,
       random: (below) => world.random(below),
       passwords: parts.passwords,
+      audit: options.audit,
     });
     this.#slowRequests = new SlowRequests(() => world.wallMs());
     const methods = this.#offered();
@@ -98,7 +102,15 @@ export class Server {
     const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
     this.grpc = createGrpcServer(methods, { ...plain, ...calls });
     this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world);
-    this.#catchUp = { step: () => (assembled.hub.catchUp() ? 0 : Number.POSITIVE_INFINITY) };
+    this.#catchUp = { step: () => this.#catchUpWatchers() };
+  }
+
+  #catchUpWatchers(): number {
+    const { hub, member } = this.assembled;
+    const beganMs = member.nowMs();
+    const isBehind = hub.catchUp();
+    if (hub.servedClient !== undefined) hub.servedClient.workMs += member.nowMs() - beganMs;
+    return isBehind ? 0 : Number.POSITIVE_INFINITY;
   }
 
   /** Starts the member, which applies what is left in its log. */
@@ -143,10 +155,18 @@ export class Server {
 
   #endTurn(): boolean {
     const { member, hub, restoring } = this.assembled;
+    const { shares } = this.services;
+    if (!restoring.active) shares.endTurn();
     member.endTurn();
     if (hub.isBehind) this.#taskQueue.wake(this.#catchUp);
     if (this.#compaction.isDue) this.#taskQueue.wake(this.#compaction);
-    return this.#taskQueue.busy || member.isApplying || restoring.wantsStep || member.messagesDueMs < Infinity;
+    return (
+      this.#taskQueue.busy ||
+      shares.hasWork ||
+      member.isApplying ||
+      restoring.wantsStep ||
+      member.messagesDueMs < Infinity
+    );
   }
 
   /**
@@ -163,7 +183,7 @@ export class Server {
     const isApplying = member.applyMore();
     const nowMs = member.nowMs();
     const restMs = Math.min(this.#taskQueue.run(nowMs), Math.max(0, member.messagesDueMs - nowMs));
-    return isApplying || restoring.wantsStep ? 0 : restMs;
+    return isApplying || restoring.wantsStep || (this.services.shares.hasWork && !restoring.active) ? 0 : restMs;
   }
 
   /** Compares this member's history with the other members' before it serves. `fault` is the reason if it must not. */
@@ -178,6 +198,7 @@ export class Server {
 
   /** Refuses all requests from now on, including those that are waiting. */
   stop(): void {
+    this.services.shares.stop();
     this.assembled.boundary.run(() => this.assembled.member.stop());
     this.assembled.store.values.space?.stopWaiting();
   }

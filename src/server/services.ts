@@ -17,6 +17,9 @@ import type { ReadWaiter } from '../member/member-api.js';
 import { PeerLessor } from '../member/peer-lessor.js';
 import { Answers } from '../rpc/answers.js';
 import { authMethods } from '../rpc/auth.js';
+import { AuditLog, type AuditSink } from '../rpc/clients/audit-log.js';
+import { FairShares, lanes } from '../rpc/clients/fair-shares.js';
+import { Meter } from '../rpc/clients/meter.js';
 import { clusterMethods } from '../rpc/cluster.js';
 import { clusterMaintenanceMethods } from '../rpc/cluster-maintenance.js';
 import { electionMethods } from '../rpc/election.js';
@@ -38,6 +41,7 @@ export interface ServiceOptions {
   readonly progressNotifyMs: number;
   random(below: number): number;
   readonly passwords: Passwords;
+  readonly audit?: AuditSink | undefined;
 }
 
 export interface MemberServices {
@@ -50,6 +54,8 @@ export interface MemberServices {
   readonly corruption: CorruptionChecker;
   readonly localLogins: LocalLogins;
   readonly hashCheck: HashCheck;
+  readonly meter: Meter;
+  readonly shares: FairShares;
 }
 
 /** `taskQueue` runs the long tasks of the services in slices. */
@@ -77,6 +83,17 @@ export function memberServices(
   const lessor = lessorOf(assembled, taskQueue);
   const acquisition = { answers, store, hub, room, taskQueue, nextLeaseId };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
+  const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit));
+  const shares = new FairShares({
+    member,
+    taskQueue,
+    counters: counters.server,
+    bufferScale: assembled.options.bufferScale,
+  });
+  member.onTick((nowMs) => {
+    meter.tick(nowMs);
+    shares.tick(nowMs);
+  });
   const services = new Map([
     ...authMethods({ answers, store: auth, passwords, resources }),
     ...loginMethods({ answers, store: auth, tokens, localLogins, passwords, log }),
@@ -91,6 +108,7 @@ export function memberServices(
       maxRequestBytes,
       outOfSpace,
       resources,
+      shares,
       counters: counters.server,
     }),
     ...watchMethods(watch),
@@ -118,13 +136,35 @@ export function memberServices(
   member.onTick((nowMs) => leaders.tick(nowMs));
   const { restoring, boundary } = assembled;
   restoring.follow({ began: () => taskQueue.pause(), ended: () => taskQueue.resume() });
-  const whole = { restoring, boundary, leaders, waiting: new Waiting(assembled.options.bufferScale), member };
+  const whole = {
+    restoring,
+    boundary,
+    leaders,
+    waiting: new Waiting(assembled.options.bufferScale),
+    member,
+    meter,
+    shares,
+  };
   const served = [...services].map(([path, method]) => {
     const demand = methodDemands[path];
     check(demand !== undefined, `${path} has a row in auth/demands.ts`);
-    return [path, new ServedMethod(method, { ...whole, guard: demand === 'nothing' ? openGuard : guard })] as const;
+    return [
+      path,
+      new ServedMethod(method, { ...whole, guard: demand === 'nothing' ? openGuard : guard }, lanes[path]),
+    ] as const;
   });
-  return { methods: new Map(served), watch, health, lessor, hashing: maintenance, corruption, hashCheck, localLogins };
+  return {
+    methods: new Map(served),
+    watch,
+    health,
+    lessor,
+    hashing: maintenance,
+    corruption,
+    hashCheck,
+    localLogins,
+    meter,
+    shares,
+  };
 }
 
 function corruptionChecker({ member, members, peers, log, store }: Assembled, hashing: KvHashing): CorruptionChecker {

@@ -41,6 +41,12 @@ export const logging = {
     text,
     'Rotation settings: maximum size in MB, age in days, number of old files, local time, compression.',
   ),
+  auditLogPath: option(
+    'audit-log-path',
+    '',
+    text,
+    'Record writes, administration and failed logins in this file, or on stdout. It is rotated by --log-rotation-config-json.',
+  ),
   warningApplyDurationMs: option(
     'warning-apply-duration',
     100,

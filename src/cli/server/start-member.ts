@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { quotaBytesOf } from '../../apply/quota.js';
+import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { logFolderOf, restoreMarkerIn } from '../../disk/member-folders.js';
@@ -10,6 +11,7 @@ import { logExists } from '../../disk/wal.js';
 import { bcryptCosts } from '../../host/bcrypt-passwords.js';
 import { tokensOf } from '../../host/credentials/auth-token.js';
 import { type HostSettings, hostOptionsOf } from '../../host/host-options.js';
+import { openAuditFile } from '../../host/logging/audit-file.js';
 import { builtPage } from '../../host/page-files.js';
 import { memoryLimitBytes } from '../../host/process/memory-limit.js';
 import { memberDefaults, requestDefaults } from '../../member/options.js';
@@ -23,6 +25,7 @@ import { discoveryOf } from './discovery.js';
 import { type FeatureName, featureEnabled, featureGates, featureNames } from './feature-gates.js';
 import type { RunningMember } from './launch.js';
 import { localAddressOf } from './local-address.js';
+import { readRotation } from './log-rotation.js';
 import { logMemorySizes, memorySizes } from './memory-sizes.js';
 import { pauseOptimizerWhileStarved } from './optimizer.js';
 import type { Config } from './options.js';
@@ -47,7 +50,9 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   logTls('client', tls.client, log);
   const localAddress = localAddressOf(config, log);
   const tracing = tracingOf(config, log);
+  const audit = auditFileOf(config, log);
   const settings: HostSettings = {
+    audit: audit?.write,
     member: {
       ...memberOptions(config),
       ...sizes.member,
@@ -121,9 +126,22 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     stopped,
     async stop() {
       await host.stop();
+      audit?.flush();
       await tracing?.close();
     },
   };
+}
+
+function auditFileOf({ auditLogPath: path, logRotationConfigJson, logOutputs }: Config, log: Logger) {
+  if (path === '') return undefined;
+  try {
+    if (path === 'stderr' || logOutputs.includes(path)) throw new Error('the audit log needs an output of its own');
+    const rotation = readRotation([], logRotationConfigJson);
+    if (!rotation.ok) throw new Error(rotation.why);
+    return openAuditFile(path, rotation.value, log);
+  } catch (cause) {
+    throw new Error(`--audit-log-path: ${faultText(cause)}`, { cause });
+  }
 }
 
 /** The inspector is only loaded if it is needed. */

@@ -82,7 +82,11 @@ export class LogFile implements OpenFile {
 
   /** Opens the file at the path. A new one gets the mode and the owner of `before`. */
   async #open(before: Stats | undefined): Promise<void> {
-    const fd = await openFile(this.#path, 'a', (before?.mode ?? plainMode) & plainMode);
+    const fd = await openFile(
+      this.#path,
+      'a',
+      (before?.mode ?? (this.#old === undefined ? plainMode : rotatedMode)) & plainMode,
+    );
     const { size, ino, uid, gid } = fstatSync(fd);
     if (before !== undefined && (uid !== before.uid || gid !== before.gid))
       await chown(this.#path, before.uid, before.gid).catch(() => {});

@@ -4,7 +4,9 @@
  *
  * The price is that a process that is killed loses the lines of its last turn. At any other end, `flush` writes them.
  */
+
 import { fstatSync, write, writeSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { faultText } from '../../base/fault.js';
 import { type Losses, type Sink, waitingBytesMax } from './log-sink.js';
@@ -26,6 +28,7 @@ export class LogWriter implements Sink {
   readonly reopen: (() => void) | undefined;
   readonly #file: OpenFile;
   readonly #losses: Losses;
+  readonly #gatherMs: number;
   #waiting: string[] = [];
   #waitingBytes = 0;
   #busy = false;
@@ -34,7 +37,9 @@ export class LogWriter implements Sink {
   /** The file ends with half a line, because the disk was full. */
   #torn = false;
 
-  constructor(file: OpenFile, losses: Losses) {
+  /** Each write first waits `gatherMs` for more lines. */
+  constructor(file: OpenFile, losses: Losses, gatherMs = 0) {
+    this.#gatherMs = gatherMs;
     this.#file = file;
     this.#losses = losses;
     this.reopen = file.reopen?.bind(file);
@@ -61,6 +66,7 @@ export class LogWriter implements Sink {
   async #writeAll(): Promise<void> {
     this.#busy = true;
     while (this.#waiting.length > 0) {
+      if (this.#gatherMs > 0) await sleep(this.#gatherMs);
       const preparation = this.#file.prepare?.(this.#waitingBytes);
       if (preparation !== undefined) await preparation;
       const { lines, bytes } = this.#take();

@@ -43,7 +43,7 @@ function standardSink(name: 'stderr' | 'stdout', losses: Losses): Sink {
   return sink;
 }
 
-function openStandard(name: 'stderr' | 'stdout', losses: Losses): Sink {
+export function openStandard(name: 'stderr' | 'stdout', losses: Losses): Sink {
   const fd = name === 'stdout' ? 1 : 2;
   const stats = fstatSync(fd);
   // Node would write to a file in the foreground.

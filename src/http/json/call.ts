@@ -3,9 +3,11 @@
  *
  * A unary call is answered with one object. A stream sends one line for each message: `{"result":{...}}`.
  */
+
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import type { Usage } from '../../base/usage.js';
 import { type ApiError, errors } from '../../wire/errors.js';
-import { type Call, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
+import { type Call, type CallObserver, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { Exchange } from '../exchange.js';
 import type { Endpoint } from './endpoint.js';
 import type { GatewayHead } from './head.js';
@@ -22,6 +24,9 @@ const partBytes = 65_536;
 /** Converts messages that are complete. */
 const whole = new ResponseJson();
 
+/** Measuring a longer message would block the other clients. */
+const oneChunkBytesMax = 8 << 20;
+
 export class GatewayCall implements Call {
   readonly path: string;
   readonly method: Method;
@@ -33,6 +38,8 @@ export class GatewayCall implements Call {
   paused = false;
   readonly queuedBytes = 0;
   state: unknown = undefined;
+  usage: Usage | undefined = undefined;
+  observer: CallObserver | undefined = undefined;
   /** Called when the method wants more messages after it has paused. */
   onResume: () => void = () => {};
   readonly #exchange: Exchange;
@@ -40,11 +47,13 @@ export class GatewayCall implements Call {
   readonly #endpoint: Endpoint;
   readonly #isStream: boolean;
   #begun = false;
-  /** Converts the current message, if it arrives in parts. */
+  /** The parts of a stream's current message. */
+  #held: Bytes[] = [];
+  /** Converts a unary response that arrives in parts. */
   #parts: ResponseJson | undefined;
   #part: Bytes | undefined;
   #answerBytes = 0;
-  /** The rest of a long part, which is converted as the client reads, and whatever was sent after it. */
+  /** The rest of a long message, which is converted as the client reads, and whatever was sent after it. */
   #backlog: (() => void)[] = [];
 
   constructor(exchange: Exchange, head: GatewayHead, method: Method) {
@@ -71,6 +80,11 @@ export class GatewayCall implements Call {
 
   set client(client: unknown) {
     this.#head.client = client;
+  }
+
+  /** The name in its certificate, also where that does not count as a user. */
+  get certificateName(): string | undefined {
+    return this.#exchange.head.commonName;
   }
 
   get commonName(): string | undefined {
@@ -111,6 +125,7 @@ export class GatewayCall implements Call {
   reply(message: Bytes, start = 0, end = message.length): void {
     if (this.ended) return;
     this.#endpoint.state.slow.ended(this, message, start, end);
+    this.observer?.replied(message, start, end);
     this.#convert(message, start, end);
     this.#ended(grpcCode.ok);
     this.#exchange.reply({ status: 200, headers: okHeaders }, whole.out.bytes.subarray(0, whole.out.at));
@@ -132,10 +147,9 @@ export class GatewayCall implements Call {
     this.#answerBytes = lengthBytes;
     this.#begin();
     this.#count(lengthBytes);
-    const parts = new ResponseJson();
-    if (this.#isStream) parts.out.raw(lineStart, 0, lineStart.length);
-    parts.begin(this.#endpoint.response, lengthBytes);
-    this.#parts = parts;
+    if (this.#isStream) return;
+    this.#parts = new ResponseJson();
+    this.#parts.begin(this.#endpoint.response, lengthBytes);
   }
 
   takePart(): Bytes {
@@ -144,16 +158,49 @@ export class GatewayCall implements Call {
   }
 
   sendPart(part: Bytes): void {
-    const parts = this.#parts;
-    if (this.ended || parts === undefined) return;
+    if (this.ended) return;
     if (this.#backlog.length > 0) return void this.#backlog.push(() => this.sendPart(part));
-    // Only a watch sends more than the client has room for. Its watchers share these bytes, but not their JSON.
-    const step = this.method.standing === true ? partBytes : part.length;
-    for (let at = 0; at < part.length; at += step) {
-      if (at > 0 && !this.#exchange.writable) return void this.#backlog.push(() => this.sendPart(part.subarray(at)));
-      parts.add(part, at, Math.min(part.length, at + step));
-      if (parts.done && this.#isStream) parts.out.raw(lineEnd, 0, lineEnd.length);
-      this.#exchange.write(parts.take());
+    if (this.#parts !== undefined) {
+      this.#parts.add(part, 0, part.length);
+      return this.#exchange.write(this.#parts.take());
+    }
+    this.#held.push(part.buffer === this.#part?.buffer ? part.slice() : part);
+    if (this.#held.reduce((bytes, { length }) => bytes + length, 0) < this.#answerBytes) return;
+    // Clients such as etcd3gw parse each HTTP chunk alone. The line is converted twice, so that it is never in memory.
+    const parts = this.#held.splice(0);
+    if (this.#answerBytes <= oneChunkBytesMax) this.#exchange.beginChunk(this.#lineBytesOf(parts));
+    this.#writeLine(this.#lineOf(parts));
+  }
+
+  #lineBytesOf(parts: readonly Bytes[]): number {
+    let lineBytes = 0;
+    for (const { out } of this.#lineOf(parts)) {
+      lineBytes += out.at;
+      out.reset();
+    }
+    return lineBytes;
+  }
+
+  /** Yields whenever there is more of the line to take. */
+  *#lineOf(parts: readonly Bytes[]): Generator<ResponseJson> {
+    const json = new ResponseJson();
+    json.out.raw(lineStart, 0, lineStart.length);
+    json.begin(this.#endpoint.response, this.#answerBytes);
+    for (const part of parts) {
+      for (let at = 0; at < part.length; at += partBytes) {
+        json.add(part, at, Math.min(part.length, at + partBytes));
+        if (json.done) json.out.raw(lineEnd, 0, lineEnd.length);
+        yield json;
+      }
+    }
+  }
+
+  /** Only a watch sends more than the client has room for. Its watchers share their bytes, but not the JSON. */
+  #writeLine(line: Generator<ResponseJson>): void {
+    for (let next = line.next(); next.done !== true; next = line.next()) {
+      this.#exchange.write(next.value.take());
+      if (this.method.standing === true && !next.value.done && !this.#exchange.writable)
+        return void this.#backlog.push(() => this.#writeLine(line));
     }
   }
 
@@ -168,7 +215,7 @@ export class GatewayCall implements Call {
   fail(code: GrpcCode, text: string): void {
     if (this.ended) return;
     if (!this.#isStream) this.#endpoint.state.slow.ended(this, noBytes, 0, 0, text);
-    this.#ended(code);
+    this.#ended(code, text);
     if (this.#isStream && this.#backlog.length === 0) refuseStream(this.#exchange, { code, text });
     else if (this.#begun) this.#exchange.abort();
     else refuse(this.#exchange, { code, text });
@@ -229,11 +276,13 @@ export class GatewayCall implements Call {
 
   #count(sentBytes: number): void {
     this.#endpoint.counters.sent++;
+    if (this.usage !== undefined) this.usage.sentBytes += sentBytes;
     this.#endpoint.state.options.traffic.sentBytes += sentBytes;
   }
 
-  #ended(code: GrpcCode): void {
+  #ended(code: GrpcCode, text = ''): void {
     this.ended = true;
+    this.observer?.ended(code, text);
     const { counters, state } = this.#endpoint;
     const { clock } = state.options;
     counters.handled[code] = (counters.handled[code] as number) + 1;

@@ -1,4 +1,5 @@
 /** All members as seen from this one, at `/quorate/cluster`, each with its own view of itself. */
+
 import type { LocalLogins } from '../../auth/local-logins.js';
 import { idToHex } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
@@ -6,6 +7,7 @@ import type { TaskQueue } from '../../base/task-queue.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Assembled } from '../../member/assembly.js';
 import type { HashCheck } from '../../member/background/hash-check.js';
+import type { Meter } from '../../rpc/clients/meter.js';
 import { askAll, membersJson } from './all-members.js';
 import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';
 import type { Recorder } from './recorder.js';
@@ -20,6 +22,7 @@ export interface ViewSources {
   readonly recorder: Recorder;
   readonly comparison: Pick<HashCheck, 'refresh' | 'result'>;
   readonly slowRequests: SlowRequests;
+  readonly meter: Meter;
   readonly vitalsReader: VitalsReader;
   readonly localLogins: LocalLogins;
   /** What this member was started with. */

@@ -1,8 +1,10 @@
 /** What the endpoints have in common that tell about keys. Each shows only the keys that its caller may read. */
+
 import { compareEnds, type KeyRange } from '../../auth/key-range.js';
 import { compareBytes } from '../../base/bytes.js';
 import type { JsonOut } from '../../base/json.js';
 import type { TaskQueue } from '../../base/task-queue.js';
+import type { Usage } from '../../base/usage.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Store } from '../../mvcc/store.js';
 import { errors } from '../../wire/errors.js';
@@ -13,6 +15,8 @@ export interface KeyViewParts {
   readonly leases: LeaseStore;
   readonly readable: readonly KeyRange[];
   readonly taskQueue: TaskQueue;
+  /** The client who asks. */
+  readonly usage?: Usage | undefined;
   nowMs(): number;
 }
 

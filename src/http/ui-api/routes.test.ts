@@ -1,5 +1,6 @@
 // Proves: the endpoints below /quorate/ show each user what it may see, all members from any of them, and nothing to a
 // web page that a user did not mean to ask.
+
 import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { LocalLogins } from '../../auth/local-logins.js';
@@ -12,6 +13,7 @@ import { Auth, KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
 import { HashCheck } from '../../member/background/hash-check.js';
 import { kvHashing } from '../../member/background/kv-hashing.js';
 import { hashKvPath } from '../../member/background/peer-hashes.js';
+import { Meter } from '../../rpc/clients/meter.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { ask } from '../fixtures/value-exchange.js';
 import { hashKvHandler } from '../hash-kv-peers.js';
@@ -43,7 +45,16 @@ function served(count: number) {
       const logins = { store: parts.auth, lifetimeMs: 300_000, nowMs: () => servers.nowMs, random: () => Number(id) };
       const localLogins = new LocalLogins(logins);
       localLoginsOf.push(localLogins);
-      const instruments = { recorder, comparison, slowRequests, settings, taskQueue, vitalsReader, localLogins };
+      const instruments = {
+        recorder,
+        comparison,
+        slowRequests,
+        settings,
+        taskQueue,
+        vitalsReader,
+        localLogins,
+        meter: new Meter(parts.guard, 0),
+      };
       const all = [
         ...viewRoutes(parts, instruments, rules),
         ...peerViewRoutes(parts, instruments),

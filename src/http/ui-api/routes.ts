@@ -2,15 +2,20 @@
  * The endpoints below `/quorate/`, for the page and for everybody else. They change no data, and each caller sees what its
  * user may see. `docs/reference/http-api.md` describes them.
  */
+
 import { type JsonOut, jsonText } from '../../base/json.js';
+import { totalsOf, type UsageTable } from '../../base/usage.js';
+import type { UsageRow } from '../../diagnosis/usage.js';
 import type { Assembled } from '../../member/assembly.js';
 import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNotAllowed } from '../message.js';
+import { credentialsOf } from '../root-refusal.js';
 import { onlyGet } from '../router.js';
 import { accessOf, forUsers } from './admission.js';
 import { askAll, membersJson } from './all-members.js';
 import { backupReports, requestSnapshot } from './backup-view.js';
 import { ClusterViews, memberPath, type ViewSources } from './cluster-view.js';
+import { duView } from './du-view.js';
 import { folderView } from './folder-view.js';
 import { historyView } from './history-view.js';
 import { locksView } from './locks-view.js';
@@ -26,9 +31,25 @@ const told: Readonly<Record<string, (instruments: ViewSources, assembled: Assemb
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
   backups: (_, { counters }) => backupReports(counters.backup),
+  usage: ({ meter }, { member }) => [
+    { clients: busiestIn(meter.clients, member.nowMs()), prefixes: busiestIn(meter.prefixes, member.nowMs()) },
+  ],
 };
 
-const keyViews = { keys: folderView, size: sizeView, history: historyView, locks: locksView };
+const usageRowsMax = 50;
+
+const busiestIn = (table: UsageTable, nowMs: number): UsageRow[] =>
+  table
+    .busiest()
+    .slice(0, usageRowsMax)
+    .map((usage) => ({
+      name: usage.name,
+      watchers: usage.watchers,
+      perSecond: table.perSecond(usage, nowMs),
+      total: totalsOf(usage),
+    }));
+
+const keyViews = { keys: folderView, size: sizeView, du: duView, history: historyView, locks: locksView };
 
 /** For other members. */
 export function peerViewRoutes(assembled: Assembled, instruments: ViewSources): readonly HttpRoute[] {
@@ -73,11 +94,12 @@ export function viewRoutes(assembled: Assembled, instruments: ViewSources, rules
     ...Object.entries(keyViews).map(
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
-        forReaders(({ query }, respond, { readable }) => {
+        forReaders((request, respond, { readable }) => {
           if (restoring.active) return respond(busyRestoring);
-          const asked = new Query(query);
+          const asked = new Query(request.query);
+          const usage = instruments.meter.identify(credentialsOf(request));
           if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));
-          view({ store, leases, readable, taskQueue, nowMs: () => member.nowMs() }, asked, (found) =>
+          view({ store, leases, readable, taskQueue, usage, nowMs: () => member.nowMs() }, asked, (found) =>
             respond(
               'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
             ),

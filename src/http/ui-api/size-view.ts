@@ -15,6 +15,7 @@ export const sizeView: KeyView = (parts, query, answer) =>
     parts.taskQueue,
     () => sizeOf(parts, query.get('under') ?? noBytes),
     (json) => answer({ json }),
+    parts.usage,
   );
 
 function* sizeOf({ store, readable }: KeyViewParts, prefix: Bytes): Work<{ keys: number; storedBytes: number }> {

@@ -19,10 +19,11 @@ export class SlowRequests {
     return this.#newest;
   }
 
-  add({ operation, details, tookMs, steps }: Trace): void {
+  add({ operation, details, tookMs, steps, client }: Trace): void {
     const request = {
       endedMs: Math.round(this.#wallMs()),
       operation,
+      ...(client !== undefined && { client }),
       details: details.map(([name, value]) => [name, shortened(String(value))] as const),
       tookMs: Math.round(tookMs),
       steps: steps.map(([name, stepMs]) => [name, Math.round(stepMs)] as const),

@@ -93,6 +93,7 @@ export type Member = {
 
 /** What took long. Texts are those of etcd's log line "trace". */
 export type SlowRequest = {
+  readonly client?: string;
   /** Since 1970. */
   readonly endedMs: number;
   readonly operation: string;
@@ -175,4 +176,19 @@ export type ClusterEvent = {
   readonly second: number;
   readonly kind: 'leads' | 'leaderless' | 'added' | 'votes' | 'removed' | 'alarm' | 'disarmed' | 'compacted';
   readonly about: string;
+};
+
+/** Bytes are those of keys and values as they are stored. Old revisions include deletions. */
+export type Sizes = {
+  readonly keys: number;
+  readonly liveBytes: number;
+  readonly oldRevisions: number;
+  readonly historyBytes: number;
+};
+
+/** `/quorate/du`. `others` is the sum of the prefixes beyond the limit. */
+export type DiskUsage = {
+  readonly prefixes: readonly (Sizes & { readonly prefix: string; readonly prefixBase64: string })[];
+  readonly others: Sizes;
+  readonly total: Sizes;
 };

@@ -106,7 +106,8 @@ export class Access {
     const checked = (isRight?: boolean) => {
       // The user may have changed while the password was checked.
       const present = store.user(name);
-      identified(isRight === true && present?.password === user?.password ? present : undefined);
+      exchange.login = { user: name, isRight: isRight === true && present?.password === user?.password };
+      identified(exchange.login.isRight ? present : undefined);
     };
     passwords.check(passwordCall(exchange), password, user?.password, checked);
   }
@@ -114,6 +115,11 @@ export class Access {
 
 export const passwordCall = (exchange: Exchange): PasswordCall => ({
   peer: exchange.head.peer ?? '',
+  requestBytes:
+    Math.min(
+      exchange.bodyBytesMax,
+      exchange.head.headers['transfer-encoding'] ? Infinity : Math.max(0, exchange.announcedBytes),
+    ) + (exchange.head.headers.authorization?.length ?? 0),
   get ended() {
     return exchange.ended;
   },

@@ -2,12 +2,15 @@
  * A request for keys that does not wait for changes: the receiver of its body, the write that it proposes, and its place
  * in the metrics. Thousands of them may come in a second, so each is one object.
  */
-import { type Caller, thisMember } from '../../auth/caller.js';
-import type { Bytes } from '../../base/bytes.js';
+
+import { Caller, thisMember } from '../../auth/caller.js';
+import { type Bytes, utf8 } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
 import { Slab } from '../../base/slab.js';
+import type { Usage } from '../../base/usage.js';
 import { type Answer, isFault } from '../../v2/store.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
+import { clientOf } from '../audited-routes.js';
 import { type Exchange, WholeBody } from '../exchange.js';
 import type { HttpResponse } from '../message.js';
 import { type KeyRequest, requestFault } from './key-request.js';
@@ -25,6 +28,7 @@ export class KeyCall extends WholeBody implements Write {
   readonly #keys: Keys;
   #asked: KeyRequest | undefined;
   #beganMs = 0;
+  #usage: Usage | undefined;
   #rest: LargeListing | undefined;
   caller: Caller = thisMember;
   request: V2Request = plainV2Request;
@@ -58,14 +62,26 @@ export class KeyCall extends WholeBody implements Write {
     const { method } = this.exchange.head;
     this.#beganMs = member.nowMs();
     requests.received(this.#name);
+    this.#count(asked);
     if (method === 'HEAD' || (method === 'GET' && !asked.quorum)) return this.#list(asked, isAllowed);
     if (method === 'GET') {
       const failed = (error: Parameters<typeof failure>[0]) => this.#answer(faultResponse(failure(error)));
       return member.readIndex({ confirmed: () => this.#list(asked, isAllowed), failed });
     }
-    this.caller = caller;
+    this.caller = new Caller(caller.from, caller.username, caller.authRevision);
+    this.caller.usage = this.#usage;
     this.request = writeOf(method, asked, wallMs());
     this.#keys.writes.add(this);
+  }
+
+  #count({ path, value }: KeyRequest): void {
+    const { meter } = this.#keys.parts;
+    const bytes = path.length + value.length;
+    this.#usage = clientOf(meter, this.exchange);
+    this.#usage.requests++;
+    this.#usage.receivedBytes += bytes;
+    const weight = meter.sampleWeight();
+    if (weight > 0) meter.countKey(utf8(path), weight, bytes);
   }
 
   /** The method in the metrics. */
@@ -88,6 +104,7 @@ export class KeyCall extends WholeBody implements Write {
     this.#rest = new LargeListing(exchange, listing, {
       listings: v2.listings,
       taskQueue,
+      usage: this.#usage,
       isAllowed,
       ended: () => this.#ended(200),
     });
@@ -106,6 +123,7 @@ export class KeyCall extends WholeBody implements Write {
   }
 
   #reply(status: number, body: Bytes): void {
+    if (this.#usage !== undefined) this.#usage.sentBytes += body.length;
     this.#keys.reply(this.exchange, status, body);
     this.#ended(status);
   }

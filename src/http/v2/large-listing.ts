@@ -1,5 +1,7 @@
 /** A listing that takes several turns. It is written piece by piece, as fast as its client reads. */
+
 import type { BackgroundTask, TaskQueue } from '../../base/task-queue.js';
+import type { Usage } from '../../base/usage.js';
 import type { Listing } from '../../v2/listing.js';
 import { keptBytesHigh, type Listings, type OpenListing } from '../../v2/listings.js';
 import type { Exchange } from '../exchange.js';
@@ -11,6 +13,7 @@ const stalledMs = 1000;
 
 interface LargeListingParts {
   readonly listings: Listings;
+  readonly usage?: Usage | undefined;
   readonly taskQueue: TaskQueue;
   /** Whether the client still has the permission. */
   isAllowed(): boolean;
@@ -19,6 +22,7 @@ interface LargeListingParts {
 }
 
 export class LargeListing implements BackgroundTask, OpenListing {
+  readonly usage: Usage | undefined;
   readonly index: number;
   readonly path: string;
   readonly #exchange: Exchange;
@@ -35,6 +39,7 @@ export class LargeListing implements BackgroundTask, OpenListing {
     this.#exchange = exchange;
     this.#listing = listing;
     this.#parts = parts;
+    this.usage = parts.usage;
     parts.listings.open(this);
     this.wake();
   }

@@ -6,6 +6,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Reconfiguration } from '../../member/background/reconfiguration.js';
 import type { Replica } from '../../member/replica.js';
+import type { Meter } from '../../rpc/clients/meter.js';
 import type { V2Store } from '../../v2/store.js';
 import type { KeyRequests } from './metrics.js';
 
@@ -21,6 +22,7 @@ export interface V2Parts {
   /** Runs large listings in slices. */
   readonly taskQueue: TaskQueue;
   readonly passwords: Passwords;
+  readonly meter: Meter;
   readonly requests: KeyRequests;
   /** `--client-cert-auth` */
   readonly usersByCertificate: boolean;

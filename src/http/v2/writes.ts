@@ -89,6 +89,7 @@ class ProposedWrite implements ProposalWaiter {
   }
 
   failed(error: ErrorName): void {
+    if (error === 'tooManyRequests' && this.caller.usage !== undefined) this.caller.usage.refused++;
     this.write.answered(failure(error));
   }
 }

@@ -10,7 +10,15 @@
 import { type Bytes, compareBytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
-import { type DroppedVisitor, type KeyIndex, KeyState, type KeyVisitor } from '../key-index.js';
+import {
+  type DroppedVisitor,
+  type KeyIndex,
+  KeyState,
+  type KeyVisitor,
+  type SizeCursor,
+  type SizeVisitor,
+  tombstoneBytesOf,
+} from '../key-index.js';
 import { Compaction } from './compaction.js';
 import { KeyBuffer } from './key-buffer.js';
 import { LeafEntry } from './leaf-entry.js';
@@ -175,6 +183,36 @@ export class PagedKeyIndex implements KeyIndex {
     return until - this.tree.rankHere();
   }
 
+  measure(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined {
+    if (end !== undefined && compareBytes(from.key, end) >= 0) return undefined;
+    const { history } = this;
+    const window = new ScanWindow(this.tree);
+    window.begin(this.tree, from.key, end);
+    let left = revisionsMax;
+    for (let entry = window.nextEntry(); entry !== undefined; entry = window.nextEntry()) {
+      window.readKey();
+      const key = window.key.view();
+      const until = left === revisionsMax && compareBytes(key, from.key) === 0 ? from.until : Infinity;
+      if (left-- <= 0) return { key: key.slice(), until };
+      let count = entry.main <= until && entry.isDead ? 1 : 0;
+      let bytes = count * tombstoneBytesOf(key);
+      let record = entry.history;
+      // A transaction may change a key twice, and the cursor cannot stand between those changes.
+      for (let newer = entry.main; record !== noRecord; record = history.older(record)) {
+        if (history.isMilestone(record)) record = history.seek(record, until);
+        else if (history.main(record) <= until) {
+          if (left-- <= 0 && count > 0 && history.main(record) < newer) break;
+          newer = history.main(record);
+          count++;
+          bytes += history.isTombstone(record) ? tombstoneBytesOf(key) : history.storedBytes(record);
+        }
+      }
+      visit(key, entry.main <= until ? entry.storedBytes : 0, count, bytes);
+      if (record !== noRecord) return { key: key.slice(), until: history.main(record) };
+    }
+    return undefined;
+  }
+
   compact(revision: number, from: Bytes | undefined, maxKeys: number, dropped: DroppedVisitor): Bytes | undefined {
     check(this.#scans === 0, 'the visitor of a scan does not change the index');
     check(maxKeys > 0, 'a slice of a compaction handles at least one key');
@@ -322,6 +360,17 @@ class ScanWindow {
       if (this.#leaf.page === this.#endLeaf || this.#leaf.next === noPage) return false;
       this.#enter(this.#leaf.next, 0);
     }
+  }
+
+  /** Moves to the next key, alive or not. */
+  nextEntry(): LeafEntry | undefined {
+    while (this.#position >= this.#stop) {
+      if (this.#leaf.page === this.#endLeaf || this.#leaf.next === noPage) return undefined;
+      this.#enter(this.#leaf.next, 0);
+    }
+    this.#at = this.#leaf.entryAt(this.#position++);
+    this.#entry.open(this.#leaf, this.#at);
+    return this.#entry;
   }
 
   readKey(): void {

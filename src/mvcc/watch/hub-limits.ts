@@ -3,8 +3,7 @@ import type { ScanLimits } from './history-scan.js';
 
 export type HubLimits = ScanLimits & {
   /**
-   * Number of watchers that catch up together in a round and share one pass over the history: etcd's
-   * `maxWatchersPerSync`.
+   * Number of watchers that catch up together in a round and share one pass over the history.
    */
   readonly watchersMax: number;
   /**
@@ -25,7 +24,7 @@ export type HubLimits = ScanLimits & {
 };
 
 export const usualLimits: HubLimits = {
-  watchersMax: 512,
+  watchersMax: 2048,
   spreadMax: 10_000,
   slicesMax: 10,
   revisionsMax: 1000,

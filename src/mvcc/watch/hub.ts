@@ -20,6 +20,7 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import type { Usage } from '../../base/usage.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
 import type { EventBatch } from './event-batch.js';
@@ -27,6 +28,7 @@ import { EventCollector } from './event-collector.js';
 import { HistoryScan, type Subscribers } from './history-scan.js';
 import { type HubLimits, usualLimits } from './hub-limits.js';
 import { Ranges } from './ranges.js';
+import { RoundChoice, skipQuietHistory } from './round-choice.js';
 import { UnreadResponses } from './unread-responses.js';
 import { variantBit, Watcher, type WatcherGroup, type WatcherList, type WatchSink, WatchStream } from './watcher.js';
 
@@ -66,6 +68,9 @@ export class WatchHub implements ChangeListener {
   /** Watchers of the current round. One that has left the round since is no longer in state `catching`. */
   #round: Watcher[] = [];
   #roundSlices = 0;
+  readonly #choice = new RoundChoice();
+  /** The client for whom the current round began. */
+  servedClient: Usage | undefined;
   /** The history that the round reads. */
   readonly #scan: HistoryScan;
   /** How far that history is sent: the next group, and the next variant of its watchers. */
@@ -124,6 +129,7 @@ export class WatchHub implements ChangeListener {
 
   open(sink: WatchSink): WatchStream {
     this.#streams++;
+    if (sink.usage !== undefined) sink.usage.watchBytes += heapBytes.stream;
     return new WatchStream(sink);
   }
 
@@ -132,6 +138,7 @@ export class WatchHub implements ChangeListener {
     stream.watchers.clear();
     this.#unread.forget(stream);
     this.#streams--;
+    if (stream.sink.usage !== undefined) stream.sink.usage.watchBytes -= heapBytes.stream;
   }
 
   watch(stream: WatchStream, wanted: WatchWanted): Watched {
@@ -147,12 +154,13 @@ export class WatchHub implements ChangeListener {
     const watcher = new Watcher(stream, id, group, startRevision, variant, progressNotify, fragment);
     stream.watchers.set(id, watcher);
     if (group.watchers++ === 0) this.#groupBytes += groupBytesOf(group);
-    this.#watchers++;
+    this.#count(watcher, 1);
     const revision = this.#history.revision;
     if (startRevision === 0 || startRevision > revision) {
       watcher.next = Math.max(startRevision, revision + 1);
       this.#markSynced(watcher);
     } else {
+      skipQuietHistory(watcher, this.#history);
       this.#slow++;
       this.#queue(watcher);
     }
@@ -306,7 +314,8 @@ export class WatchHub implements ChangeListener {
     const largest = events.groups[sizes.indexOf(Math.max(...sizes))];
     this.#scan.begin(cursor);
     // Those that begin after this revision go first, or a round would collect it for them again.
-    for (const watcher of this.#round.splice(0).sort((a, b) => Number(b.next > cursor) - Number(a.next > cursor))) {
+    this.#choice.skipPast(cursor);
+    for (const watcher of this.#round.splice(0)) {
       if (watcher.state !== 'catching') continue;
       if (watcher.group === largest && watcher.next <= cursor)
         this.#dropIfCompacted(watcher, cursor + 1, tooLargeReason);
@@ -320,45 +329,51 @@ export class WatchHub implements ChangeListener {
 
   #subscribers(): Subscribers {
     const { bytesMax, sentBytesMax } = this.#limits;
+    // The watchers of one range may each be sent all events that are read.
+    const fanOut = this.#round.reduce((most, { group }) => Math.max(most, group.watchers), 1);
     return {
-      // Each watcher of the round may be sent all events that are read.
-      eventBytesMax: Math.min(bytesMax, Math.max(bytesMax / 64, sentBytesMax / this.#round.length)),
+      eventBytesMax: Math.min(bytesMax, Math.max(bytesMax / 64, sentBytesMax / Math.min(fanOut, this.#round.length))),
       wantsPrevKvs: this.#round.some(wantsPrevKvs),
     };
   }
 
   #beginRound(): void {
-    const revision = this.#history.revision;
-    const compacted = this.#history.compactedRevision;
-    let seen = 0;
-    for (const watcher of this.#behind) {
-      if (++seen > this.#limits.watchersMax) break;
-      if (watcher.next < compacted) {
-        this.#dropIfCompacted(watcher, compacted);
-      } else if (watcher.next > revision) {
-        this.#behind.delete(watcher);
-        this.#synced(watcher);
-      } else if (!watcher.stream.sink.writable) {
-        this.#behind.delete(watcher);
-        this.#park(watcher);
-      } else {
-        if (this.#round.length === 0) this.#scan.begin(watcher.next);
-        // A round looks up previous values either for all of its watchers or for none.
-        else if (wantsPrevKvs(watcher) !== wantsPrevKvs(this.#round[0] as Watcher)) continue;
-        const { cursor } = this.#scan;
-        if (watcher.next < cursor || watcher.next > cursor + this.#limits.spreadMax) continue;
-        this.#behind.delete(watcher);
-        watcher.state = 'catching';
-        watcher.group.catching.add(watcher);
-        this.#round.push(watcher);
-      }
-    }
+    const { watchersMax, spreadMax } = this.#limits;
+    const first = this.#choice.first(this.#behind, this.#history.revision);
+    if (first === undefined) return;
+    const { next } = first;
+    this.servedClient = first.stream.sink.usage;
     this.#roundSlices = 0;
+    this.#join(first);
+    let left = watchersMax - 1;
+    for (const watcher of this.#behind) {
+      if (left === 0) break;
+      // A round looks up previous values either for all of its watchers or for none.
+      const fits =
+        watcher.next >= next && watcher.next <= next + spreadMax && wantsPrevKvs(watcher) === wantsPrevKvs(first);
+      if (!fits && watcher.next <= this.#history.revision && watcher.next >= this.#history.compactedRevision) continue;
+      this.#join(watcher);
+      left--;
+    }
+    if (this.#round.length > 0) this.#scan.begin(Math.min(...this.#round.map((watcher) => watcher.next)));
+  }
+
+  /** Takes a watcher out of the queue, and into the round if it has something to read and can be sent it. */
+  #join(watcher: Watcher): void {
+    const { revision, compactedRevision } = this.#history;
+    if (watcher.next < compactedRevision) return this.#dropIfCompacted(watcher, compactedRevision);
+    this.#behind.delete(watcher);
+    if (watcher.next > revision) return this.#synced(watcher);
+    if (!watcher.stream.sink.writable) return this.#park(watcher);
+    watcher.state = 'catching';
+    watcher.group.catching.add(watcher);
+    this.#round.push(watcher);
   }
 
   #settleRound(): void {
     const isRead = this.#scan.cursor > this.#history.revision;
     const isOver = isRead || this.#roundSlices >= this.#limits.slicesMax;
+    this.#choice.advanced(this.#scan.cursor);
     const staying: Watcher[] = [];
     for (const watcher of this.#round) {
       if (watcher.state !== 'catching') continue;
@@ -397,7 +412,10 @@ export class WatchHub implements ChangeListener {
       const variants = variantsOf(catching);
       for (; variants >>> this.#variant !== 0; this.#variant++) {
         if (((variants >>> this.#variant) & 1) === 0) continue;
-        if (!batch.encodeSome(here, this.#variant, this.#limits.encodedMax)) {
+        if (
+          this.#sentBytes > this.#limits.sentBytesMax ||
+          !batch.encodeSome(here, this.#variant, this.#limits.encodedMax)
+        ) {
           this.#sending = false;
           return false;
         }
@@ -492,6 +510,13 @@ export class WatchHub implements ChangeListener {
     watcher.stream.sink.compacted(watcher, compacted, reason);
   }
 
+  #count({ stream: { sink }, group }: Watcher, change: number): void {
+    this.#watchers += change;
+    if (sink.usage === undefined) return;
+    sink.usage.watchers += change;
+    sink.usage.watchBytes += change * (heapBytes.watcher + groupBytesOf(group));
+  }
+
   /** Removes the watcher from wherever it is. */
   #end(watcher: Watcher): void {
     if (watcher.state === 'compacted' || watcher.state === 'ended') return;
@@ -500,7 +525,7 @@ export class WatchHub implements ChangeListener {
     watcher.list?.remove(watcher);
     this.#behind.delete(watcher);
     watcher.state = 'ended';
-    this.#watchers--;
+    this.#count(watcher, -1);
     const { group } = watcher;
     group.watchers--;
     if (group.watchers > 0) return;

@@ -11,8 +11,10 @@
  *     compacted  the next revision that it needs is gone; its id stays in use until the client cancels it
  *     ended      canceled, or its stream is closed
  */
+
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import type { Usage } from '../../base/usage.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { EventBatch } from './event-batch.js';
 
@@ -94,6 +96,8 @@ export class WatcherGroup {
 
 /** Receives a stream's events. */
 export interface WatchSink {
+  /** The client of the stream. It must not change. */
+  readonly usage?: Usage | undefined;
   /** False while the stream has too much data queued. */
   readonly writable: boolean;
   /** The batch's bytes are valid only during the call. */

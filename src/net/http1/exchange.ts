@@ -65,6 +65,8 @@ export class Http1Exchange extends Exchange {
   /** The head of the response, until the first part of the body follows. */
   #head: string | undefined;
   #framing: Framing | undefined;
+  /** What is still to be written of a chunk that `beginChunk` has announced. */
+  #chunkBytesLeft = 0;
 
   constructor(carrier: Carrier, known: KnownHead, head: HttpHead, bodyBytesMax: number) {
     super(known.kept?.head ?? head, bodyBytesMax);
@@ -177,6 +179,7 @@ export class Http1Exchange extends Exchange {
   leave(): void {
     if (this.ended) return;
     this.ended = true;
+    this.reportStatus(0);
     this.receiver.gone?.();
   }
 
@@ -202,9 +205,18 @@ export class Http1Exchange extends Exchange {
     if (this.#head !== undefined) this.#send('', noBytes, '');
   }
 
+  override beginChunk(lengthBytes: number): void {
+    if (this.ended || this.#framing !== 'chunks' || lengthBytes === 0) return;
+    this.#chunkBytesLeft = lengthBytes;
+    this.#send(`${lengthBytes.toString(16)}\r\n`, noBytes, '');
+  }
+
   write(bytes: Bytes): void {
     if (this.ended || bytes.length === 0) return;
-    if (this.#framing === 'chunks') this.#send(`${bytes.length.toString(16)}\r\n`, bytes, '\r\n');
+    if (this.#chunkBytesLeft > 0) {
+      this.#chunkBytesLeft -= bytes.length;
+      this.#send('', bytes, this.#chunkBytesLeft === 0 ? '\r\n' : '');
+    } else if (this.#framing === 'chunks') this.#send(`${bytes.length.toString(16)}\r\n`, bytes, '\r\n');
     else this.#send('', this.#framing === 'nothing' ? noBytes : bytes, '');
   }
 
@@ -229,6 +241,7 @@ export class Http1Exchange extends Exchange {
     const isPlain = this.#framing === undefined && this.keepsOpen && !isHttp10 && method !== 'HEAD';
     if (!isPlain || head.closes || head.hasLength || carrier.isLeaving) return super.reply(kind, body, count);
     if (this.ended) return;
+    this.reportStatus(kind.status, count);
     this.#framing = 'length';
     this.ended = true;
     carrier.sendWhole(head.untilLength(carrier.date()), restOfHead(body.length, kind.counter, count), body);

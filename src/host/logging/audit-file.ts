@@ -1,0 +1,37 @@
+/** The output of the audit log. It is rotated like a log file, and never makes a request wait. */
+import type { Logger } from '../../base/logger.js';
+import type { AuditSink } from '../../rpc/clients/audit-log.js';
+import { LogFile } from './log-file.js';
+import { Losses } from './log-sink.js';
+import { LogWriter } from './log-writer.js';
+import { OldLogFiles, type Rotation } from './old-log-files.js';
+import { openStandard } from './open-logger.js';
+
+/** Lines are gathered for this long, because a write costs more than many lines. */
+const gatherMs = 20;
+
+/** Throws if the file cannot be opened. */
+export function openAuditFile(path: string, rotation: Rotation, log: Logger): { write: AuditSink; flush(): void } {
+  const losses = new Losses(({ lines, error }) => {
+    log.warn('lost audit log lines', { path, lines, error });
+    write(`"dropped":${lines}`);
+  });
+  const failed = (error: string) => log.warn('failed to rotate the log file', { output: path, error });
+  const sink =
+    path === 'stdout'
+      ? openStandard(path, losses)
+      : new LogWriter(new LogFile(path, new OldLogFiles(path, rotation), failed), losses, gatherMs);
+  let last = { ms: 0, start: '' };
+  const write: AuditSink = (members) => {
+    const ms = Date.now();
+    if (ms !== last.ms) last = { ms, start: `{"time":"${new Date(ms).toISOString()}",` };
+    sink.write(`${last.start}${members}}\n`, 'info');
+  };
+  const flush = () => {
+    sink.flush?.();
+    losses.ended();
+    sink.flush?.();
+  };
+  process.on('exit', flush);
+  return { write, flush };
+}

@@ -1,0 +1,41 @@
+/** The clients of HTTP requests outside the JSON gateway, and their lines in the audit log. */
+import { utf8 } from '../base/bytes.js';
+import type { Usage } from '../base/usage.js';
+import { textMember } from '../rpc/clients/audit-log.js';
+import type { Meter } from '../rpc/clients/meter.js';
+import type { Exchange, Serve } from './exchange.js';
+import { credentialsOf } from './root-refusal.js';
+
+const v2Keys = '/v2/keys';
+const auditedPaths = /^\/(v2|config|quorate)\//;
+const writingMethods = ['PUT', 'POST', 'DELETE', 'PATCH'];
+
+export const clientOf = (meter: Meter, { head, login }: Exchange): Usage =>
+  login?.isRight === true ? meter.ofUser(login.user) : meter.identify(credentialsOf(head));
+
+/** A v2 request may have a value in its query, so only the path is recorded. */
+export function withAudit(meter: Meter, serve: Serve): Serve {
+  const { audit } = meter;
+  if (audit === undefined) return serve;
+  return (exchange) => {
+    const { method, path, peer = '' } = exchange.head;
+    if (!auditedPaths.test(path)) return serve(exchange);
+    exchange.onStatus = (status, index) => {
+      const { login } = exchange;
+      const { name } = clientOf(meter, exchange);
+      const result = `,"result":"${status === 0 ? 'canceled' : status < 300 ? 'ok' : `status ${status}`}"`;
+      if (login?.isRight === false)
+        audit.write(name, peer, 'Authenticate', textMember('user', utf8(login.user)) + result);
+      if (!writingMethods.includes(method)) return;
+      const key = textMember('key', utf8(path.slice(v2Keys.length)));
+      const keys = path.startsWith(v2Keys) ? `,"keys":[{"op":"${method === 'DELETE' ? 'delete' : 'put'}"${key}}]` : '';
+      audit.write(
+        name,
+        peer,
+        method,
+        `${textMember('path', utf8(path))}${keys}${result}${index ? `,"index":${index}` : ''}`,
+      );
+    };
+    return serve(exchange);
+  };
+}

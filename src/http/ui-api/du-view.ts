@@ -1,0 +1,115 @@
+/** `/quorate/du`: keys, live bytes and history by prefix. It reads only the index, in slices, and keeps the largest rows. */
+import { base64Encode } from '@bufbuild/protobuf/wire';
+import { type Bytes, noBytes, text } from '../../base/bytes.js';
+import { inSlices } from '../../base/in-slices.js';
+import { endOfPrefix } from '../../base/range-ends.js';
+import { visibleText } from '../../base/visible-text.js';
+import type { Work } from '../../base/work.js';
+import type { SizeCursor, SizeVisitor } from '../../mvcc/key-index.js';
+import { within } from './key-tree.js';
+import type { KeyView, KeyViewParts } from './key-view.js';
+import type { DiskUsage, Sizes } from './views.js';
+
+const revisionsPerSlice = 4000;
+const depthMax = 20;
+/** Keys that differ only after this length share a row. */
+const prefixBytesMax = 512;
+const slash = 0x2f;
+
+export const duView: KeyView = (parts, query, answer) => {
+  const under = query.get('under') ?? noBytes;
+  const depth = Number(text(query.get('depth') ?? noBytes) || (under.length === 0 ? 2 : 1));
+  if (!Number.isInteger(depth) || depth < 1 || depth > depthMax)
+    return answer({ fault: `depth must be from 1 to ${depthMax}` });
+  const rows = new Rows(under, depth, query.limit);
+  inSlices(
+    parts.taskQueue,
+    () => measure(parts, under, rows),
+    (json) => answer({ json }),
+    parts.usage,
+  );
+};
+
+function* measure({ store, readable }: KeyViewParts, under: Bytes, rows: Rows): Work<DiskUsage> {
+  for (const { start, end } of within(readable, { start: under, end: endOfPrefix(under) })) {
+    for (let at: SizeCursor | undefined = { key: start, until: Infinity }; at !== undefined; ) {
+      at = store.index.measure(at, end, rows.add, revisionsPerSlice);
+      yield;
+    }
+  }
+  return rows.finish();
+}
+
+type Sums = { -readonly [Name in keyof Sizes]: number };
+type Row = Sums & { readonly prefix: Bytes };
+
+const noSizes = (): Sums => ({ keys: 0, liveBytes: 0, oldRevisions: 0, historyBytes: 0 });
+const bytesOf = ({ liveBytes, historyBytes }: Sizes): number => liveBytes + historyBytes;
+
+function addTo(sums: Sums, more: Sizes): Sums {
+  sums.keys += more.keys;
+  sums.liveBytes += more.liveBytes;
+  sums.oldRevisions += more.oldRevisions;
+  sums.historyBytes += more.historyBytes;
+  return sums;
+}
+
+/** Keys arrive in order, so a row is complete as soon as a key lacks its prefix. */
+class Rows {
+  /** Each is a prefix of the next. */
+  readonly #open: Row[] = [];
+  readonly #largest: Row[] = [];
+  readonly #others = noSizes();
+
+  constructor(
+    readonly under: Bytes,
+    readonly depth: number,
+    readonly limit: number,
+  ) {}
+
+  readonly add: SizeVisitor = (key, liveBytes, oldRevisions, historyBytes) => {
+    addTo(this.#rowOf(key), { keys: Math.sign(liveBytes), liveBytes, oldRevisions, historyBytes });
+  };
+
+  #rowOf(key: Bytes): Row {
+    let length = 0;
+    for (let level = 0, from = Math.max(1, this.under.length); level < this.depth; level++) {
+      from = key.indexOf(slash, from) + 1;
+      if (from === 0) break;
+      length = from;
+    }
+    // A key in no folder has a row of its own.
+    length = Math.min(length || key.length, this.under.length + prefixBytesMax);
+    for (let row = this.#open.at(-1); row !== undefined; row = this.#open.at(-1)) {
+      const { prefix } = row;
+      if (prefix.every((byte, i) => byte === key[i])) {
+        if (prefix.length === length) return row;
+        break;
+      }
+      this.#largest.push(...this.#open.splice(-1));
+      if (this.#largest.length > 2 * this.limit) this.#trim();
+    }
+    const row = { ...noSizes(), prefix: key.slice(0, length) };
+    this.#open.push(row);
+    return row;
+  }
+
+  #trim(): void {
+    this.#largest.sort((a, b) => bytesOf(b) - bytesOf(a));
+    for (const row of this.#largest.splice(this.limit)) addTo(this.#others, row);
+  }
+
+  finish(): DiskUsage {
+    this.#largest.push(...this.#open.splice(0));
+    this.#trim();
+    return {
+      prefixes: this.#largest.map(({ prefix, ...sizes }) => ({
+        prefix: visibleText(prefix),
+        prefixBase64: base64Encode(prefix),
+        ...sizes,
+      })),
+      others: this.#others,
+      total: this.#largest.reduce(addTo, { ...this.#others }),
+    };
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Chooses the watcher at whose revision the next round of catching up begins. Others join it if they are a little ahead.
+ *
+ * Two rules alternate. A sweep moves from the oldest revision to the newest and collects the watchers on its way, so a
+ * crowd that resumes from scattered revisions reads the history once. The other rounds rotate by client, and take its
+ * longest waiting watcher, so nobody waits for a whole sweep or for another client's crowd.
+ */
+import type { History } from '../changes.js';
+import type { Watcher } from './watcher.js';
+
+export class RoundChoice {
+  #rounds = 0;
+  /** Where the sweep continues, and the newest revision when it began. */
+  #sweptTo = 0;
+  #sweepEnd = 0;
+  #revision = 0;
+
+  get #isSweep(): boolean {
+    return this.#rounds % 2 === 0;
+  }
+
+  /** `waiting` has the longest waiting first. */
+  first(waiting: Iterable<Watcher>, revision: number): Watcher | undefined {
+    this.#rounds++;
+    this.#revision = revision;
+    const chosen = this.#isSweep ? this.#nextOfSweep(waiting, revision) : lowest(waiting, lastRoundOf);
+    const usage = chosen?.stream.sink.usage;
+    if (usage !== undefined && !this.#isSweep) usage.round = this.#rounds;
+    return chosen;
+  }
+
+  /** The current round has read everything before `cursor`. */
+  advanced(cursor: number): void {
+    if (this.#isSweep) this.#sweptTo = cursor;
+  }
+
+  /** The next round begins after `revision`, if a watcher waits there. */
+  skipPast(revision: number): void {
+    if (this.#isSweep) this.#rounds++;
+    this.#sweptTo = revision + 1;
+    this.#sweepEnd = Math.max(this.#sweepEnd, this.#revision + 1);
+  }
+
+  #nextOfSweep(waiting: Iterable<Watcher>, revision: number): Watcher | undefined {
+    const ahead = lowest(waiting, ({ next }) => (next >= this.#sweptTo && next <= this.#sweepEnd ? next : Infinity));
+    if (ahead !== undefined) return ahead;
+    this.#sweepEnd = revision;
+    return lowest(waiting, ({ next }) => next);
+  }
+}
+
+/** The member's own watchers, such as those behind locks, go first. */
+const lastRoundOf = ({ stream }: Watcher): number => stream.sink.usage?.round ?? -1;
+
+function lowest(watchers: Iterable<Watcher>, rankOf: (watcher: Watcher) => number): Watcher | undefined {
+  let found: Watcher | undefined;
+  let best = Infinity;
+  for (const watcher of watchers) {
+    const rank = rankOf(watcher);
+    if (rank >= best) continue;
+    found = watcher;
+    best = rank;
+  }
+  return found;
+}
+
+const lookUpsMax = 8;
+
+/** Moves the watcher of a single key to that key's next change, if the index finds it in a few steps. */
+export function skipQuietHistory(watcher: Watcher, history: History): void {
+  const { group, next } = watcher;
+  if (group.kind !== 'key' || next < history.compactedRevision || history.changedAt === undefined) return;
+  for (let i = 0, first = history.revision + 1; i < lookUpsMax; i++) {
+    const before = history.changedAt(group.key, first - 1);
+    if (before < next) {
+      watcher.next = first;
+      return;
+    }
+    first = before;
+  }
+}

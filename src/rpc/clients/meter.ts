@@ -1,0 +1,117 @@
+/** Finds the client of each request, and counts the request for it and for its key's prefix. */
+import { type Caller, type Credentials, callerOf } from '../../auth/caller.js';
+import type { Guard } from '../../auth/guard.js';
+import type { Bytes } from '../../base/bytes.js';
+import { hostOfPeer, type Usage, UsageTable } from '../../base/usage.js';
+import { visibleText } from '../../base/visible-text.js';
+import type { Call } from '../../wire/grpc/service.js';
+import { Reader } from '../../wire/proto/reader.js';
+import type { AuditLog } from './audit-log.js';
+
+/** Prefixes are counted exactly for so many requests between two ticks, and then from a sample. */
+const exactMax = 10;
+/** A prime, so that the sample does not follow a client's rhythm. */
+const sampleEvery = 61;
+const nameLengthMax = 200;
+const slash = 0x2f;
+
+export class Meter {
+  readonly clients: UsageTable;
+  readonly prefixes: UsageTable;
+  readonly audit: AuditLog | undefined;
+  readonly #guard: Guard;
+  #exactLeft = exactMax;
+  #unsampled = 0;
+
+  constructor(guard: Guard, nowMs: number, audit?: AuditLog) {
+    this.#guard = guard;
+    this.clients = new UsageTable(nowMs);
+    this.prefixes = new UsageTable(nowMs);
+    this.audit = audit;
+  }
+
+  clientOf(call: Call): Usage {
+    call.usage ??= this.identify(call, call.certificateName);
+    return call.usage;
+  }
+
+  /** A client is its user, else the name in its certificate, else its address. */
+  identify(credentials: Credentials, certificateName?: string): Usage {
+    const identified = this.#guard.identify(credentials);
+    const caller = typeof identified === 'string' ? callerOf(credentials, '', 0) : identified;
+    if (caller.usage?.isListed !== true) caller.usage = this.#lookUp(caller, certificateName ?? credentials.commonName);
+    return caller.usage;
+  }
+
+  #lookUp({ username, from }: Caller, commonName: string | undefined): Usage {
+    if (username !== '') return this.ofUser(username);
+    return this.clients.of(commonName ? `cert:${commonName.slice(0, nameLengthMax)}` : `ip:${hostOfPeer(from)}`);
+  }
+
+  ofUser(name: string): Usage {
+    return this.clients.of(`user:${name.slice(0, nameLengthMax)}`);
+  }
+
+  /** Counts the request in `bytes[start, end)`, and returns its client. */
+  count(call: Call, bytes: Bytes, start: number, end: number): Usage {
+    const usage = this.clientOf(call);
+    usage.requests++;
+    usage.receivedBytes += end - start;
+    const weight = this.sampleWeight();
+    const key = weight > 0 ? keyIn(call.path, bytes, start, end) : undefined;
+    if (key !== undefined) this.countKey(key, weight, end - start);
+    this.audit?.follow(call, bytes, start, end);
+    return usage;
+  }
+
+  /** The number of requests that the next one stands for. 0 if it is not in the sample. */
+  sampleWeight(): number {
+    if (this.#exactLeft-- > 0) return 1;
+    this.#unsampled = (this.#unsampled + 1) % sampleEvery;
+    return this.#unsampled === 0 ? sampleEvery : 0;
+  }
+
+  countKey(key: Bytes, weight: number, requestBytes: number): void {
+    const usage = this.prefixes.of(visibleText(prefixOf(key.subarray(0, nameLengthMax))));
+    usage.requests += weight;
+    usage.receivedBytes += weight * requestBytes;
+  }
+
+  tick(nowMs: number): void {
+    this.#exactLeft = exactMax;
+    this.clients.tick(nowMs);
+    this.prefixes.tick(nowMs);
+  }
+}
+
+/** Its first two folders, such as `/registry/pods/`. Empty for a key in no folder. */
+function prefixOf(key: Bytes): Bytes {
+  const first = key.indexOf(slash, 1);
+  return key.subarray(0, 1 + Math.max(first, first < 0 ? -1 : key.indexOf(slash, first + 1)));
+}
+
+const reader = new Reader();
+const [field1, field2, field3] = [0x0a, 0x12, 0x1a];
+/** For each method, the tags that lead to its key. A transaction counts for its first operation. */
+const keyPaths: Readonly<Record<string, readonly (readonly number[])[]>> = {
+  '/etcdserverpb.KV/Range': [[field1]],
+  '/etcdserverpb.KV/RangeStream': [[field1]],
+  '/etcdserverpb.KV/Put': [[field1]],
+  '/etcdserverpb.KV/DeleteRange': [[field1]],
+  '/etcdserverpb.KV/Txn': [[field2, field3], [field1, field2, field3], [field1]],
+  '/etcdserverpb.Watch/Watch': [[field1], [field1]],
+};
+
+function keyIn(path: string, bytes: Bytes, start: number, end: number): Bytes | undefined {
+  const steps = keyPaths[path];
+  if (steps === undefined) return undefined;
+  reader.open(bytes, start, end);
+  for (const tags of steps) {
+    for (let tag = reader.tag(); !tags.includes(tag); tag = reader.tag()) {
+      if (tag === 0) return undefined;
+      reader.skip(tag);
+    }
+    reader.enter();
+  }
+  return bytes.subarray(reader.at, reader.end);
+}

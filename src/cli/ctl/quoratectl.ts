@@ -2,6 +2,7 @@
  * The program `quoratectl` talks to a cluster, of Quorate or of etcd. Its commands, flags, texts and exit codes are those
  * of `etcdctl`, so scripts only change the name.
  */
+
 import { type Command, type Output, runCommand } from '../command-tree.js';
 import { answerShell, completionCommand } from '../completion.js';
 import { helpCommand } from '../help-command.js';
@@ -23,6 +24,7 @@ import { snapshotCommand } from './cluster/snapshot.js';
 import { electCommand } from './concurrency/elect.js';
 import { lockCommand } from './concurrency/lock.js';
 import { diffCommand } from './data/diff.js';
+import { duCommand } from './data/du.js';
 import { exportCommand, importCommand } from './data/export.js';
 import { historyCommand } from './data/history.js';
 import { doctorCommand } from './diagnostics/doctor.js';
@@ -81,6 +83,7 @@ export const quoratectl: Command = {
     migrateCommand,
     reconcileCommand,
     topCommand,
+    duCommand,
     optionsCommand,
     helpCommand('quoratectl', groups.utility),
   ],

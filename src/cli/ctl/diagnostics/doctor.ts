@@ -1,4 +1,5 @@
 /** `quoratectl doctor`: asks every member, and reports problems and their fixes. */
+
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
@@ -9,6 +10,7 @@ import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { pageAt } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
+import { ViewApi } from '../view-api.js';
 import { compareData } from './data-comparison.js';
 import { diagnose, type Examined, stateOf } from './diagnosis.js';
 import { ownCertificatesOf } from './expirations.js';
@@ -16,6 +18,7 @@ import { backupLine, type Finding } from './finding-text.js';
 import { findMembers, infoOf } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
+import { heavyClientLines, readUsage } from './usage-text.js';
 
 const timeoutMsMin = 2_000;
 /** How long a member may wait for its leader before it says that it is not ready. */
@@ -44,9 +47,17 @@ It exits with 1 if something is broken.`,
     const backups = backupAgesOf(stateOf(examined));
     if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
     session.print(await backupProblems(session, examined));
+    session.print(await busyClients(session, examined));
     if (findings.some(({ level }) => level === 'broken')) throw new Failure('', exitCode.error);
   }),
 };
+
+/** Asks only members that have a leader, because a login needs one. */
+async function busyClients(session: Session, { members }: Examined): Promise<string[]> {
+  const endpoints = members.filter(({ status }) => status?.leader).map(({ endpoint }) => endpoint);
+  if (endpoints.length === 0) return [];
+  return heavyClientLines(await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session)));
+}
 
 /** Metrics have no room for the store's error, and only root may see it. */
 async function backupProblems(session: Session, { members }: Examined): Promise<string[]> {

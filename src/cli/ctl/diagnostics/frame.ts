@@ -10,6 +10,7 @@
 import { printBytes } from '../../../base/go-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
+import type { ClusterUsage } from '../../../diagnosis/usage.js';
 import { quotaUsedBytesOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
 import { syncMsOf } from './counter-sample.js';
@@ -17,10 +18,13 @@ import { compareRevisions } from './data-comparison.js';
 import { behindOf, diagnose, memberIn, type Observation, quotaOf, stateOf } from './diagnosis.js';
 import { backupLine, type Finding } from './finding-text.js';
 import type { MemberInfo } from './member-info.js';
+import { usageLines } from './usage-text.js';
 
 export interface Sample extends Observation {
   /** When each member that does not answer was last heard. */
   readonly silentSinceMs: ReadonlyMap<bigint, number>;
+  /** Or why it is not known. */
+  readonly usage?: ClusterUsage | string | undefined;
   readonly ownCertificates?: Readonly<Record<string, number>> | undefined;
 }
 
@@ -87,7 +91,8 @@ export function frameOf(samples: readonly Sample[], width = 80): readonly Line[]
     { text: '' },
     ...(findings.length === 0 ? [{ text: 'All is well.', color: 'green' } as const] : findings.flatMap(findingLines)),
     ...(backups === undefined ? [] : [{ text: backupLine(backups) }]),
-    // A small terminal cuts off the end, so this comes after the findings.
+    // A small terminal cuts off the end, so these come after the findings.
+    ...(now.usage === undefined ? [] : usageLines(now.usage)),
     ...resourceLines(now, before),
   ];
   return lines.flatMap((line) =>

@@ -1,4 +1,5 @@
 /** `quoratectl top`: the cluster live in a terminal. */
+
 import { performance } from 'node:perf_hooks';
 import { setTimeout } from 'node:timers/promises';
 import type { Member } from '../../../gen/api.js';
@@ -8,10 +9,12 @@ import { interruption } from '../concurrency/interruption.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
+import { ViewApi } from '../view-api.js';
 import { ownCertificatesOf } from './expirations.js';
 import { colorized, frameOf, type Sample } from './frame.js';
 import { findMembers, followMembers, infoOf } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
+import { readUsage } from './usage-text.js';
 
 const intervalMs = 1_000;
 const momentsMax = 60;
@@ -24,7 +27,7 @@ const clearBelow = '\x1b[J';
 export const topCommand: Command = {
   use: 'top',
   short: 'Shows the cluster live: leader, lag, rates, latencies',
-  long: `Shows the cluster live: the leader, each member's lag, the write rate and response times.
+  long: `Shows the cluster live: the leader, each member's lag, the write rate, response times, and the busiest clients and prefixes.
 
 Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
   group: groups.maintenance,
@@ -47,6 +50,9 @@ class View {
   #members: readonly Member[];
   readonly #collector: MetricsCollector;
   #ownCertificates: Sample['ownCertificates'];
+  readonly #api: ViewApi;
+  #usage: Sample['usage'];
+  #usageDueMs = 0;
   readonly #heardMs = new Map<bigint, number>();
   /** The last minute. */
   readonly samples: Sample[] = [];
@@ -54,19 +60,40 @@ class View {
   constructor(session: Session, members: readonly Member[]) {
     this.#session = session;
     this.#members = members;
+    this.#api = new ViewApi(
+      session,
+      'them',
+      members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1)),
+    );
     this.#collector = new MetricsCollector(session, intervalMs);
   }
 
   async poll(): Promise<void> {
     const asked = this.#members;
     void this.#follow();
+    const usage = this.#readUsage();
     const members = await this.#collector.all(await infoOf(this.#session, asked, intervalMs));
     this.#ownCertificates ??= await ownCertificatesOf(this.#session);
+    await Promise.race([usage, setTimeout(intervalMs / 2, undefined, { ref: false })]);
     const atMs = performance.now();
     for (const { id, status } of members)
       if (status !== undefined || !this.#heardMs.has(id)) this.#heardMs.set(id, atMs);
-    this.samples.push({ atMs, members, ownCertificates: this.#ownCertificates, silentSinceMs: new Map(this.#heardMs) });
+    this.samples.push({
+      atMs,
+      members,
+      usage: this.#usage,
+      ownCertificates: this.#ownCertificates,
+      silentSinceMs: new Map(this.#heardMs),
+    });
     if (this.samples.length > momentsMax) this.samples.shift();
+  }
+
+  /** A refusal costs the member a login, so it is not provoked every second. */
+  async #readUsage(): Promise<void> {
+    if (performance.now() < this.#usageDueMs) return;
+    this.#usageDueMs = Infinity;
+    this.#usage = await readUsage(this.#api, 2 * intervalMs);
+    this.#usageDueMs = typeof this.#usage === 'string' ? performance.now() + 10 * intervalMs : 0;
   }
 
   /** Members come and go. Without a new list, the known members are polled. */

@@ -1,0 +1,58 @@
+/** The busiest clients and prefixes, as `top` and `doctor` print them. */
+import { printBytes } from '../../../base/go-text.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { type ClusterUsage, clusterUsageOf, heavyClients, type Rates } from '../../../diagnosis/usage.js';
+import { errorText } from '../failure.js';
+import type { ViewApi } from '../view-api.js';
+import type { Line } from './frame.js';
+
+const rowsMax = 5;
+
+/** Resolves with the reason if it is not known. */
+export const readUsage = (api: ViewApi, timeoutMs: number): Promise<ClusterUsage | string> =>
+  api
+    .ask('GET', '/quorate/usage', timeoutMs)
+    .then((answer) => clusterUsageOf(Object(answer).members))
+    .catch((cause: unknown) =>
+      /permission denied|user name is empty/.test(errorText(cause)) ? 'only root may see them' : errorText(cause),
+    );
+
+const count = (value: number): string => (value > 0 && value < 10 ? value.toFixed(1) : String(Math.round(value)));
+const size = (bytes: number): string => printBytes(Math.round(bytes));
+const work = ({ workMs }: Rates): string => `${Math.round(workMs / 10)}%`;
+
+export function usageLines(usage: ClusterUsage | string): Line[] {
+  if (typeof usage === 'string') return [{ text: '' }, { text: `Clients are not shown: ${usage}` }];
+  const { clients, prefixes, uncounted } = usage;
+  return [
+    ...tableOf(['CLIENT', 'REQ/S', 'IN/S', 'OUT/S', 'WORK', 'WATCHES', 'REFUSED/S'], clients, (rates) => [
+      ...[count(rates.requests), size(rates.receivedBytes), size(rates.sentBytes)],
+      ...[work(rates), String(rates.watchers), count(rates.refused)],
+    ]),
+    ...tableOf(['PREFIX', 'REQ/S', 'IN/S'], prefixes, ({ requests, receivedBytes }) => [
+      count(requests),
+      size(receivedBytes),
+    ]),
+    ...(uncounted.length > 0 ? [{ text: `Not counted: the clients of ${uncounted.join(', ')}.` }] : []),
+  ];
+}
+
+function tableOf(heads: readonly string[], rows: readonly Rates[], cellsOf: (rates: Rates) => string[]): Line[] {
+  const nameWidth = 32;
+  const line = ([name = '', ...cells]: readonly string[]) =>
+    [name.padEnd(nameWidth), ...cells.map((cell, i) => cell.padStart(Math.max(6, heads[i + 1]?.length ?? 0)))].join(
+      ' ',
+    );
+  const lines = rows
+    .slice(0, rowsMax)
+    .map((rates) => ({ text: line([rates.name || '(no folder)', ...cellsOf(rates)]) }));
+  return lines.length === 0 ? [] : [{ text: '' }, { text: line(heads), color: 'bold' }, ...lines];
+}
+
+export function heavyClientLines(usage: ClusterUsage | string): string[] {
+  return (typeof usage === 'string' ? [] : heavyClients(usage)).slice(0, 3).map((rates) => {
+    const refused = rates.refused > 0 ? `, of which ${count(rates.refused)} are refused,` : '';
+    const load = `sends ${count(rates.requests)} requests a second${refused} and uses ${work(rates)} of a core`;
+    return `Busy client: ${visibleText(rates.name)} ${load}. See quoratectl top.\n`;
+  });
+}

@@ -1,0 +1,59 @@
+/** Asks the HTTP endpoints below `/quorate/`, as the user of the command line. */
+import { parseJson } from '../../base/json.js';
+import { visibleText } from '../../base/visible-text.js';
+import { EtcdError } from '../../client/errors.js';
+import { authService } from '../../gen/api.js';
+import { pageHeader } from '../../http/page-requests.js';
+import { endpointsOf } from './connect.js';
+import { errorText, exitCode, Failure } from './failure.js';
+import { requestAt } from './metrics.js';
+import type { Session } from './session.js';
+
+export class ViewApi {
+  readonly #session: Session;
+  /** What is asked for, in error messages. */
+  readonly #subject: string;
+  #token = '';
+  /** The one that answered last comes first. */
+  #endpoints: readonly string[];
+
+  /** `preferred` are tried before the endpoints of the command line, which may be members that run etcd. */
+  constructor(session: Session, subject: string, preferred: readonly string[] = []) {
+    this.#session = session;
+    this.#subject = subject;
+    this.#endpoints = preferred;
+  }
+
+  async ask(method: string, path: string, timeoutMs = this.#session.durationMs('command-timeout')): Promise<unknown> {
+    let why = '';
+    for (const endpoint of new Set([...this.#endpoints, ...(await endpointsOf(this.#session))])) {
+      const send = () =>
+        requestAt(this.#session, endpoint, {
+          method,
+          path,
+          timeoutMs,
+          // Without the first header, the name in a certificate would not count as a user.
+          headers: { [pageHeader]: 'quoratectl', ...(this.#token !== '' && { Authorization: this.#token }) },
+        }).catch((cause: unknown) => ({ status: 0, body: errorText(cause) }));
+      let reply = await send();
+      if ([401, 403].includes(reply.status) && (await this.#logIn())) reply = await send();
+      if (reply.status === 200) {
+        this.#endpoints = [endpoint];
+        return parseJson(reply.body);
+      }
+      why = `${endpoint}: ${reply.status === 404 ? 'this is etcd, a proxy or an older release' : reply.body.trim().slice(0, 400)}`;
+    }
+    throw new Failure(visibleText(`cannot ask for ${this.#subject} at ${why}`), exitCode.error);
+  }
+
+  async #logIn(): Promise<boolean> {
+    const { user: name, password, authToken = '' } = await this.#session.identity();
+    try {
+      this.#token =
+        name && password ? (await this.#session.call(authService.authenticate, { name, password })).token : authToken;
+    } catch (cause) {
+      if (!(cause instanceof EtcdError && cause.is('authNotEnabled'))) throw cause;
+    }
+    return this.#token !== '';
+  }
+}

@@ -1,4 +1,5 @@
 /** All pages in their order, with the letter that opens them after `g`, and the count beside their names. */
+
 import type { ComponentType } from 'preact';
 import { cluster, ownMember } from '../api/cluster';
 import { short } from '../components/format';
@@ -10,6 +11,7 @@ import { Live } from '../live/live';
 import { Maintenance } from '../maintenance/maintenance';
 import { Members } from '../members/members';
 import { Slow } from '../slow/slow';
+import { Usage } from '../usage/usage';
 import { Users } from '../users/users';
 import { Watch } from '../watch/watch';
 import { t } from './texts';
@@ -48,6 +50,7 @@ export const pages: readonly Page[] = [
   },
   { id: 'users', letter: 'u', Content: Users, needs: 'quorum', name: () => t('Users and roles') },
   { id: 'maintenance', letter: 't', Content: Maintenance, name: () => t('Maintenance') },
+  { id: 'usage', letter: 'a', Content: Usage, needs: 'login', name: () => t('Usage') },
   { id: 'slow', letter: 's', Content: Slow, needs: 'login', name: () => t('Slow requests') },
   { id: 'configuration', letter: 'c', Content: Configuration, needs: 'login', name: () => t('Configuration') },
   { id: 'console', letter: 'o', Content: Console, needs: 'login', name: () => t('Console') },

@@ -1,4 +1,5 @@
 /** The last requests that took long, on all members, and what they waited for. */
+import { visibleText } from '../../src/base/visible-text';
 import type { SlowRequest } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
 import { nameOf } from '../api/membership';
@@ -26,6 +27,7 @@ export function Slow() {
               <tr>
                 <th scope="col">{t('Time')}</th>
                 <th scope="col">{t('Member')}</th>
+                <th scope="col">{t('Client')}</th>
                 <th scope="col">{t('Request')}</th>
                 <th scope="col">{t('Duration')}</th>
                 <th scope="col">{t('Waited for')}</th>
@@ -36,6 +38,7 @@ export function Slow() {
                 <tr key={`${row.endedMs} ${at}`}>
                   <td>{clock(row.endedMs / 1000)}</td>
                   <td>{row.member}</td>
+                  <td>{visibleText(row.client ?? '')}</td>
                   <td>
                     <b>{row.operation}</b> <code>{aboutOf(row)}</code>
                   </td>

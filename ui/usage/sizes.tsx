@@ -1,0 +1,90 @@
+/** A bar for each of the largest prefixes: its live data, and its history. A click opens a prefix. */
+import { useState } from 'preact/hooks';
+import type { DiskUsage, Sizes } from '../../src/http/ui-api/views';
+import { fetchJson } from '../api/api';
+import { fromBase64, percentEncoded } from '../api/bytes';
+import { usePolled } from '../api/polled';
+import { t } from '../app/texts';
+import { size, whole } from '../components/format';
+import { Refusal } from '../slow/slow';
+
+const barWidth = 240;
+
+export function SizesByPrefix() {
+  const [opened, setOpened] = useState<DiskUsage['prefixes']>([]);
+  const current = opened.at(-1);
+  const under = percentEncoded(fromBase64(current?.prefixBase64 ?? ''));
+  const { data, error } = usePolled(() => fetchJson<DiskUsage>(`quorate/du?limit=20&under=${under}`), under);
+  const totalBytes = Math.max(1, (data?.total.liveBytes ?? 0) + (data?.total.historyBytes ?? 0));
+  return (
+    <section>
+      <header>
+        <h2>{t('Size by prefix')}</h2>
+        {current && <code>{current.prefix}</code>}
+        {current && (
+          <button type="button" onClick={() => setOpened(opened.slice(0, -1))}>
+            {t('Back')}
+          </button>
+        )}
+      </header>
+      {error !== '' && <Refusal reason={error} />}
+      <div class="scroll">
+        <table class="sheet">
+          <thead>
+            <tr>
+              {[t('Prefix'), t('Keys'), t('Live data'), t('History'), t('Share: live data, then history')].map(
+                (head) => (
+                  <th key={head} scope="col">
+                    {head}
+                  </th>
+                ),
+              )}
+            </tr>
+          </thead>
+          <tbody>
+            {data?.prefixes.map((row) => (
+              <tr key={row.prefixBase64}>
+                <td>
+                  {row.prefix.endsWith('/') && row.prefix !== current?.prefix ? (
+                    <button type="button" class="prefix" onClick={() => setOpened([...opened, row])}>
+                      {row.prefix}
+                    </button>
+                  ) : (
+                    row.prefix
+                  )}
+                </td>
+                <Cells {...row} totalBytes={totalBytes} />
+              </tr>
+            ))}
+            {data && data.others.keys + data.others.oldRevisions > 0 && (
+              <tr>
+                <td>{t('(others)')}</td>
+                <Cells {...data.others} totalBytes={totalBytes} />
+              </tr>
+            )}
+          </tbody>
+        </table>
+      </div>
+    </section>
+  );
+}
+
+function Cells({ keys, liveBytes, historyBytes, totalBytes }: Sizes & { totalBytes: number }) {
+  const widthOf = (bytes: number) => (barWidth * bytes) / totalBytes;
+  return (
+    <>
+      <td>{whole(keys)}</td>
+      <td>{size(liveBytes)}</td>
+      <td>{size(historyBytes)}</td>
+      <td>
+        <div class="waits">
+          <svg width={barWidth} height="10" aria-hidden="true">
+            <rect width={widthOf(liveBytes)} height="10" />
+            <rect class="second" x={widthOf(liveBytes)} width={widthOf(historyBytes)} height="10" />
+          </svg>
+          <span>{whole((100 * (liveBytes + historyBytes)) / totalBytes)}%</span>
+        </div>
+      </td>
+    </>
+  );
+}

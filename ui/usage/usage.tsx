@@ -1,0 +1,74 @@
+/** Who causes the load, and what fills the database. */
+
+import { visibleText } from '../../src/base/visible-text';
+import { clusterUsageOf, type Rates, type UsageReport } from '../../src/diagnosis/usage';
+import { useMemberReports } from '../api/member-reports';
+import { t } from '../app/texts';
+import { rate, size, whole } from '../components/format';
+import { Refusal } from '../slow/slow';
+import { SizesByPrefix } from './sizes';
+
+type Column = readonly [head: string, cell: (rates: Rates) => string];
+const rowsMax = 10;
+
+export function Usage() {
+  const { members = [], refusal } = useMemberReports<UsageReport>('usage');
+  const { clients, prefixes, uncounted } = clusterUsageOf(members);
+  const requests: Column[] = [
+    [t('Requests/s'), (rates) => rate(rates.requests)],
+    [t('Received/s'), (rates) => size(Math.round(rates.receivedBytes))],
+  ];
+  const ofClients: Column[] = [
+    [t('Client'), ({ name }) => visibleText(name)],
+    ...requests,
+    [t('Sent/s'), (rates) => size(Math.round(rates.sentBytes))],
+    [t('Share of a core'), (rates) => `${whole(rates.workMs / 10)}%`],
+    [t('Watchers'), (rates) => whole(rates.watchers)],
+    [t('Delayed/s'), (rates) => rate(rates.delayed)],
+    [t('Refused/s'), (rates) => rate(rates.refused)],
+  ];
+  return (
+    <div class="page usage">
+      <header>
+        <h1>{t('Usage')}</h1>
+        <span class="quiet">{t('The busiest clients and prefixes of the last ten seconds')}</span>
+      </header>
+      {refusal !== '' && <Refusal reason={refusal} />}
+      {uncounted.length > 0 && (
+        <p class="quiet">{t('Not counted: the clients of {names}.', { names: visibleText(uncounted.join(', ')) })}</p>
+      )}
+      {refusal === '' && clients.length === 0 && <p class="quiet">{t('No client is active.')}</p>}
+      <RateTable rows={clients} columns={ofClients} />
+      <RateTable rows={prefixes} columns={[[t('Prefix'), ({ name }) => name || t('(no folder)')], ...requests]} />
+      <SizesByPrefix />
+    </div>
+  );
+}
+
+function RateTable({ rows, columns }: { rows: readonly Rates[]; columns: readonly Column[] }) {
+  if (rows.length === 0) return null;
+  return (
+    <div class="scroll">
+      <table class="sheet">
+        <thead>
+          <tr>
+            {columns.map(([head]) => (
+              <th key={head} scope="col">
+                {head}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {rows.slice(0, rowsMax).map((rates) => (
+            <tr key={rates.name}>
+              {columns.map(([head, cell]) => (
+                <td key={head}>{cell(rates)}</td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}

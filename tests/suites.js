@@ -150,6 +150,12 @@ export const suites = [
     proves: 'a copied database, a lone or repeated restore, a moved member and a rejected certificate are reported',
   },
   {
+    name: 'usage',
+    args: nodeTest('tests/e2e/usage.test.js'),
+    needs: [],
+    proves: 'top, du and the audit log say who loads, fills and changes the database',
+  },
+  {
     name: 'replacement',
     args: nodeTest('tests/e2e/replacement.test.js'),
     needs: ['go'],
@@ -360,6 +366,12 @@ export const suites = [
     args: nodeTest('tests/e2e/limits/overload.test.js'),
     needs: ['go', 'mkfs.ext4', 'mount'],
     proves: 'with 256 MiB each, members refuse ten times their load clearly, keep their leases, and recover',
+  },
+  {
+    name: 'neighbors',
+    args: nodeTest('tests/e2e/limits/neighbors.test.js'),
+    needs: ['go', 'chrt'],
+    proves: 'beside five kinds of flood, also at 256 MiB, a quiet client gets no refusal and keeps its lease',
   },
   {
     name: 'helm',

@@ -84,7 +84,7 @@ test('ten times the sustainable load', async (t) => {
   );
   t.diagnostic(`${sustainable.toFixed(0)} puts/s before, ${recovered.toFixed(0)} after; peaks ${peaks.join(', ')} MiB`);
   t.diagnostic(JSON.stringify([...outcomes]));
-  // A connection with too many incomplete requests gets REFUSED_STREAM, which gRPC's libraries retry.
+  // A connection with too many incomplete requests gets REFUSED_STREAM.
   const failures = [...outcomes.keys()].filter((outcome) => !/^done$|REFUSED_STREAM/.test(outcome));
   deepEqual(failures, ['etcdserver: too many requests']);
   equal((await owner.get('kept'))?.text(), 'yes');

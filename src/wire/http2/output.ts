@@ -11,15 +11,20 @@ export const chunkBytes = 65_536;
 /** Unused chunks, shared by all connections of a listener because most connections are idle. */
 export class ChunkPool {
   readonly #free: Bytes[] = [];
+  /** Those beyond `freeMax`, until they are collected. New chunks for each burst would cause many full collections. */
+  #surplus: WeakRef<Bytes[]> | undefined;
 
   constructor(readonly freeMax = 64) {}
 
   take(): Bytes {
-    return this.#free.pop() ?? new Uint8Array(chunkBytes);
+    return this.#free.pop() ?? this.#surplus?.deref()?.pop() ?? new Uint8Array(chunkBytes);
   }
 
   give(chunk: Bytes): void {
-    if (chunk.length === chunkBytes && this.#free.length < this.freeMax) this.#free.push(chunk);
+    if (chunk.length !== chunkBytes) return;
+    const list = this.#free.length < this.freeMax ? this.#free : this.#surplus?.deref();
+    if (list === undefined) this.#surplus = new WeakRef([chunk]);
+    else list.push(chunk);
   }
 }
 

@@ -9,7 +9,7 @@ import { commandOf } from '../../harness/programs.js';
 import { requireRoot } from '../../harness/root.js';
 
 async function play(role, { endpoint }, ...flags) {
-  const priority = ['quiet', 'resume'].includes(role) ? [] : ['chrt', '--idle', '0'];
+  const priority = ['quiet', 'resume'].includes(role) ? [] : ['env', 'GOMAXPROCS=1', 'chrt', '--idle', '0'];
   const command = [...priority, ...commandOf('neighbors', ...flags, role, endpoint)];
   return JSON.parse(await outputOf(command, { timeoutMs: 300_000 }));
 }
@@ -35,7 +35,10 @@ async function besideFlood(t, flood, { program, size, mib }) {
 }
 
 for (const flood of ['puts', 'lists', 'grants', 'watches', 'connections']) {
-  for (const [name, setting] of Object.entries({ 'one member': { size: 1 }, 'three of 256 MiB': { size: 3, mib: 256 } })) {
+  for (const [name, setting] of Object.entries({
+    'one member': { size: 1 },
+    'three of 256 MiB': { size: 3, mib: 256 },
+  })) {
     test(`${flood}, ${name}`, async (t) => {
       requireRoot('for memory limits');
       const { served, ...harm } = await besideFlood(t, flood, { ...setting, program: 'quorate' });

@@ -17,6 +17,8 @@ export async function picture(page, name) {
   const dir = process.env.SHOTS;
   for (const [size, viewport] of Object.entries(sizes)) {
     await page.setViewportSize(viewport);
+    // Charts follow the new size a frame later, and are drawn in the next.
+    for (let frame = 0; frame < 3; frame++) await page.evaluate('new Promise(requestAnimationFrame)');
     for (const colorScheme of dir === undefined ? [] : /** @type {const} */ (['light', 'dark'])) {
       await page.emulateMedia({ colorScheme });
       await page.locator(`html[data-theme=${colorScheme}]`).waitFor();

@@ -50,6 +50,10 @@ export class IncomingStream {
     this.#options = options;
   }
 
+  get isOpen(): boolean {
+    return this.#attempt?.established === true;
+  }
+
   start(): void {
     this.#setup.log.info('started stream reader with remote peer', this.#fields());
     this.#dial();

@@ -84,6 +84,9 @@ export class Peer {
       if (isStuck) stream.timeOut();
       else stream.sendHeartbeat();
     }
+    // A post to the peer's old address may fail after its streams are back. Nothing else would undo that.
+    if (streams.every(({ attached }) => attached) && this.#incoming.every(({ isOpen }) => isOpen))
+      this.status.activate();
   }
 
   /** Sends a message, or drops it and tells raft if the queue is full. */

@@ -88,3 +88,13 @@ test('sending stops when the dump is lost, and raft is told', async () => {
   equal(dump.closed, 1);
   stop();
 });
+
+test('a peer whose streams are open is active again after a failed post', async () => {
+  const { left, stop } = await pair();
+  const dump = new TestDump(new Uint8Array(10));
+  const arrived = new Promise((resolve) => left.transport?.sendSnapshot(b, snapMessage(a, a, dump), dump, resolve));
+  equal(await arrived, false);
+  equal(left.transport?.activeSinceMs(b), undefined);
+  await until(() => left.transport?.activeSinceMs(b) !== undefined, 'the peer to be active');
+  stop();
+});

@@ -16,6 +16,8 @@ import type { MemoryStorage } from '../raft/memory-storage.js';
 import { type HardState, type Message, messageType, type Snapshot } from '../wire/raftpb/types.js';
 import type { WalBatch, World } from './world.js';
 
+const slowDiskBytesPerMs = 4000;
+
 export interface LogWriterParts {
   readonly world: Pick<World, 'persist' | 'saveSnapshot' | 'nowMs'>;
   readonly storage: MemoryStorage;
@@ -55,16 +57,17 @@ export class LogWriter {
   #receivedIndex = 0;
   /** The last confirmation to raft that its log is stored. */
   #lastConfirmation: Message | undefined;
-  /** When each of `#writing` was given to the log. */
-  readonly #beganMs: number[] = [];
+  /** When the log last completed a batch, or got one while it had none. */
+  #progressMs = 0;
 
   constructor(parts: LogWriterParts) {
     this.#parts = parts;
   }
 
-  /** When the oldest batch in flight was given to the log, or `Infinity`. */
+  /** Since when the log has made no progress, or `Infinity`. A backlog is no stall, and a large batch gets its time. */
   get waitsSinceMs(): number {
-    return this.#beganMs[0] ?? Number.POSITIVE_INFINITY;
+    const bytes = this.#writing[0]?.batch.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
+    return bytes === undefined ? Number.POSITIVE_INFINITY : this.#progressMs + Math.floor(bytes / slowDiskBytesPerMs);
   }
 
   /** Whether a snapshot from the leader is being stored or installed. */
@@ -93,8 +96,7 @@ export class LogWriter {
 
   #persist(written: Written): void {
     const { world } = this.#parts;
-    this.#writing.push(written);
-    this.#beganMs.push(world.nowMs());
+    if (this.#writing.push(written) === 1) this.#progressMs = world.nowMs();
     world.persist(written.batch);
   }
 
@@ -102,7 +104,7 @@ export class LogWriter {
   persisted(): void {
     const written = this.#writing.shift();
     check(written !== undefined, 'the log confirms only batches that it was given');
-    this.#beganMs.shift();
+    this.#progressMs = this.#parts.world.nowMs();
     if (written.batch.hardState !== undefined) this.#parts.stored(written.batch.hardState);
     if (written.received === undefined) this.#complete(written);
     else this.#install(written, written.received);

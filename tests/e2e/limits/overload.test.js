@@ -88,6 +88,10 @@ test('ten times the sustainable load', async (t) => {
   const failures = [...outcomes.keys()].filter((outcome) => !/^done$|REFUSED_STREAM/.test(outcome));
   deepEqual(failures, ['etcdserver: too many requests']);
   equal((await owner.get('kept'))?.text(), 'yes');
-  equal(await leader.metric('etcd_server_leader_changes_seen_total'), changes);
+  const causes = members.flatMap(
+    ({ logFile }) =>
+      readFileSync(logFile, 'utf8').match(/.*(transferring leadership|became (leader|pre-c)|stepped down).*/g) ?? [],
+  );
+  equal(await leader.metric('etcd_server_leader_changes_seen_total'), changes, causes.join('\n'));
   ok(recovered > 0.7 * sustainable, 'the disks set the rate, not the processors');
 });

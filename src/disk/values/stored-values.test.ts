@@ -472,6 +472,15 @@ test('data that a crash left after the last commit is cut off', async () => {
   await again.close();
 });
 
+test('the size in use does not rise while files are replaced', async () => {
+  const store = openSmall(newFolder());
+  for (let main = 1; main <= 20; main++) store.append(main, 0, false, new Uint8Array(100_000));
+  for (let main = 1; main < 20; main++) store.drop(main, 0, false);
+  const done = defragmented(store).then(() => true);
+  while (!(await Promise.race([done, new Promise(setImmediate)]))) ok(store.sizeInUseBytes() < 190_000);
+  await store.close();
+});
+
 test('dropped revisions do not count against the quota, and the files stay below it', async () => {
   const quotaBytes = 8 << 20;
   const store = openStoredValues(newFolder(), { onFatal, quotaBytes });

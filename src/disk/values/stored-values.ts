@@ -303,8 +303,9 @@ export class StoredValues implements ValueStore {
   }
 
   sizeInUseBytes(): number {
-    let total = this.sizeBytes() - this.#held.bytes;
-    for (const valueFile of this.#content.valueFiles.all) total -= valueFile.droppedBytes;
+    // Not from `sizeBytes`, which still counts files that a copy is replacing.
+    let total = this.#content.catalog.sizeBytes;
+    for (const valueFile of this.#content.valueFiles.all) total += valueFile.length - valueFile.droppedBytes;
     return Math.round(total);
   }
 

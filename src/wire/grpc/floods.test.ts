@@ -384,3 +384,17 @@ test('a lost connection leaves nothing in memory', () => {
   client.connection.lost();
   deepEqual(client.kept(), nothingKept);
 });
+
+test('large requests may time out before they are sent', () => {
+  const client = rawClient();
+  const beginning = concatBytes([Uint8Array.of(0), uint32Bytes(100_000), new Uint8Array(16_000)]);
+  for (let id = 1; id < 10_000; id += 2) {
+    const data = id % 20 === 1 ? [rawFrame(frameType.data, 0, id, beginning)] : [];
+    client.send(
+      client.openCall(id, path),
+      ...data,
+      rawFrame(frameType.rstStream, 0, id, uint32Bytes(errorCode.cancel)),
+    );
+  }
+  equal(client.goAway(), undefined);
+});

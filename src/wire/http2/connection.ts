@@ -215,6 +215,7 @@ export class Connection<S extends Stream> implements FrameSink {
     }
     const cost = frameEnd - from;
     if (!this.#credit.spend(cost)) return this.fail(errorCode.flowControlError, 'connection window exceeded');
+    this.#conduct?.dataReceived(end - at);
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.remoteClosed) return this.#lateData(stream, id, flags);
     // This is not a method of `ReceiveWindow`, because that made each request measurably slower (2% of the transport's time).
@@ -338,8 +339,10 @@ export class Connection<S extends Stream> implements FrameSink {
       return this.#chargeFrames(1);
     }
     this.#endedByPeer.add(id);
+    // With a limit on streams, canceling must not be a way around it.
+    const isUnsent = !stream.remoteClosed && this.limits.concurrentStreamsMax > 0x7fff_ffff;
     this.#abort(stream, readUint32(bytes, at));
-    if (stream.isServed) this.#conduct?.callEnded();
+    if (stream.isServed || (isUnsent && this.#conduct?.excusesUnsent())) this.#conduct?.callEnded();
     else this.#chargeReset(stream, offence.callGivenUp);
   }
 

@@ -21,6 +21,9 @@ const resetsPerSecond = 200;
 const resetsFirst = 500;
 /** Canceling a call later than this is free. When the disk is slow, all waiting clients may cancel at once. */
 const youngCallMs = 100;
+/** Large requests wait for each other, and may time out before they are sent. So many bytes of data pay for one such. */
+const bytesPerUnsent = 512;
+const unsentMax = 100_000;
 
 /** The price of each offence, in canceled calls. */
 export const offence = {
@@ -37,6 +40,7 @@ export class FloodGuard {
   readonly #resets: Budget;
   /** Calls opened and ended since idle frames were last charged. */
   #steps = 0;
+  #unsentLeft = 0;
 
   constructor(nowMs: number) {
     this.#idleFrames = new Budget(idleFramesMax, idleFramesPerSecond, nowMs);
@@ -45,6 +49,15 @@ export class FloodGuard {
 
   callBegun(): void {
     this.#steps++;
+  }
+
+  dataReceived(bytes: number): void {
+    if (this.#unsentLeft < unsentMax) this.#unsentLeft += Math.floor(bytes / bytesPerUnsent);
+  }
+
+  /** Whether the data so far pays for a call that is canceled before its request has arrived. */
+  excusesUnsent(): boolean {
+    return this.#unsentLeft > 0 && this.#unsentLeft-- > 0;
   }
 
   /** Called when a complete response has been sent. */

@@ -1,5 +1,5 @@
 /**
- * Keeps one client's flood from slowing the others. A lone client is never delayed.
+ * Keeps one client's flood from slowing the others. A lone client waits only at the limit of writes in flight.
  *
  * While clients compete, each turn has a budget of work. A client's first request of a turn begins at once, and further
  * ones only within the budget. The rest wait here, and begin in later turns, one of each client in rotation. Writes also
@@ -107,12 +107,14 @@ export class FairShares {
 
   #mayBegin(usage: Usage, lane: Lane): boolean {
     if (this.#rotation.size > 0 && this.#byClient[lane].has(usage)) return false;
-    if (!this.#isContended) return true;
+    if (!this.#isContended) return this.#hasWindow(usage, lane);
     return (usage.turn !== this.#turn || this.#spentMs < turnBudgetMs) && this.#hasWindow(usage, lane);
   }
 
   #hasWindow({ writeBytes, leaseBytes }: Usage, lane: Lane): boolean {
-    if (lane === 'read' || !this.#isContended) return true;
+    // A small member has no memory for a queue beside all those writes.
+    if (!this.#isContended) return lane !== 'write' || writeBytes < inFlightBytesMax;
+    if (lane === 'read') return true;
     const windowBytes =
       windowBytesPerMs * Math.max(1, Math.min(this.#fastestWriteMs, this.#parts.counters.fastestWriteMs));
     return (lane === 'write' ? writeBytes : leaseBytes) < Math.min(windowBytes, this.#bytesMax / 4);

@@ -40,9 +40,14 @@ Deleting keys turns live bytes into history, and a compaction frees the history.
     const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : timeoutMsDefault;
     const sizes: DiskUsage = Object(await new ViewApi(session, 'sizes').ask('GET', path, timeoutMs));
     if (format === 'json') session.print(`${visibleJson(JSON.stringify(sizes))}\n`);
-    else session.print((format === 'table' ? table : aligned)(heads, rowsOf(sizes)));
+    else session.print((format === 'table' ? table : aligned)(heads, rowsOf(sizes)) + hintFor(sizes));
   }),
 };
+
+const hintFor = ({ others, total }: DiskUsage): string =>
+  2 * (others.liveBytes + others.historyBytes) > total.liveBytes + total.historyBytes
+    ? 'Most of the data is in many small prefixes. A lower --depth sums them up.\n'
+    : '';
 
 function rowsOf({ prefixes, others, total }: DiskUsage): string[][] {
   const row = (name: string, { keys, liveBytes, oldRevisions, historyBytes }: Sizes) => {

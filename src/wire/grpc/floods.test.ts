@@ -398,3 +398,13 @@ test('large requests may time out before they are sent', () => {
   }
   equal(client.goAway(), undefined);
 });
+
+test('calls that are opened first cannot fill the memory afterwards', () => {
+  const client = rawClient({ heldTotalBytesMax: 4_000_000, heldShareBytes: 100_000 });
+  const ids = Array.from({ length: 1000 }, (_, i) => 2 * i + 1);
+  const beginning = concatBytes([Uint8Array.of(0), uint32Bytes(50_000), new Uint8Array(16_000)]);
+  client.send(...ids.map((id) => client.openCall(id, path)));
+  for (const id of ids) client.send(rawFrame(frameType.data, 0, id, beginning));
+  ok(client.connection.heldBytes < 1_000_000);
+  deepEqual([client.resets(1), client.resets(1999), client.goAway()], [[], [errorCode.refusedStream], undefined]);
+});

@@ -23,6 +23,8 @@ export class InboxPool {
   /** By length, which is a power of two. */
   readonly #spare = new Map<number, Bytes[]>();
   #spareBytes = 0;
+  /** The capacity of all inboxes that use this pool. */
+  usedBytes = 0;
 
   /** Returns at least `length` bytes, which are not zeroed. */
   take(length: number): Bytes {
@@ -64,7 +66,7 @@ export class Inbox {
       const capacity = Math.max(needed, Math.min(needed * growth, whole));
       const larger = this.#pool?.take(capacity) ?? new Uint8Array(capacity);
       larger.set(this.bytes.subarray(0, this.length));
-      this.bytes = larger;
+      this.#use(larger);
     }
     this.bytes.set(bytes.subarray(start, end), this.length);
     this.length = needed;
@@ -79,9 +81,19 @@ export class Inbox {
   drop(length: number): void {
     if (length === 0) return; // Most chunks of a large message complete nothing. They must not copy it each time.
     const { bytes } = this;
-    this.bytes = length === this.length ? noBytes : bytes.slice(length, this.length);
+    this.#use(length === this.length ? noBytes : bytes.slice(length, this.length));
     this.length -= length;
     this.#pool?.give(bytes);
+  }
+
+  /** Its bytes are not reused, because a message in them may still be read. */
+  abandon(): void {
+    this.#use(noBytes);
+  }
+
+  #use(bytes: Bytes): void {
+    if (this.#pool !== undefined) this.#pool.usedBytes += bytes.length - this.bytes.length;
+    this.bytes = bytes;
   }
 }
 

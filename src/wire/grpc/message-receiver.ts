@@ -83,6 +83,7 @@ export class MessageReceiver<S extends MessageStream> {
   /** The stream has ended. Releases everything held for it. */
   drop(stream: S): void {
     if (stream.inbox !== undefined) this.heldBytes -= stream.inbox.length;
+    stream.inbox?.abandon();
     stream.inbox = undefined;
     this.#repay(stream);
   }

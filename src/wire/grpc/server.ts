@@ -311,8 +311,20 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (call.plain !== undefined) {
       call.plain.consumed(end - start);
       this.#plain?.data(call.plain, bytes, start, end);
+    } else if (!ended && this.#lacksRoomFor(call)) {
+      this.http2.refuse(call);
+      if (this.#usage !== undefined) this.#usage.refused++;
+      this.#ended(call, grpcCode.unavailable);
     } else this.#intake.data(call, bytes, start, end);
     if (ended) this.#finishInput(call);
+  }
+
+  /** A client may open thousands of calls first, and then send the beginnings of all their requests. */
+  #lacksRoomFor({ inbox, messages, method }: ServerCall): boolean {
+    const { heldBytes, pool } = this.#intake;
+    const isFull =
+      heldBytes > this.#limits.heldShareBytes && (pool?.usedBytes ?? 0) > 0.75 * this.#limits.heldTotalBytesMax;
+    return isFull && inbox === undefined && messages === 0 && method?.kind === 'unary';
   }
 
   tooLarge(call: ServerCall, length: number): void {

@@ -451,6 +451,12 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#settle(stream);
   }
 
+  /** Refuses a stream that was accepted, but for which nothing has been done. */
+  refuse(stream: S): void {
+    this.reset(stream, errorCode.refusedStream);
+    this.#conduct?.callEnded();
+  }
+
   #sentEnd(stream: S) {
     // RFC 9113, 8.1: after a complete response, a server tells a client that is still sending to stop.
     if (this.isServer && !stream.remoteClosed) this.reset(stream, errorCode.noError);

@@ -1,6 +1,9 @@
 /**
  * Bounds the entries that wait in a follower's memory for its disk. The leader's window does not, because a leader may
  * have more memory, and it does not see the value store. Appends beyond the bound are dropped, and raft sends them again.
+ *
+ * A leader beyond the bound ignores acknowledgements instead. Otherwise its followers would commit without it, and
+ * forward more and more. Heartbeats make them acknowledge again.
  */
 import { payloadSizeOf } from '../raft/entry-size.js';
 import type { RaftLog } from '../raft/raft-log.js';
@@ -23,6 +26,10 @@ export class AppendBacklog {
     this.#log = log;
     this.#committer = committer;
     this.#bytesMax = bytesMax;
+  }
+
+  get isFull(): boolean {
+    return this.#isFull;
   }
 
   admits({ entries }: Message): boolean {

@@ -410,10 +410,18 @@ export class Replica implements MemberApi {
     if (this.#stopped || (message.type === messageType.snap && message.term === 0)) return;
     if (!this.#peerMessages.accepts(message) || this.historyGuard?.admits(message) === false) return;
     if (message.type === messageType.app && !this.#backlog.admits(message)) return;
+    if (message.type === messageType.appResp && this.#isOutrun && !message.reject) return;
     if (message.type === messageType.prop) return this.#forwarding.received(message);
     if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
       this.#leader.transferMs = this.#world.nowMs();
     this.#node.step(message);
+  }
+
+  /** A hand-over needs acknowledgements, and the first sign that the others can do without this member. */
+  get #isOutrun(): boolean {
+    if (!this.#backlog.isFull || this.isHandingOver) return false;
+    const { committed, unstable } = this.#node.raft.log;
+    return committed >= unstable.offset || (this.#admission.isStoreBehind && committed > this.#parts.committer.durable);
   }
 
   /** Reports that the last message to `id` was probably lost. */

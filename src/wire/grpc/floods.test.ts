@@ -400,7 +400,7 @@ test('large requests may time out before they are sent', () => {
 });
 
 test('calls that are opened first cannot fill the memory afterwards', () => {
-  const client = rawClient({ heldTotalBytesMax: 4_000_000, heldShareBytes: 100_000 });
+  const client = rawClient({ heldTotalBytesMax: 4_000_000, heldShareBytes: 100_000 }, { kind: 'unary', message() {} });
   const ids = Array.from({ length: 1000 }, (_, i) => 2 * i + 1);
   const beginning = concatBytes([Uint8Array.of(0), uint32Bytes(50_000), new Uint8Array(16_000)]);
   client.send(...ids.map((id) => client.openCall(id, path)));

@@ -43,9 +43,9 @@ export interface WriterOptions {
 
 /**
  * A region is sealed at this size, so a write is at most one entry longer. Longer writes would only delay those behind
- * them.
+ * them. It is below a power of two, so that the last entry seldom doubles the buffer.
  */
-const regionBytesMax = 1 << 20;
+const regionBytesMax = 896 << 10;
 const regionBytes = 64 << 10;
 /** Number of regions kept for reuse. One is written while another fills. */
 const spareRegionsMax = 4;
@@ -305,7 +305,7 @@ export class WalWriter {
     if (this.#barrier === region) this.#barrier = undefined;
     const { batches, writer } = region;
     this.#writtenTo = region.offset + writer.at;
-    if (this.#spare.length < spareRegionsMax && writer.bytes.length <= 2 * regionBytesMax) this.#spare.push(region);
+    if (this.#spare.length < spareRegionsMax && writer.bytes.length <= 3 * regionBytesMax) this.#spare.push(region);
     // Start the next write before the batches of this one are processed.
     const [end, bytes] = [this.#writtenTo, writer.at];
     this.#pump();

@@ -117,13 +117,13 @@ test('top knows like the doctor that a silent member belongs to another cluster'
     'initial-advertise-peer-urls': peerUrl('z'),
     'listen-client-urls': clientUrl('z'),
     'advertise-client-urls': clientUrl('z'),
-    'initial-cluster': names.map((each) => `${each}=${peerUrl(each)}`).join(','),
+    'initial-cluster': `z=${peerUrl('z')},absent=http://127.0.0.1:${await freePort()}`,
     'initial-cluster-token': 'other',
   };
   const program = (name: string) => fileURLToPath(new URL(`../../../../bin/${name}.js`, import.meta.url));
   const run = (name: string, ...args: string[]) => promisify(execFile)(process.execPath, [program(name), ...args]);
   const argv = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`);
-  // An empty member would be refused, because the others know its URL. One that was restored alone does not ask them.
+  // It has data but no quorum. It would refuse to start if it listed the running members as its own.
   const backup = join(home, 'backup.db');
   await run('quoratectl', `--endpoints=${clientUrl('x')}`, 'snapshot', 'save', backup);
   await run(

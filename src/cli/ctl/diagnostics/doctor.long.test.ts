@@ -117,7 +117,7 @@ test('top knows like the doctor that a silent member belongs to another cluster'
     'initial-advertise-peer-urls': peerUrl('z'),
     'listen-client-urls': clientUrl('z'),
     'advertise-client-urls': clientUrl('z'),
-    'initial-cluster': `z=${peerUrl('z')},absent=http://127.0.0.1:${await freePort()}`,
+    'initial-cluster': `z=${peerUrl('z')},absent=http://127.0.0.1:${await freePorts(1)}`,
     'initial-cluster-token': 'other',
   };
   const program = (name: string) => fileURLToPath(new URL(`../../../../bin/${name}.js`, import.meta.url));

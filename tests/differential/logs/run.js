@@ -26,6 +26,8 @@ for (const [i, each] of cases.entries()) {
 }
 
 const [go, ours] = await Promise.all(['etcd', 'quorate'].map(lines));
+// Our slow log also names the client.
+go['request stats'] = go['request stats'].map((fields) => fields.replace(' remote ', ' client remote '));
 for (const msg of awaited) {
   if (go[msg].length === 0) throw new Error(`the Go member never logged "${msg}"`);
   compare(msg, go[msg], ours[msg]);

@@ -9,13 +9,13 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { nodeAddress } from '../../harness/kubernetes/control-plane.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
-import { nodeAddress } from './control-plane.js';
 import { Pod } from './pod.js';
 
 /** @import { Scope } from '../../harness/scope.js' */
-/** @import { ControlPlane } from './control-plane.js' */
+/** @import { ControlPlane } from '../../harness/kubernetes/control-plane.js' */
 
 export class Node {
   /** @type {Map<string, Pod>} All pods that there have been, by their uid. */

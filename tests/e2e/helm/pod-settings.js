@@ -2,9 +2,9 @@
 /** Turns a pod's variables and volumes into values and files, as Kubernetes documents it. */
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { apiPort, nodeAddress } from './control-plane.js';
+import { apiPort, nodeAddress } from '../../harness/kubernetes/control-plane.js';
 
-/** @import { ControlPlane } from './control-plane.js' */
+/** @import { ControlPlane } from '../../harness/kubernetes/control-plane.js' */
 /** @typedef {ReturnType<typeof JSON.parse>} Json */
 
 /**

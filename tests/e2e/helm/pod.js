@@ -7,7 +7,7 @@ import { expanded, PodSettings } from './pod-settings.js';
 import { Sandbox } from './sandbox.js';
 
 /** @import { TestProcess } from '../../harness/processes.js' */
-/** @import { ControlPlane } from './control-plane.js' */
+/** @import { ControlPlane } from '../../harness/kubernetes/control-plane.js' */
 /** @import { Json } from './pod-settings.js' */
 
 const probeMs = 300;

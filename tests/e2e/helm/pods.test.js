@@ -11,11 +11,11 @@ import { connect as connectSecurely } from 'node:tls';
 import { parseAllDocuments } from 'yaml';
 import { connect } from '../../../dist/client/index.js';
 import { Certificates } from '../../harness/certificates.js';
+import { ControlPlane, nodeAddress } from '../../harness/kubernetes/control-plane.js';
 import { outputOf } from '../../harness/processes.js';
 import { root } from '../../harness/programs.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
-import { ControlPlane, nodeAddress } from './control-plane.js';
 import { Node } from './node.js';
 
 /** @import { ConnectOptions, Etcd } from '../../../dist/client/index.js' */

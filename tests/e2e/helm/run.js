@@ -5,8 +5,8 @@
  */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { helmFolder, kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { goProgram } from '../../harness/programs.js';
-import { helmFolder, kubernetesPrograms } from '../kubernetes/programs.js';
 
 const all = ['chart', 'pods'];
 const [only, pattern] = process.argv.slice(2);

@@ -5,10 +5,10 @@
  */
 import { mkdirSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { ip } from '../../harness/kubernetes/control-plane.js';
 import { outputOf, TestProcess } from '../../harness/processes.js';
 import { commandOf, root } from '../../harness/programs.js';
 import { waitFor } from '../../harness/wait.js';
-import { ip } from './control-plane.js';
 
 /** @typedef {{ from: string, to: string, isWritable?: boolean }} Mount */
 

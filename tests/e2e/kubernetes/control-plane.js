@@ -4,8 +4,8 @@
  * learners. Each machine has a member and an API server that uses only this member.
  */
 import { cpSync, writeFileSync } from 'node:fs';
+import { kubernetesVersion } from '../../harness/kubernetes/programs.js';
 import { Machine } from './machine.js';
-import { kubernetesVersion } from './programs.js';
 
 /** @import { Scope } from '../../harness/scope.js' */
 

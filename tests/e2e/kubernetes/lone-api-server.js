@@ -4,11 +4,11 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Certificates } from '../../harness/certificates.js';
+import { kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { freePort } from '../../harness/member.js';
 import { outputOf, run, TestProcess } from '../../harness/processes.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
-import { kubernetesPrograms } from './programs.js';
 
 /** @import { Scope } from '../../harness/scope.js' */
 

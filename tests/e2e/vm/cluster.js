@@ -5,10 +5,10 @@
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ControlPlane, ip } from '../../harness/kubernetes/control-plane.js';
 import { outputOf, startProcess } from '../../harness/processes.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { guestAddress, hostAddress } from '../../harness/vm/image.js';
-import { ControlPlane, ip } from '../helm/control-plane.js';
 import { bootNode, podNetwork, startKubelet } from './node.js';
 
 /** @import { Scope } from '../../harness/scope.js' */

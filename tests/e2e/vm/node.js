@@ -2,9 +2,9 @@
 /** Makes a virtual machine a Kubernetes node, with containerd, runc and a kubelet on cgroup v2. */
 import { join } from 'node:path';
 import { version } from '../../../tools/release/targets.js';
+import { kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { filesFolder, guestAddress, hostAddress } from '../../harness/vm/image.js';
 import { VirtualMachine } from '../../harness/vm/machine.js';
-import { kubernetesPrograms } from '../kubernetes/programs.js';
 import { artifact } from '../release/artifacts.js';
 import { imageOf } from './inputs.js';
 

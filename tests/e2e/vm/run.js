@@ -6,9 +6,9 @@
 import { spawnSync } from 'node:child_process';
 import { readlinkSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { helmFolder, kubernetesPrograms } from '../../harness/kubernetes/programs.js';
 import { goProgram } from '../../harness/programs.js';
 import { guestImage } from '../../harness/vm/image.js';
-import { helmFolder, kubernetesPrograms } from '../kubernetes/programs.js';
 import { buildRelease, debianEtcdPackages, releaseFolder } from '../release/artifacts.js';
 import { lastReleasedPackage, upstreamUnit } from './inputs.js';
 

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../../harness/programs.js';
+import { root } from '../programs.js';
 
 /** 1.33 is the last release whose kubeadm sets up etcd 3.5. */
 export const kubernetesVersion = '1.33.4';

@@ -7,13 +7,13 @@ import { Agent, request } from 'node:https';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { Certificates } from '../../harness/certificates.js';
-import { startMember } from '../../harness/member.js';
-import { outputOf, TestProcess } from '../../harness/processes.js';
-import { defer, tempDir } from '../../harness/scope.js';
-import { waitFor } from '../../harness/wait.js';
+import { Certificates } from '../certificates.js';
+import { startMember } from '../member.js';
+import { outputOf, TestProcess } from '../processes.js';
+import { defer, tempDir } from '../scope.js';
+import { waitFor } from '../wait.js';
 
-/** @import { Scope } from '../../harness/scope.js' */
+/** @import { Scope } from '../scope.js' */
 
 if (Object.keys(networkInterfaces()).length > 0) throw new Error('start this with tests/e2e/helm/run.js');
 for (const name of Object.keys(process.env))
@@ -42,8 +42,8 @@ export class ControlPlane {
    */
   static async start(scope, moreControllers = []) {
     const dir = tempDir(scope);
-    const plane = new ControlPlane(dir);
     const store = await startMember(scope, { program: 'etcd', flags: ['--unsafe-no-fsync'] });
+    const plane = new ControlPlane(dir, store);
     const start = (/** @type {string} */ program, /** @type {string[]} */ flags) => {
       const process = new TestProcess([program, ...flags], { logFile: join(dir, `${program}.log`) });
       defer(scope, () => process.stop('SIGKILL'));
@@ -67,8 +67,12 @@ export class ControlPlane {
     return plane;
   }
 
-  /** @param {string} dir */
-  constructor(dir) {
+  /**
+   * @param {string} dir
+   * @param {import('../member.js').Member} store
+   */
+  constructor(dir, store) {
+    this.store = store;
     new Certificates(dir).issue('api', { hosts: [nodeAddress, '10.96.0.1'] });
     const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     writeFileSync(join(dir, 'sa.key'), privateKey.export({ type: 'sec1', format: 'pem' }));

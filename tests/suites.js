@@ -368,6 +368,12 @@ export const suites = [
     proves: 'with 256 MiB each, members refuse ten times their load clearly, keep their leases, and recover',
   },
   {
+    name: 'catch-up',
+    args: nodeTest('tests/e2e/catch-up.test.js'),
+    needs: ['go'],
+    proves: 'new, lagging and damaged members get compressed files, Go members a database, and new clusters no quota',
+  },
+  {
     name: 'neighbors',
     args: nodeTest('tests/e2e/limits/neighbors.test.js'),
     needs: ['go', 'chrt'],

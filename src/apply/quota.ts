@@ -14,10 +14,20 @@ export const leaseGrantCost = 64;
 
 const quotaBytesDefault = 2 * 1024 ** 3;
 
+/** On the peer port: whether the cluster was founded without a quota. */
+export const noQuotaPath = '/members/no-quota';
+
 /** Interprets `--quota-backend-bytes`: 0 is the default of 2 GiB, and a negative number means no quota. */
 export function quotaBytesOf(configured: number): number {
   if (configured < 0) return Number.POSITIVE_INFINITY;
   return configured === 0 ? quotaBytesDefault : configured;
+}
+
+/** A line for an operator who hands a database of this size to a program with the default quota. Empty if that is enough. */
+export function quotaAdvice(sizeBytes: number): string {
+  const gibibytes = Math.ceil((1.5 * sizeBytes) / 1024 ** 3);
+  if (gibibytes * 1024 ** 3 <= quotaBytesDefault) return '';
+  return `The default quota of 2 GiB is too small for this database. Start the other program with --quota-backend-bytes=${gibibytes * 1024 ** 3} (${gibibytes} GiB) or more.\n`;
 }
 
 /** Whether a request with this cost fits. A request that costs nothing always does. */

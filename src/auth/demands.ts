@@ -156,6 +156,7 @@ export const routeDemands = {
     '/members/hashkv': 'nothing',
     // Another member forwards this on behalf of a user, together with the user's token.
     '/members/pressure/': 'nothing',
+    '/members/no-quota': 'nothing',
     '/members/promote/': 'root',
     '/downgrade/enabled': 'nothing',
     '/leases': 'nothing',
@@ -178,6 +179,9 @@ export const routeDemands = {
     '/raft': 'nothing',
     '/raft/probing': 'nothing',
     '/raft/snapshot': 'nothing',
+    '/raft/snapshot/chunk': 'nothing',
+    '/raft/snapshot/files': 'nothing',
+    '/raft/snapshot/records': 'nothing',
     '/raft/stream/': 'nothing',
   },
 } as const satisfies Record<string, Demands>;

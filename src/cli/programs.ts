@@ -7,16 +7,12 @@ export async function quorate(argv: readonly string[], imageDefaults?: ImageDefa
     (openBundle('read-options')?.run() as Options | undefined) ?? (await import('./server/read-options.js'));
   const start = readOptions(argv, imageDefaults);
   if (start === undefined) return;
-  const { serve } = await withNativePackages(
-    async () => (openBundle('server')?.run() as Server | undefined) ?? import('./server/serve.js'),
-  );
+  const { serve } = (openBundle('server')?.run() as Server | undefined) ?? (await import('./server/serve.js'));
   await serve(start);
 }
 
 export async function quorateutl(argv: readonly string[]): Promise<void> {
-  const { main } = await withNativePackages(
-    async () => (openBundle('quorateutl')?.run() as Utility | undefined) ?? import('./utl/quorateutl.js'),
-  );
+  const { main } = (openBundle('quorateutl')?.run() as Utility | undefined) ?? (await import('./utl/quorateutl.js'));
   await main(argv);
 }
 
@@ -34,18 +30,6 @@ export async function quoratectl(argv: readonly string[]): Promise<void> {
 async function quoratectlV2(argv: readonly string[]): Promise<void> {
   const bundle = openBundle('quoratectl-v2')?.run() as ControlV2 | undefined;
   await (bundle ?? (await import('./ctl-v2/quoratectl-v2.js'))).main(argv);
-}
-
-/** Loads a part that needs native binaries. If one is missing, names it and ends the process. */
-async function withNativePackages<Part>(load: () => Promise<Part>): Promise<Part> {
-  try {
-    return await load();
-  } catch (cause) {
-    const faults = (await import('../disk/native-packages.js')).nativeFaults();
-    if (faults.length === 0) throw cause;
-    for (const fault of faults) console.error(`Error: ${fault}`);
-    process.exit(1);
-  }
 }
 
 type Options = typeof import('./server/read-options.js');

@@ -65,7 +65,7 @@ function alarmFinding(id: string, members: Members, revision: number): Finding {
   if (member !== undefined && isMemoryToBlame(member)) return broken('stateFull', stateValues(member));
   if (member !== undefined && isDiskToBlame(member)) return broken('diskFull', diskValues(member, revision));
   // A member that does not answer tells no metrics, but the database of the others has about the same size.
-  const shares = members.flatMap((each) => (each.database?.quotaBytes ? quotaShareOf(countedOf(each)) : []));
+  const shares = members.flatMap((each) => (each.database ? quotaShareOf(countedOf(each)) : []));
   if (member?.answers === false && shares.length > 0 && Math.max(...shares) < thresholds.quotaShare)
     return broken('diskWasFull', {
       name: member.name,

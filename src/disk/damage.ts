@@ -14,10 +14,8 @@ export class DamagedFile extends Error {
   }
 }
 
-/** LMDB's errors for pages that are not what it has written. `BAD_TXN` follows such an error that it has not passed on. */
-const badPage = /^MDB_(CORRUPTED|PAGE_NOTFOUND|BAD_TXN|INVALID|INCOMPATIBLE|VERSION_MISMATCH|CURSOR_FULL|PAGE_FULL)\b/;
-
-export const isBadPage = (cause: unknown): cause is Error => cause instanceof Error && badPage.test(cause.message);
+export const damagedBytes = (path: string, offset: number, end: number): DamagedFile =>
+  new DamagedFile(path, `bytes ${offset} to ${end} are damaged`);
 
 /** For an `ENOENT` in a folder that a running member uses. */
 export const missingFrom = (folder: string, cause: Error): DamagedFile =>

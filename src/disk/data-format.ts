@@ -14,7 +14,7 @@ import { Unservable } from '../base/unservable.js';
 import { codeOf, syncFolderNow } from './platform.js';
 import { UnfinishedFile } from './unfinished-file.js';
 
-export const dataFormat = 3;
+export const dataFormat = 4;
 
 export const formatFileOf = (dataDir: string): string => join(dataDir, 'member', 'format');
 /** The lock file of formats 1 and 2. */
@@ -52,17 +52,19 @@ export function checkFormat(dataDir: string): number | undefined {
 /** Marks the directory as one of this build. It must be locked. Returns true if it was not marked before. */
 export function recordFormat(dataDir: string): boolean {
   const isRecorded = checkFormat(dataDir) === dataFormat;
-  if (!isRecorded) {
-    const file = new UnfinishedFile(formatFileOf(dataDir), '.tmp');
-    try {
-      file.write(utf8(`${dataFormat}\n`));
-      file.finish();
-    } finally {
-      file.drop();
-    }
-  }
+  if (!isRecorded) writeFormat(dataDir, dataFormat);
   keepOldBuildsOut(dataDir);
   return !isRecorded;
+}
+
+export function writeFormat(dataDir: string, format: number): void {
+  const file = new UnfinishedFile(formatFileOf(dataDir), '.tmp');
+  try {
+    file.write(utf8(`${format}\n`));
+    file.finish();
+  } finally {
+    file.drop();
+  }
 }
 
 function keepOldBuildsOut(dataDir: string): void {

@@ -90,7 +90,7 @@ test('a start finishes an interrupted replacement, and is refused without the da
   const storage = await open(dir);
   await rest(storage, 100);
   await storage.close(undefined);
-  await rejects(open(dir), /book.lmdb: database file \(index 0\) does not match with snapshot \(index 100\)/);
+  await rejects(open(dir), /catalog: database file \(index 0\) does not match with snapshot \(index 100\)/);
   const path = receive(dir, 100);
   // Raft never learned of this one.
   const unheard = receive(dir, 200);

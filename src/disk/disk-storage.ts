@@ -1,19 +1,19 @@
 /** Log and values of a member in its data directory, each opened or made. */
 
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { check, isBug } from '../base/check.js';
+import { check } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
-import { faultText } from '../base/fault.js';
+import { printBytes } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
+import type { SnapshotSample } from '../member/repair/snapshot-history.js';
 import { memoryBudgetOf } from '../member/resources/memory-budget.js';
 import { repairConfState } from '../member/trusted-members.js';
 import type { WalBatch } from '../member/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
-import type { BoltFile } from '../wire/bolt/bolt-file.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import { type DataDirectory, makeDataDirectory } from '../wire/wal/data-directory.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
@@ -31,10 +31,11 @@ import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { MemberLog } from './member-log.js';
 import { MemberValues } from './member-values.js';
+import { markNoQuota } from './no-quota.js';
 import { leaveEtcd, originalOf } from './offline/conversion.js';
 import type { V2Options } from './offline/go-state.js';
-import { inspectDatabase, ReceivedDatabase } from './received-database.js';
-import { loadIndex, saveIndex } from './saved-index.js';
+import { ReceivedDatabase, sampleReceived } from './received-database.js';
+import { IndexSaver, savedIndexIn } from './saved-index.js';
 import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
 import type { Scrub } from './scrub/scrub.js';
 import type { LogHold } from './space/log-trimmer.js';
@@ -42,10 +43,12 @@ import { MemberSpace } from './space/member-space.js';
 import { ReservedDisk } from './space/reserved-disk.js';
 import { refuseStaleLog } from './stale-log.js';
 import type { DatabaseIntake, Identity, Storage } from './storage.js';
-import { catalogIn } from './values/catalog.js';
+import { ExportedFiles } from './transfer/exported-files.js';
+import { IncomingFiles } from './transfer/incoming-files.js';
+import { catalogIn, lmdbCatalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
 import { checkCatalog } from './values/stopped-catalog.js';
-import { committed, type StoredValues } from './values/stored-values.js';
+import type { StoredValues } from './values/stored-values.js';
 import { logExists } from './wal.js';
 
 export interface DiskStorageOptions extends V2Options {
@@ -102,6 +105,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   let values: MemberValues | undefined;
   try {
     refuseGap(folders, applied, memberLog.startIndex);
+    refuseMigrationWithoutRoom(folders.values, space.data.spareBytes());
     if (recordFormat(dir) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
     replaceOldNotice(dir);
     snaps.clean();
@@ -117,7 +121,15 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       unwrittenBytesMax: budget.unwrittenBytes,
       fileBytes: space.valueFileBytes,
     };
-    values = new MemberValues(folders, { onFatal, onCollectFailed, counters, space, room: space.data, ...sizes });
+    values = new MemberValues(folders, {
+      onFatal,
+      onCollectFailed,
+      counters,
+      space,
+      room: space.data,
+      compression: 'all',
+      ...sizes,
+    });
     if (await values.catchUp(memberLog.startIndex)) {
       log.info('restored values from a received snapshot', { 'snapshot-index': memberLog.startIndex });
     }
@@ -167,6 +179,16 @@ function refuseGap(folders: DataDirectory, applied: number, start: number): void
   );
 }
 
+/** Once the format is raised, the older version does not start either. */
+function refuseMigrationWithoutRoom(folder: string, spareBytes: number): void {
+  const old = lmdbCatalogIn(folder);
+  if (catalogIn(folder) !== old || statSync(old).size <= spareBytes) return;
+  throw new Unservable(
+    `no space left on device: the new data format needs ${printBytes(statSync(old).size)} more in ${folder}`,
+    'make room on this disk, or start the older version again',
+  );
+}
+
 interface DiskStorageParts {
   readonly snapFolder: string;
   readonly logFolder: string;
@@ -183,6 +205,7 @@ class DiskStorage implements Storage {
   readonly append: (batch: WalBatch) => void;
   readonly #options: DiskStorageOptions;
   readonly #parts: DiskStorageParts;
+  readonly #indexSaver: IndexSaver;
   #scrub: Scrub | undefined;
 
   constructor(options: DiskStorageOptions, parts: DiskStorageParts) {
@@ -191,6 +214,8 @@ class DiskStorage implements Storage {
     this.identity = parts.memberLog.identity;
     this.values = parts.values.store;
     this.append = parts.memberLog.append;
+    const freeBytes = () => parts.space.data.headroomBytes;
+    this.#indexSaver = new IndexSaver({ folder: parts.values.path, values: this.values, log: options.log, freeBytes });
   }
 
   get openFiles(): number {
@@ -202,17 +227,15 @@ class DiskStorage implements Storage {
   }
 
   loadIndex(): SavedIndex | undefined {
-    return loadIndex(this.#parts.snapFolder, this.values);
+    return this.#indexSaver.load();
   }
 
   saveIndex(store: Store): Promise<void> {
-    try {
-      saveIndex(this.#parts.snapFolder, store);
-    } catch (cause) {
-      if (isBug(cause)) throw cause;
-      this.#options.log.warn('failed to save the key index; the next start rebuilds it', { error: faultText(cause) });
-    }
-    return committed(this.values);
+    return this.#indexSaver.stop(store);
+  }
+
+  keepSavingIndex(usableStore: () => Store | undefined): void {
+    this.#indexSaver.start(usableStore);
   }
 
   onPersisted(listener: (batches: number) => void): void {
@@ -236,19 +259,36 @@ class DiskStorage implements Storage {
         return failed();
       }
       log.info('saved snapshot to disk', { 'snapshot-index': index });
+      this.receiveFiles().removeIfAbandoned();
       snaps.purge(snapshotsMax, () => snaps.releaseDatabases(index, () => {}));
       done();
     });
   }
 
-  receiveDatabase(index: number): DatabaseIntake {
-    const { snapFolder, faults, space } = this.#parts;
-    if (!existsSync(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
-    return new ReceivedDatabase(snapFolder, index, this.#options.counters, space.data);
+  markNoQuota(isWanted: boolean): boolean {
+    return this.#parts.space.data.creating(() => markNoQuota(this.#options.dir, isWanted));
   }
 
-  inspectReceived<T>(index: number, read: (database: BoltFile) => T): T | undefined {
-    return inspectDatabase(join(this.#parts.snapFolder, snapDbName(index)), read);
+  liftQuota(): void {
+    this.values.quotaBytes = Number.POSITIVE_INFINITY;
+  }
+
+  exportFiles(failed: (cause: unknown) => void): ExportedFiles | undefined {
+    return ExportedFiles.of(this.values, savedIndexIn(this.#parts.values.path), failed);
+  }
+
+  receiveFiles(): IncomingFiles {
+    return IncomingFiles.in(this.#parts.snapFolder);
+  }
+
+  receiveDatabase(index: number, transfer?: string): DatabaseIntake {
+    const { snapFolder, faults, space } = this.#parts;
+    if (!existsSync(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
+    return new ReceivedDatabase(snapFolder, index, this.#options.counters, space.data, transfer);
+  }
+
+  sampleReceived(index: number, revision: number): SnapshotSample | undefined {
+    return sampleReceived(join(this.#parts.snapFolder, snapDbName(index)), revision);
   }
 
   restore(index: number, done: () => void): void {
@@ -256,7 +296,7 @@ class DiskStorage implements Storage {
     // The old values may be half closed.
     const failed = (cause: unknown) =>
       faults.failed({ message: 'failed to open snapshot backend', path, cause, canClose: false });
-    values.restore(index).then(done, failed);
+    values.restore(index, this.#indexSaver.forget()).then(done, failed);
   }
 
   logFiles(delivered: () => void): LogFiles {
@@ -281,8 +321,8 @@ class DiskStorage implements Storage {
   }
 
   scrub(settings: ScrubSettings): void {
-    const { memberLog, values, snapFolder, logFolder } = this.#parts;
-    const folders = { valuesFolder: values.path, snapFolder, logFolder };
+    const { memberLog, snapFolder, logFolder } = this.#parts;
+    const folders = { snapFolder, logFolder };
     const { writer, trimmer } = memberLog;
     this.#scrub = memberScrub({ ...this.#options, ...folders, values: this.values, writer, trimmer }, settings);
     this.#scrub.start();
@@ -291,6 +331,7 @@ class DiskStorage implements Storage {
   async close(hardState: HardState | undefined): Promise<void> {
     this.#parts.space.close();
     await this.#scrub?.stop();
+    await this.#indexSaver.stop();
     await this.#parts.memberLog.close(hardState);
     await this.#parts.values.close();
   }

@@ -13,8 +13,8 @@ import {
   openSync,
   readdirSync,
   readSync,
+  rm,
   rmSync,
-  unlink,
   write,
   writeSync,
 } from 'node:fs';
@@ -119,7 +119,7 @@ export class NodeDisk implements Disk {
   }
 
   remove(path: string, done: Done): void {
-    unlink(path, (error) => done(error?.code === 'ENOENT' ? undefined : failureOf(error, path)));
+    rm(path, { recursive: true, force: true }, (error) => done(failureOf(error, path)));
   }
 
   syncDirectory(path: string, done: Done): void {

@@ -1,4 +1,5 @@
 // Proves: damage that a write finds begins a repair, and a failure of the disk never does.
+
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,10 +7,11 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Fields, silentLogger } from '../base/logger.js';
 import { DiskFailure } from '../wire/wal/disk.js';
+import { DamagedFile } from './damage.js';
 import { formatFileOf } from './data-format.js';
 import { StorageFaults } from './faults.js';
 
-const badPage = new Error('MDB_BAD_TXN: Transaction must abort, has a child, or is invalid');
+const badPage = new DamagedFile('/values/catalog', 'the catalog is damaged at byte 4096');
 const missing = new DiskFailure('ENOENT', '/wal/0.tmp', "ENOENT: no such file or directory, open '/wal/0.tmp'");
 
 function outcome(t: TestContext, cause: Error, { canClose = true, canRepair = true, isDeleted = false } = {}) {
@@ -35,23 +37,22 @@ function outcome(t: TestContext, cause: Error, { canClose = true, canRepair = tr
   return seen;
 }
 
-test('a bad page of the catalog and a missing folder are repaired', (t) => {
+test('a damaged catalog and a missing folder are repaired', (t) => {
   const { end, path } = outcome(t, badPage);
   equal(end, 'repair');
-  match(path, /book\.lmdb$/);
+  match(path, /catalog$/);
   deepEqual(outcome(t, missing), { end: 'repair', path: '/wal', advice: '' });
 });
 
 test('a failed write or sync ends the process with 74', (t) => {
   for (const code of ['EIO', 'ENOSPC', 'EROFS'])
     equal(outcome(t, new DiskFailure(code, '/wal/0.tmp', `${code}, fdatasync`)).end, 'exit 74');
-  equal(outcome(t, new Error('MDB_PANIC: Update of meta page failed')).end, 'exit 74');
 });
 
-test('a transaction that has failed is left to the next start, and its file is named', (t) => {
+test('a store that cannot be closed is left to the next start, and its file is named', (t) => {
   const { end, path, advice } = outcome(t, badPage, { canClose: false });
   deepEqual([end, advice], ['exit 74', 'advice']);
-  match(path, /book\.lmdb$/);
+  match(path, /catalog$/);
 });
 
 test('damage that cannot be repaired is not blamed on the disk', (t) => {

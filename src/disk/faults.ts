@@ -8,11 +8,9 @@ import { existsSync } from 'node:fs';
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
 import { damageAdvice } from '../wire/wal/open.js';
-import { DamagedFile, isBadPage, missingFrom } from './damage.js';
+import { DamagedFile, missingFrom } from './damage.js';
 import { formatFileOf } from './data-format.js';
-import { valuesFolderOf } from './member-folders.js';
 import { codeOf } from './platform.js';
-import { catalogIn } from './values/catalog-entries.js';
 import { diskFailedExitCode } from './wal.js';
 
 /** As for damage that is refused at the start. */
@@ -68,7 +66,6 @@ export class StorageFaults {
     }
     const advice = this.#isDeleted ? deletedAdvice : (this.handler?.advice() ?? damageAdvice);
     const fields = { path: damage.path, error: damage.what, 'what-to-do': advice };
-    // In a transaction that has failed, LMDB may report a failed write like a bad page.
     this.#log.error(canClose ? 'a file of the data directory is damaged; stopping' : message, fields);
     this.#exit(canClose ? damagedExitCode : diskFailedExitCode);
   }
@@ -80,7 +77,6 @@ export class StorageFaults {
 
   #damageOf(path: string, cause: unknown): DamagedFile | undefined {
     if (cause instanceof DamagedFile) return cause;
-    if (isBadPage(cause)) return new DamagedFile(catalogIn(valuesFolderOf(this.#dataDir)), cause.message, { cause });
     if (cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read')
       return new DamagedFile(path, cause.message, { cause });
     return cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFrom(path, cause) : undefined;

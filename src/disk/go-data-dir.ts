@@ -12,7 +12,7 @@ import { utf8 } from '../base/bytes.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
 import { renameNow, syncFolderNow } from './platform.js';
 import { UnfinishedFile } from './unfinished-file.js';
-import { catalogIn } from './values/catalog.js';
+import { catalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
 
 /** The folder does not exist, so nothing can be created through the link. */

@@ -44,24 +44,26 @@ export class MemberValues {
     return true;
   }
 
-  /** Replaces all values by the database received with the snapshot at `index`. */
-  restore(index: number): Promise<void> {
+  /** Replaces all values by the database received with the snapshot at `index`, once `ready` has resolved. */
+  restore(index: number, ready = Promise.resolve()): Promise<void> {
     this.#isRestoring = true;
-    this.#restoring = this.#restore(index).finally(() => {
-      this.#isRestoring = false;
-    });
+    this.#restoring = ready
+      .then(() => this.#restore(index))
+      .finally(() => {
+        this.#isRestoring = false;
+      });
     return this.#restoring;
   }
 
   /** Whether `close` would end, when a commit has failed. A restore waits for its commits. */
   get canClose(): boolean {
-    return !this.#isRestoring && this.store.canClose;
+    return !this.#isRestoring;
   }
 
   async #restore(index: number): Promise<void> {
     const database = this.#databaseOf(index);
     await restoreValues({ values: this.store, folder: this.path, options: this.#options, path: database, index });
-    await rm(database, { force: true });
+    await rm(database, { recursive: true, force: true });
   }
 
   #databaseOf(index: number): string {

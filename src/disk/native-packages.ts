@@ -5,9 +5,8 @@
 import { createRequire } from 'node:module';
 
 const purposes = {
-  lmdb: 'stores the data',
+  lmdb: 'writes older data formats',
   '@node-rs/bcrypt': 'hashes passwords',
-  '@node-rs/crc32': 'computes checksums',
 } as const;
 
 export type NativePackage = keyof typeof purposes;
@@ -24,9 +23,4 @@ export function nativeFault(name: NativePackage): string | undefined {
       'Install Quorate again on this machine, without --omit=optional'
     );
   }
-}
-
-/** The faults of all packages that cannot be loaded. */
-export function nativeFaults(): string[] {
-  return (Object.keys(purposes) as NativePackage[]).flatMap((name) => nativeFault(name) ?? []);
 }

@@ -100,11 +100,6 @@ export async function rename(from: string, to: string): Promise<void> {
   }
 }
 
-/** Lets only its owner use a file. Windows has no modes: there, a file inherits the permissions of its folder. */
-export function makePrivate(path: string): void {
-  if (process.platform !== 'win32') fs.chmodSync(path, 0o600);
-}
-
 /** Whether a folder can be renamed while files in it are open. */
 export const canMoveOpenFiles = (): boolean => process.platform !== 'win32';
 

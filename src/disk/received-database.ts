@@ -5,7 +5,8 @@
  * is durable and has been read through. So a file with the final name is always complete and can be imported.
  */
 
-import { type FileHandle, open, rm } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -14,15 +15,20 @@ import { check, isBug } from '../base/check.js';
 import type { DiskCounters } from '../base/counters.js';
 import { faultText } from '../base/fault.js';
 import { printBytes } from '../base/go-text.js';
+import { type SnapshotSample, sampleOf } from '../member/repair/snapshot-history.js';
 import { DatabaseChecker } from '../member/snapshot/database-checker.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
 import { BoltFile } from '../wire/bolt/bolt-file.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
-import { rename, syncFile, syncFolder } from './platform.js';
+import { rename, renameNow, syncFile, syncFolder } from './platform.js';
 import { reportProgress } from './progress-channel.js';
 import { noSpaceError, type Room, writeFullyNow } from './space/room.js';
 import type { DatabaseIntake } from './storage.js';
+import { IncomingFiles } from './transfer/incoming-files.js';
+import { databaseOfReceived, isReceivedFolder, newestRowIn } from './transfer/received-folder.js';
+import { manifestIn } from './values/catalog-entries.js';
+import { checkCatalog } from './values/stopped-catalog.js';
 import { writeFully } from './values/write-blocks.js';
 
 type Callback = (failed: string | undefined) => void;
@@ -36,6 +42,8 @@ const checkBytes = 1 << 20;
 let databaseCount = 0;
 
 export class ReceivedDatabase implements DatabaseIntake {
+  /** For a member that has halted, and so uses no snapshot. */
+  displacesEarlier = false;
   readonly #directory: string;
   readonly #path: string;
   readonly #unfinished: string;
@@ -49,7 +57,11 @@ export class ReceivedDatabase implements DatabaseIntake {
   #sizeBytes = 0;
   #checkedBytes = 0;
 
-  constructor(directory: string, index: number, counters: DiskCounters, room?: Room) {
+  readonly #transfer: string | undefined;
+
+  /** `transfer` is the token under which its revisions have come as files. */
+  constructor(directory: string, index: number, counters: DiskCounters, room?: Room, transfer?: string) {
+    this.#transfer = transfer;
     this.#room = room;
     this.#directory = directory;
     this.#index = index;
@@ -61,6 +73,8 @@ export class ReceivedDatabase implements DatabaseIntake {
 
   write(piece: Bytes, written: Callback): void {
     this.#step(async () => {
+      // Files of a broken transfer would take the space that a whole database needs.
+      if (this.#sizeBytes === 0 && this.#transfer === undefined) await IncomingFiles.in(this.#directory).remove();
       this.#file ??= await open(this.#unfinished, 'w', 0o600);
       await this.#append(this.#file.fd, piece);
       reportProgress();
@@ -94,10 +108,29 @@ export class ReceivedDatabase implements DatabaseIntake {
       this.#counters.snapDbFsyncSeconds.observe((performance.now() - syncedMs) / 1000);
       await this.#close();
       await checkDatabase(this.#unfinished, this.#index);
-      await rename(this.#unfinished, this.#path);
+      if (this.#transfer === undefined) await this.#name(this.#unfinished);
+      else await IncomingFiles.in(this.#directory).take(this.#transfer, (folder) => this.#joinFiles(folder));
       await syncFolder(this.#directory);
       this.#counters.snapDbSaveSeconds.observe((performance.now() - this.#beganMs) / 1000);
     }, kept);
+  }
+
+  async #joinFiles(folder: string): Promise<void> {
+    await rename(this.#unfinished, join(folder, 'db'));
+    await stat(manifestIn(folder));
+    checkCatalog(folder);
+    await syncFolder(folder);
+    await this.#name(folder);
+  }
+
+  /** A folder cannot replace or be replaced in one step. The earlier snapshot has the same state, and may be in use. */
+  async #name(path: string): Promise<void> {
+    const isTaken = existsSync(this.#path) && [path, this.#path].some(isReceivedFolder);
+    if (isTaken && !this.displacesEarlier) return rm(path, { recursive: true });
+    if (!isTaken) return rename(path, this.#path);
+    // In one turn, so that a repair never finds neither. It quarantines the earlier one.
+    renameNow(this.#path, `${this.#path}.${Date.now()}`);
+    renameNow(path, this.#path);
   }
 
   abort(): void {
@@ -134,11 +167,12 @@ export class ReceivedDatabase implements DatabaseIntake {
 }
 
 /** Returns undefined if the file cannot be read. */
-export function inspectDatabase<T>(path: string, read: (database: BoltFile) => T): T | undefined {
+export function sampleReceived(path: string, revision: number): SnapshotSample | undefined {
   let source: DatabaseFile | undefined;
   try {
-    source = new DatabaseFile(path);
-    return read(new BoltFile(source));
+    source = new DatabaseFile(databaseOfReceived(path));
+    const sample = sampleOf(new BoltFile(source), revision);
+    return isReceivedFolder(path) ? { ...sample, newest: newestRowIn(path, revision) } : sample;
   } catch (cause) {
     if (isBug(cause)) throw cause;
     return undefined;

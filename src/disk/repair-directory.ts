@@ -7,13 +7,12 @@ import { isUnreadable } from '../member/repair/examination.js';
 import { identityFileIn, removeIdentity } from '../member/repair/identity-file.js';
 import type { Damage } from '../member/repair/status.js';
 import { checksum } from './checksum.js';
-import { DamagedFile, isBadPage } from './damage.js';
+import { DamagedFile } from './damage.js';
 import { NodeDisk } from './disk.js';
 import { isGoDataDir, keepGoOut } from './go-data-dir.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, snapFolderOf } from './member-folders.js';
 import { codeOf } from './platform.js';
-import { catalogIn } from './values/catalog-entries.js';
 
 export interface RepairPlace {
   readonly dir: string;
@@ -59,8 +58,7 @@ export function damageIn(cause: unknown, { options }: RepairDirectory): Damage |
   if (isUnreadable(cause)) return found(cause.path, cause.message, true);
   const isBadRead = cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read';
   const values = join(options.memberFolder, 'snap', 'values');
-  if (isBadRead) return found(values, cause.message, true);
-  return isBadPage(cause) ? found(catalogIn(values), cause.message) : undefined;
+  return isBadRead ? found(values, cause.message, true) : undefined;
 }
 
 /** For the tools that work on a stopped member. Throws `Unservable` if a repair has left the directory incomplete. */

@@ -14,6 +14,7 @@ import { DatabaseFile } from './database-file.js';
 import { snapshotAt } from './offline/stopped-log.js';
 import type { Progress } from './offline/verify/findings.js';
 import { reportProgress } from './progress-channel.js';
+import { copyReceivedFiles, databaseOfReceived, isReceivedFolder } from './transfer/received-folder.js';
 import { replaceValues } from './values/replacement.js';
 import { committed, type StoredValues, type StoredValuesOptions } from './values/stored-values.js';
 
@@ -69,8 +70,8 @@ export async function restoreValues({ values, folder, options, path, index }: Re
     );
   }
   await options.room?.secure();
-  await replaceValues(values, folder, options, async (next) => {
-    await importDatabase(path, next);
+  const fill = async (next: ValueStore) => {
+    await importDatabase(databaseOfReceived(path), next);
     const recorded = readRecordedNumber(next, appliedKey);
     check(recorded <= index, 'the database of a snapshot holds nothing that comes after it');
     // A leader of etcd sends its database with whatever is stale in it.
@@ -78,5 +79,12 @@ export async function restoreValues({ values, folder, options, path, index }: Re
     // The snapshot may include later entries that change no values. The next start must not wait for them.
     next.setRecord(buckets.meta, appliedKey, uint64Bytes(index));
     await committed(next);
-  });
+  };
+  await replaceValues(
+    values,
+    folder,
+    options,
+    fill,
+    isReceivedFolder(path) ? (next) => copyReceivedFiles(path, next, options.room) : undefined,
+  );
 }

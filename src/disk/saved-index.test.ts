@@ -1,5 +1,6 @@
 // Proves: a saved index produces the same store as reading all values, even if values were added since. It is ignored
-// after a compaction, if it is damaged, and if it belongs to another directory.
+// after a compaction beyond it, if it is damaged, and if it belongs to another history.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,11 +8,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { text, utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
+import { silentLogger } from '../base/logger.js';
 import { Random } from '../base/random.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { StoreLoader } from '../mvcc/loader.js';
 import { Store } from '../mvcc/store.js';
-import { loadIndex, saveIndex } from './saved-index.js';
+import { IndexSaver } from './saved-index.js';
 import { committed, openStoredValues, type StoredValues } from './values/stored-values.js';
 
 const noLeases = { has: () => false, attach() {}, detach() {} };
@@ -24,6 +26,10 @@ function open(folder: string): StoredValues {
     },
   });
 }
+
+const saverOf = (folder: string, values: StoredValues) =>
+  new IndexSaver({ folder: join(folder, 'values'), values, log: silentLogger, freeBytes: () => Infinity });
+const loadIndex = (folder: string, values: StoredValues) => saverOf(folder, values).load();
 
 function load(values: StoredValues, kept: ReturnType<typeof loadIndex>): Store {
   const store = new Store({ index: kept?.index ?? new PagedKeyIndex(), values, leases: noLeases });
@@ -63,13 +69,13 @@ test('a start with the saved index has the same result as one without', async ()
       txn.end();
     }
     await committed(values);
-    saveIndex(folder, store);
+    await saverOf(folder, values).stop(store);
     await committed(values);
     equal(loadIndex(folder, values)?.index.liveKeys, keys, 'an index without any history is saved too');
     change(store, random, 5000);
     const atStop = store.revision;
     await committed(values);
-    saveIndex(folder, store);
+    await saverOf(folder, values).stop(store);
     await committed(values);
     await values.close();
 
@@ -92,13 +98,19 @@ test('a start with the saved index has the same result as one without', async ()
 
     equal(store.compactor.schedule(atStop), undefined);
     while (!store.compactor.idle) store.compactor.step(store.compactor.nextStepAtMs);
+    const compacted = loadIndex(folder, values);
+    equal(compacted?.index.history.used, 0);
+    for (const revision of [0, atStop])
+      deepEqual(contentOf(load(values, loadIndex(folder, values)), revision), contentOf(store, revision));
+    equal(store.compactor.schedule(atStop + 1), undefined);
+    while (!store.compactor.idle) store.compactor.step(store.compactor.nextStepAtMs);
     equal(loadIndex(folder, values), undefined, 'the saved index is older than the compaction');
     await committed(values);
-    saveIndex(folder, store);
+    await saverOf(folder, values).stop(store);
     await committed(values);
     ok(loadIndex(folder, values));
 
-    const path = join(folder, 'index');
+    const path = join(folder, 'values', 'index');
     const bytes = readFileSync(path);
     bytes.writeUInt8(bytes.readUInt8(5000) ^ 1, 5000);
     writeFileSync(path, bytes);
@@ -120,11 +132,15 @@ test('an index of few keys with a long history is saved too', async () => {
       txn.end();
     }
     await committed(values);
-    saveIndex(folder, store);
+    await saverOf(folder, values).stop(store);
     await committed(values);
     const again = load(values, loadIndex(folder, values));
     equal(loadIndex(folder, values)?.revision, store.revision);
     for (const revision of [0, 2, 5000]) deepEqual(contentOf(again, revision), contentOf(store, revision));
+    const other = open(join(folder, 'other'));
+    other.append(store.revision, 0, false, utf8('of another history'));
+    equal(loadIndex(folder, other), undefined);
+    await other.close();
     await values.close();
   } finally {
     rmSync(folder, { recursive: true, force: true });

@@ -1,82 +1,196 @@
 /**
- * Saves the key index when a member stops in order, so that the next start need not read all values.
+ * Keeps a checkpoint of the key index beside the values, so that a start reads only the values that came after it.
  *
- *     <data-dir>/member/snap/index    written completely under another name, then renamed
- *     record local/indexCheckpoint    its checksum, committed with the last values; a file that does not match is ignored
- *
- * The file is only a copy. After a crash, after a compaction, or in doubt, the index is rebuilt from the values.
+ * The file is only a copy. Saving it may fail, and in doubt the index is rebuilt from the values.
  */
 import { closeSync, fstatSync, openSync, readSync, rmSync } from 'node:fs';
+import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Bytes, equalBytes } from '../base/bytes.js';
-import { buckets, savedIndexKey } from '../mvcc/buckets.js';
-import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
-import { fits, readSavedIndex, type SavedIndex, writeSavedIndex } from '../mvcc/index/saved-index.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Bytes } from '../base/bytes.js';
+import { isBug } from '../base/check.js';
+import { faultText } from '../base/fault.js';
+import type { Logger } from '../base/logger.js';
+import {
+  compactSaved,
+  fits,
+  indexToSave,
+  readSavedIndex,
+  type SavedIndex,
+  writeSavedIndex,
+} from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import { UnfinishedFile } from './unfinished-file.js';
+import { checksum } from './checksum.js';
+import { rename, syncFile, syncFolder } from './platform.js';
+import { reportProgress } from './progress-channel.js';
+import { noSpaceError } from './space/room.js';
+import type { StoredValues } from './values/stored-values.js';
 
 /** With fewer revisions, a start is fast without a saved index. */
 const revisionsMin = 10_000;
 const unusedBytesMax = 8 << 20;
+/** A start takes as long for a revision as for this many bytes of values. */
+const revisionBytes = 1024;
+/** Reading this much takes a start about a quarter of a second. */
+const replayBytesMin = 96 << 20;
+/** Kubernetes compacts to the revision of five minutes ago, which outdates an older checkpoint. */
+const ageMsMax = 4 * 60_000;
+/** Saving takes at most this share of the time. */
+const timeShareMax = 0.125;
+const failedRestMs = 30_000;
+const tickMs = 500;
+/** The new file is useless until the values are committed up to it. */
+const commitMs = 200;
+const syncBytes = 8 << 20;
 
-/**
- * Writes the index to its file and its checksum to a record, which the caller must commit. The store must not change in
- * the meantime. Throws if the file cannot be written, and then leaves none.
- */
-export function saveIndex(folder: string, store: Store): void {
-  const { index, values } = store;
-  values.deleteRecord(buckets.local, savedIndexKey);
-  if (!(index instanceof PagedKeyIndex) || !store.compactor.idle) return;
-  if (index.liveKeys + index.history.used < revisionsMin) return;
-  // Only a rebuilt index gives back the memory of keys that are gone.
-  if (index.sizeBytes > 2 * index.usedBytes + unusedBytesMax) return;
-  const path = join(folder, 'index');
-  // The old copy is useless now, and the disk may have no room for two.
-  rmSync(path, { force: true });
-  const file = new UnfinishedFile(path, '.tmp');
-  let last: Bytes = new Uint8Array(0);
-  try {
-    for (const part of writeSavedIndex(index, { revision: store.revision, compactRevision: store.compactedRevision })) {
-      file.write(part);
-      last = part;
-    }
-    file.finish();
-  } finally {
-    file.drop();
+export const savedIndexIn = (valuesFolder: string): string => join(valuesFolder, 'index');
+
+export interface IndexSaverParts {
+  readonly folder: string;
+  readonly values: StoredValues;
+  readonly log: Logger;
+  freeBytes(): number;
+}
+
+export class IndexSaver {
+  readonly #parts: IndexSaverParts;
+  /** The state of the store at the last checkpoint. */
+  #saved: { readonly revision: number; readonly cost: number; readonly atMs: number } | undefined;
+  #restsUntilMs = 0;
+  #running: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(parts: IndexSaverParts) {
+    this.#parts = parts;
   }
-  values.setRecord(buckets.local, savedIndexKey, last.slice());
+
+  /** Undefined unless there is a file that fits the values. */
+  load(): SavedIndex | undefined {
+    const { folder, values } = this.#parts;
+    const loaded = readIndex(savedIndexIn(folder), values);
+    // Up to format 3, the file was one folder up.
+    for (const path of [`${savedIndexIn(folder)}.tmp`, savedIndexIn(join(folder, '..'))]) rmSync(path, { force: true });
+    if (loaded === undefined) rmSync(savedIndexIn(folder), { force: true });
+    else this.#saved = { revision: loaded.revision, cost: 0, atMs: performance.now() };
+    return loaded && compactSaved(loaded, values);
+  }
+
+  /** Saves in the background from now on. `usableStore` returns undefined while the store must not be read. */
+  start(usableStore: () => Store | undefined): void {
+    this.#timer = setInterval(() => {
+      const store = this.#running === undefined && performance.now() >= this.#restsUntilMs ? usableStore() : undefined;
+      if (store === undefined || !this.#isDue(store)) return;
+      this.#running = this.#save(store, commitMs).then(() => {
+        this.#running = undefined;
+      });
+    }, tickMs).unref();
+  }
+
+  /** Called before the values are replaced. Resolves when the folder is no longer written to. */
+  async forget(): Promise<void> {
+    await this.#running;
+    this.#saved = undefined;
+  }
+
+  /** Saves a last time if there is a store, whose values must be committed. */
+  async stop(store?: Store): Promise<void> {
+    clearInterval(this.#timer);
+    await this.#running;
+    if (store !== undefined) await this.#save(store, 0);
+  }
+
+  /** What it would cost to read all that was appended since the start. */
+  get #cost(): number {
+    const { appendedBytes, appendedRows } = this.#parts.values;
+    return appendedBytes + appendedRows * revisionBytes;
+  }
+
+  #isDue({ revision, compactedRevision, index, values }: Store): boolean {
+    const saved = this.#saved;
+    if (saved?.revision === revision) return false;
+    const isWorthIt = values.sizeInUseBytes() + index.liveKeys * revisionBytes >= replayBytesMin;
+    if (saved === undefined || compactedRevision > saved.revision || performance.now() - saved.atMs > ageMsMax)
+      return isWorthIt;
+    return this.#cost - saved.cost >= Math.max(replayBytesMin, index.memoryBytes ?? 0);
+  }
+
+  async #save(store: Store, delayMs: number): Promise<void> {
+    const { folder, values, log } = this.#parts;
+    const path = savedIndexIn(folder);
+    const beganMs = performance.now();
+    try {
+      const saved = indexToSave(store);
+      if (saved === undefined) return;
+      const state = { revision: saved.revision, cost: this.#cost, atMs: beganMs };
+      if (isBetterRebuilt(saved, values)) await rm(path, { force: true });
+      else {
+        await this.#write(`${path}.tmp`, saved);
+        this.#restsUntilMs = beganMs + (performance.now() - beganMs) / timeShareMax;
+        await sleep(delayMs);
+        await rename(`${path}.tmp`, path);
+        await syncFolder(folder);
+      }
+      this.#saved = state;
+    } catch (cause) {
+      if (isBug(cause)) throw cause;
+      this.#restsUntilMs = performance.now() + failedRestMs;
+      log.warn('failed to save the key index; the next start rebuilds it', { error: faultText(cause) });
+      await rm(`${path}.tmp`, { force: true }).catch(() => {});
+    }
+  }
+
+  /** Nothing is awaited before the first step, which fixes the content. */
+  async #write(path: string, saved: SavedIndex): Promise<void> {
+    if (this.#parts.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`${path} would not fit`);
+    const opened = open(path, 'w', 0o600);
+    let syncing = Promise.resolve();
+    let unsynced = 0;
+    try {
+      for (const parts of writeSavedIndex(saved.index, saved, { checksum, reuses: true })) {
+        const file = await opened;
+        const { bytesWritten } = await file.writev(parts);
+        if (bytesWritten < parts.reduce((sum, { length }) => sum + length, 0))
+          throw noSpaceError(`${path} does not fit`);
+        unsynced += bytesWritten;
+        if (unsynced < syncBytes) continue;
+        // One large sync at the end would hold up the log.
+        await syncing;
+        [syncing, unsynced] = [syncFile(file.fd).catch(() => {}), 0];
+      }
+      await syncFile((await opened).fd);
+    } finally {
+      await syncing;
+      await (await opened).close();
+    }
+  }
 }
 
-/** Loads the saved index if the values have not changed since, except for additions. */
-export function loadIndex(folder: string, values: ValueStore): SavedIndex | undefined {
-  const sum = values.getRecord(buckets.local, savedIndexKey)?.slice();
-  if (sum === undefined) return undefined;
-  const loaded = readIndex(join(folder, 'index'), sum);
-  if (loaded === undefined || !fits(loaded, values)) return undefined;
-  return loaded;
+/** Only a rebuilt index gives back the memory of keys that are gone. That is not worth reading gigabytes. */
+function isBetterRebuilt({ index }: SavedIndex, values: ValueStore): boolean {
+  const isSparse = index.sizeBytes > 2 * index.usedBytes + unusedBytesMax;
+  if (isSparse) return values.sizeInUseBytes() < 10 * replayBytesMin;
+  return index.liveKeys + index.history.used < revisionsMin && values.sizeInUseBytes() < replayBytesMin;
 }
 
-function readIndex(path: string, sum: Bytes): SavedIndex | undefined {
+function readIndex(path: string, values: ValueStore): SavedIndex | undefined {
   let file: number;
   try {
     file = openSync(path, 'r');
   } catch {
     return undefined;
   }
-  let last: Bytes = new Uint8Array(0);
   const fill = (bytes: Bytes) => {
-    last = bytes;
-    for (let at = 0; at < bytes.length; ) {
-      const read = readSync(file, bytes, at, bytes.length - at, null);
-      if (read === 0) return false;
-      at += read;
+    reportProgress();
+    try {
+      return readSync(file, bytes) === bytes.length;
+    } catch {
+      return false;
     }
-    return true;
   };
-  const loaded = readSavedIndex(fill, {}, fstatSync(file).size);
-  closeSync(file);
-  if (loaded !== undefined && equalBytes(last, sum)) return loaded;
-  rmSync(path, { force: true });
-  return undefined;
+  try {
+    return readSavedIndex(fill, { checksum, isWanted: (marks) => fits(marks, values) }, fstatSync(file).size);
+  } finally {
+    closeSync(file);
+  }
 }

@@ -1,19 +1,22 @@
 /** The storage of a member's log and values: on disk, or in memory for tests and temporary members. */
+
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import { emptyLog, type RecoveredLog } from '../member/recovered-log.js';
+import type { SnapshotSample } from '../member/repair/snapshot-history.js';
 import type { WalBatch } from '../member/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import type { BoltFile } from '../wire/bolt/bolt-file.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
 import type { DamageHandler } from './faults.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
 import type { LogHold } from './space/log-trimmer.js';
+import type { ExportedFiles } from './transfer/exported-files.js';
+import type { FileIntake } from './transfer/incoming-files.js';
 
 export interface Identity {
   readonly memberId: MemberId;
@@ -41,10 +44,12 @@ export interface Storage {
    * when their memory is freed.
    */
   takeRecovered(): RecoveredLog;
-  /** Loads the key index that the last orderly stop saved, if it still matches the values. */
+  /** Loads the key index that was last saved, if it still matches the values. */
   loadIndex(): SavedIndex | undefined;
   /** Saves the key index for the next start. The values are committed, and the store must not change any more. */
   saveIndex(store: Store): Promise<void>;
+  /** Saves it in the background, whenever `usableStore` returns a store and a start would gain from it. */
+  keepSavingIndex?(usableStore: () => Store | undefined): void;
   /** Appends a batch to the log. The callback of `onPersisted` is told when batches are durable, in order. */
   readonly append: (batch: WalBatch) => void;
   onPersisted(listener: (batches: number) => void): void;
@@ -53,9 +58,16 @@ export interface Storage {
   /** Writes a `.snap` file. See `World.saveSnapshot`. */
   saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void;
   /** Receives the database of the snapshot at `index`, which `restore` uses later. */
-  receiveDatabase(index: number): DatabaseIntake;
-  /** See `World.inspectReceived`. */
-  inspectReceived?<T>(index: number, read: (database: BoltFile) => T): T | undefined;
+  receiveDatabase(index: number, transfer?: string): DatabaseIntake;
+  receiveFiles?(): FileIntake;
+  /** The values as they are now, if they are worth sending as files. `failed` is told of damage. */
+  exportFiles?(failed: (cause: unknown) => void): ExportedFiles | undefined;
+  /** Records that the cluster was founded without a quota, if `isWanted`. Returns whether that is recorded. */
+  markNoQuota?(isWanted: boolean): boolean;
+  /** Forgets the quota that it was opened with. */
+  liftQuota?(): void;
+  /** See `World.sampleReceived`. */
+  sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
   /** Replaces all values by the database received for the snapshot at `index`. See `World.restore`. */
   restore(index: number, done: () => void): void;
   /** Segments of the log that end at or before `index` are no longer needed. */

@@ -63,6 +63,7 @@ export async function startEmbedded(
     bcryptCost: bcryptCosts.default,
     tokens: options.authToken === undefined ? undefined : tokensOf(options.authToken, log),
     grpc: {},
+    isQuotaDefault: options.member?.quotaBytes === undefined,
     endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },
   };
   const host = await startHost(hostOptionsOf(settings, log), log).catch((cause: unknown) => {

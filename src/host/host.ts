@@ -5,6 +5,7 @@
  * written. Then the log and the values are read. Then raft runs, and clients are served once the member has published
  * itself. A stop goes through these steps in reverse. A repair repeats all of them but the first (`supervised-host.ts`).
  */
+
 import { randomInt } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import type { Tokens } from '../auth/tokens.js';
@@ -15,6 +16,7 @@ import type { Logger } from '../base/logger.js';
 import type { Identity, Storage } from '../disk/storage.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import type { MemberOptions } from '../member/options.js';
+import { isFromBackup } from '../member/recovered-log.js';
 import type { RepairDirectory } from '../member/repair/directory.js';
 import type { World } from '../member/world.js';
 import { shareDescriptors } from '../net/connections.js';
@@ -36,7 +38,7 @@ import { Loop } from './loop.js';
 import { type MemberTls, Ports } from './ports.js';
 import { cpuMs, fdLimit, ProcessWatch } from './process/process-stats.js';
 import { adviceFor } from './repair/damage-advice.js';
-import { reportingIntake } from './repair/repair-intake.js';
+import { reportingFileIntake, reportingIntake } from './repair/repair-intake.js';
 import { startScrub } from './repair/scrubbing.js';
 import { type Run, superviseHost } from './supervised-host.js';
 
@@ -59,6 +61,11 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   /** Feature gate SetMemberLocalAddr: the address that connections to other members come from. */
   readonly localAddress?: string | undefined;
   readonly peerTimeouts?: StreamTimeouts;
+  readonly snapshotBytesPerSecond?: number | undefined;
+  /** No quota was configured, so `member.quotaBytes` applies only to a cluster that has always had one. */
+  readonly isQuotaDefault?: boolean;
+  /** Told of the quota that applies, at each start of the server. */
+  quotaKnown?(bytes: number): void;
   /** Other processes may listen on the same ports. */
   readonly reusePort?: boolean;
   /** The process may end while the member runs. */
@@ -118,7 +125,11 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
   });
   const open = async (link: LifecycleLink): Promise<Run> => {
     storage = undefined;
-    const bootstrap = once(() => options.bootstrap({ dialing, ports, logged: storage?.identity }));
+    let begun: Bootstrap | undefined;
+    const bootstrap = once(async () => {
+      begun = await options.bootstrap({ dialing, ports, logged: storage?.identity });
+      return begun;
+    });
     storage = await options.openStorage(async () => (await bootstrap()).identity);
     const { forceNewCluster = false, urls } = options;
     const parts = { log, bootstrap, forceNewCluster, dialing, dataDir: urls.dataDir, directory: link.directory };
@@ -132,7 +143,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
       { name: options.member.name, advertisePeerUrls: urls.advertisePeerUrls, isForced: forceNewCluster },
       log,
     );
-    return RunningHost.start(options, {
+    return RunningHost.start(withQuota(options, storage, begun, startState), {
       log,
       turn,
       ports,
@@ -161,6 +172,22 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     await close();
     throw cause;
   }
+}
+
+/** A restore founds a cluster too. A member that joins one follows its other members. */
+function withQuota(
+  options: HostOptions,
+  storage: Storage,
+  begun: Bootstrap | undefined,
+  { recovered }: StartState,
+): HostOptions {
+  const { member, endpoints, isQuotaDefault = false } = options;
+  const isFounder = isFromBackup(recovered) || (begun !== undefined && begun.founders.length > 0);
+  const hasNoQuota = storage.markNoQuota?.(isFounder ? isQuotaDefault : begun?.hasNoQuota === true) === true;
+  const quotaBytes = hasNoQuota && isQuotaDefault ? Number.POSITIVE_INFINITY : member.quotaBytes;
+  if (quotaBytes !== member.quotaBytes) storage.liftQuota?.();
+  options.quotaKnown?.(quotaBytes);
+  return { ...options, member: { ...member, quotaBytes }, endpoints: { ...endpoints, hasNoQuota } };
 }
 
 interface HostParts {
@@ -212,6 +239,8 @@ class RunningHost implements Run {
     if (options.isBackground === true) host.#loop.unref();
     host.#reportDamage();
     startScrub(storage, server.assembled);
+    const { restoring, boundary, store } = server.assembled;
+    storage.keepSavingIndex?.(() => (restoring.active || boundary.isHalted ? undefined : store));
     return host;
   }
 
@@ -343,7 +372,8 @@ function worldOf({ storage, turn }: HostParts, peers: PeerTransport, server: () 
     release: (index) => storage.release(index),
     send: (to, message) => peers.send(to, message),
     sendSnapshot: (to, message, dump, done) => peers.sendSnapshot(to, message, dump, done),
-    inspectReceived: (index, read) => storage.inspectReceived?.(index, read),
+    sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
+    loadIndex: () => storage.loadIndex(),
     restore(index, done) {
       storage.restore(index, () => {
         guard(done)();
@@ -362,7 +392,10 @@ function peersOf(options: HostOptions, parts: HostParts, server: () => Server): 
     received: (message) => server().received(message),
     unreachable: (id) => member().unreachable(id),
     removedByPeer: () => server().assembled.departure.removedByPeer(),
-    receiveDatabase: (index) => reportingIntake(storage.receiveDatabase(index), parts.link.directory),
+    receiveDatabase: (index, transfer) =>
+      reportingIntake(storage.receiveDatabase(index, transfer), parts.link.directory),
+    receiveFiles: () => reportingFileIntake(storage.receiveFiles?.(), parts.link.directory),
+    exportFiles: () => storage.exportFiles?.((cause) => server().assembled.boundary.caught(cause)),
     isRemoved: (id) => server().assembled.members.isRemoved(id),
   });
 }
@@ -379,6 +412,7 @@ function transportOf(
     peerUrls: options.urls.advertisePeerUrls,
     dialTimeoutMs: 1000 + options.member.electionMs,
     timeouts: options.peerTimeouts ?? { readMs: streamTimeoutMsMin, writeMs: streamTimeoutMsMin },
+    snapshotBytesPerSecond: options.snapshotBytesPerSecond,
     log,
     counters: options.counters.peers,
     dialing,

@@ -25,7 +25,7 @@ import type { Server } from '../server/server.js';
 import type { Host } from './host.js';
 import type { Ports } from './ports.js';
 import { failureOf } from './repair/damage-advice.js';
-import { rebuildIntake } from './repair/repair-intake.js';
+import { rebuildFileIntake, rebuildIntake } from './repair/repair-intake.js';
 
 /** One server, from its assembly until it stops or halts. */
 export interface Run {
@@ -154,7 +154,8 @@ class HostMachine implements SupervisedMachine {
       received: (message) => this.#attempt(() => this.supervisor.received(message)),
       unreachable() {},
       removedByPeer: () => this.supervisor.report({ kind: 'end', ending: { why: 'removed' } }),
-      receiveDatabase: (index) => rebuildIntake(directory, index, counters),
+      receiveDatabase: (index, transfer) => rebuildIntake(directory, index, counters, transfer),
+      receiveFiles: () => rebuildFileIntake(directory),
       isRemoved: () => false,
     });
     this.#peers = transport;

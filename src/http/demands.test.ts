@@ -1,5 +1,6 @@
 // Proves: every route of every HTTP port has a row in the table of demands, every row has a route, and no route is
 // served without a row.
+
 import { equal, fail, notEqual, ok, throws } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -8,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { type Port, routeDemands } from '../auth/demands.js';
 import { noBytes, text } from '../base/bytes.js';
 import { TaskQueue } from '../base/task-queue.js';
+import { filePaths } from '../net/peers/snapshot-files.js';
 import { storeMaintenance } from '../rpc/store-maintenance.js';
 import { endpointsOf } from '../server/endpoints.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
@@ -25,7 +27,7 @@ const ports: readonly Port[] = ['client', 'metrics', 'peer'];
 
 /** The transport handles raft's own routes before any router. */
 const source = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), 'src/net/peers/raft-endpoints.ts');
-const raftPaths = [...new Set(readFileSync(source, 'utf8').match(/(?<=')\/raft[a-z/]*/g))];
+const raftPaths = [...Object.values(filePaths), ...new Set(readFileSync(source, 'utf8').match(/(?<=')\/raft[a-z/]*/g))];
 
 test('every row has a route', () => {
   const { parts } = new MemoryCluster(1, { servesV2: true }).untilLed();

@@ -40,7 +40,7 @@ export interface ReplicatedStateParts {
   readonly tokens: Tokens;
   /** Decides what each caller may do. By default, the users and roles in the state say so. */
   readonly guard?: Guard;
-  /** The key index that the last orderly stop saved, if it still matches the values. */
+  /** The key index that was last saved, if it still matches the values. */
   readonly savedIndex?: SavedIndex | undefined;
   /** Sizes of the key index's memory chunks. Tests use small ones. */
   readonly index?: PagedKeyIndexOptions;

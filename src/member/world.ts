@@ -2,13 +2,15 @@
  * The clocks, the randomness, the disk and the peers of a member. `host/` implements it with real sockets, files and clocks, and
  * `sim/` implements it from a seed.
  */
+
 import type { MemberId } from '../base/ids.js';
+import type { SavedIndex } from '../mvcc/index/saved-index.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import type { BoltFile } from '../wire/bolt/bolt-file.js';
 import type { Message, Snapshot } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
 import type { Peers } from './peers.js';
+import type { SnapshotSample } from './repair/snapshot-history.js';
 import type { DatabaseDump } from './snapshot/database-dump.js';
 
 export type { WalBatch };
@@ -44,8 +46,10 @@ export interface World {
    * values are durable. Until then, the member begins no commit and reads nothing from `values` except its sizes.
    */
   restore(index: number, done: () => void): void;
-  /** Lets `read` look at the database that was received with the snapshot at `index`. Undefined if it is unreadable. */
-  inspectReceived?<T>(index: number, read: (database: BoltFile) => T): T | undefined;
+  /** What the received snapshot at `index` has up to `revision`. Undefined if it is unreadable. */
+  sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
+  /** The key index that came with the values of the last `restore`, if any did. */
+  loadIndex?(): SavedIndex | undefined;
   /** For reading the log back. A member in memory has none. */
   readonly logFiles?: LogFiles | undefined;
   readonly peers: Peers;

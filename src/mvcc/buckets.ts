@@ -27,7 +27,7 @@
  *     v2                 (see v2/records.ts)      events and nodes             v2/records.ts
  *     local              "skippedEntries"         text: marks of log entries   member/skipped-entries.ts
  *                        "carriedV2"              number: an index of the log  member/old-v2-store.ts
- *                        "indexCheckpoint"        checksum                     disk/saved-index.ts
+ *                        "indexCheckpoint"        checksum                     unused since format 4
  *
  * The bucket `key` exists only in databases in etcd's format, which are snapshots and backups. The value store keeps
  * revisions apart from the records (`append`, `scan`). `revision-bytes.ts` encodes revisions.

@@ -97,6 +97,11 @@ export class Compactor {
     return this.#jobs.length === 0;
   }
 
+  /** Whether a client or another compaction waits for the current one. */
+  get isAwaited(): boolean {
+    return this.#jobs.length > 1 || this.#jobs.some(({ waiters }) => waiters.length > 0);
+  }
+
   /** Decides a compaction to `revision`. The work begins with the next step. */
   schedule(revision: number, nowMs = 0): ErrorName | undefined {
     const store = this.#store;

@@ -14,7 +14,7 @@ import { KeyValue } from '../wire/messages/key-value.js';
 import { checkIndex } from './fixtures/check-index.js';
 import { HashKvJob } from './hash-job.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';
-import { fits, readSavedIndex, writeSavedIndex } from './index/saved-index.js';
+import { compactSaved, fits, readSavedIndex, valueSumAt, writeSavedIndex } from './index/saved-index.js';
 import type { KeyIndex } from './key-index.js';
 import { StoreLoader } from './loader.js';
 import { MemoryValues } from './memory-values.js';
@@ -121,14 +121,16 @@ class Driven {
 
 /** Writes the index to a file and reads it back, if the values say that it may be used. */
 function again(index: PagedKeyIndex, revision: number, compactRevision: number, values: Store['values']) {
-  const file = concatBytes([...writeSavedIndex(index, { revision, compactRevision })]);
+  const file = concatBytes(
+    [...writeSavedIndex(index, { revision, compactRevision, valueSum: valueSumAt(revision, values) })].flat(),
+  );
   let at = 0;
   const loaded = readSavedIndex((bytes: Bytes) => {
     bytes.set(file.subarray(at, at + bytes.length));
     at += bytes.length;
     return true;
   }, small);
-  return loaded !== undefined && fits(loaded, values) ? loaded.index : undefined;
+  return loaded !== undefined && fits(loaded, values) ? compactSaved(loaded, values).index : undefined;
 }
 
 function rows(store: Store, revision: number): string[] {

@@ -34,7 +34,7 @@ export type RecordVisitor = (key: Bytes, value: Bytes) => unknown;
 export interface ValuesView {
   /** Like `ValueStore.scan`. */
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void;
-  /** Like `ValueStore.scanRecords`, but keys longer than 1 KiB that share their beginning come in any order. */
+  /** Like `ValueStore.scanRecords`. */
   scanRecords(bucket: string, visit: RecordVisitor, from?: Bytes): void;
   /** Ends the use of records. Values can still be read. */
   closeRecords(): void;

@@ -1,5 +1,6 @@
 /** The HTTP endpoints of a member. They read its state for each request. */
 
+import { noQuotaPath } from '../apply/quota.js';
 import type { Passwords } from '../auth/passwords.js';
 import { idToHex } from '../base/ids.js';
 import type { JsonOut } from '../base/json.js';
@@ -15,6 +16,7 @@ import type { Serve } from '../http/exchange.js';
 import { checkYourselfRoute, hashKvHandler } from '../http/hash-kv-peers.js';
 import { HealthCounters } from '../http/health.js';
 import { leasePeerRoutes } from '../http/lease-peers.js';
+import { jsonResponse } from '../http/message.js';
 import { diagnosisFamilies, peeringFamilies, samplesAmong } from '../http/metrics/diagnosis-metrics.js';
 import { etcdFamilies } from '../http/metrics/etcd-metrics.js';
 import { type ProcessStats, processFamilies } from '../http/metrics/process-metrics.js';
@@ -39,6 +41,8 @@ import { MemberProbe } from './member-probe.js';
 import type { MemberServices } from './services.js';
 
 export interface EndpointOptions {
+  /** The cluster was founded without a quota. */
+  readonly hasNoQuota?: boolean;
   readonly rules: AccessRules;
   readonly extensiveMetrics: boolean;
   /** Serve the JSON gateway. */
@@ -147,6 +151,7 @@ export function endpointsOf(
       wholeRoutes(
         withinBoundary(assembled.boundary, [
           versionRoute(port),
+          [noQuotaPath, (_, respond) => respond(jsonResponse(`${options.hasNoQuota === true}`))],
           pressureRoute(member.clusterId, assembled.resources),
           backupStatusRoute(counters.backup, assembled.wallMs),
           repairPeerRoute(assembled.repair),

@@ -101,7 +101,7 @@ export class Server {
     const { httpApart, bodyBytesMax } = options;
     const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
     this.grpc = createGrpcServer(methods, { ...plain, ...calls });
-    this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world);
+    this.#compaction = new CompactionTask(assembled.store, assembled.counters.mvcc, world, options.member.quotaBytes);
     this.#catchUp = { step: () => this.#catchUpWatchers() };
   }
 

@@ -6,6 +6,7 @@
  * the network calls the member directly. A `SimCrash` thrown from any call means that the power has failed, and a
  * `DiskFailure` that the process has ended itself.
  */
+
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { Histogram, HistogramsBy } from '../base/histogram.js';
@@ -16,6 +17,7 @@ import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import { type MemberOptions, memberDefaults, requestDefaults } from '../member/options.js';
 import type { PeerAnswer, PeerRequest } from '../member/peers.js';
 import type { RecoveredLog } from '../member/recovered-log.js';
+import { sampleOf } from '../member/repair/snapshot-history.js';
 import type { World } from '../member/world.js';
 import type { ProcessView } from '../server/endpoints.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
@@ -27,7 +29,7 @@ import { rule } from './checker.js';
 import { answerPeer, type PeerProcess } from './peer-process.js';
 import type { ReceivedDatabases } from './received.js';
 import { SimStorage } from './storage.js';
-import type { SimValues } from './values.js';
+import { SimDamage, type SimValues } from './values.js';
 import type { LogObserver, SimWorld } from './world.js';
 
 const indexOptions = { chunkPagesLog2: 6, chunkRecordsLog2: 10 };
@@ -81,8 +83,8 @@ export class SimHost implements PeerProcess {
       },
       saveSnapshot: (snapshot, done) => storage.saveSnapshot(snapshot, within(done)),
       release: (index) => storage.release(index),
-      inspectReceived: (index, read) =>
-        storage.databases.has(index) ? read(storage.databases.open(index)) : undefined,
+      sampleReceived: (index, revision) =>
+        storage.databases.has(index) ? sampleOf(storage.databases.open(index), revision) : undefined,
       restore: (index, done) => storage.restore(index, within(done)),
       ...site.network.begin(this),
       values: storage.values,
@@ -220,7 +222,12 @@ export class SimHost implements PeerProcess {
     });
     while (this.#world.disk.turn());
     check(finished, 'what is applied is made durable at the end');
-    if (!restoring.active) this.#world.values.index.save(store);
+    try {
+      if (!restoring.active) this.#world.values.index.save(store);
+    } catch (cause) {
+      // A real member also stops without a new index if it cannot read a value.
+      if (!(cause instanceof SimDamage)) throw cause;
+    }
     const hardState = member.takeUnwrittenHardState();
     // The member has stopped. It must not be told about the write that follows, because it did not request it.
     this.#stopped = true;

@@ -2,8 +2,15 @@
  * The key index saved by the last orderly stop, for later starts. It replaces the file of `disk/saved-index.ts`.
  */
 import { type Bytes, concatBytes } from '../base/bytes.js';
-import { PagedKeyIndex, type PagedKeyIndexOptions } from '../mvcc/index/paged-key-index.js';
-import { fits, readSavedIndex, type SavedIndex, writeSavedIndex } from '../mvcc/index/saved-index.js';
+import type { PagedKeyIndexOptions } from '../mvcc/index/paged-key-index.js';
+import {
+  compactSaved,
+  fits,
+  indexToSave,
+  readSavedIndex,
+  type SavedIndex,
+  writeSavedIndex,
+} from '../mvcc/index/saved-index.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 
@@ -12,10 +19,9 @@ export class SimSavedIndex {
   loaded = 0;
   #file: Bytes | undefined;
 
-  save({ index, revision, compactedRevision, compactor }: Store): void {
-    this.forget();
-    if (!(index instanceof PagedKeyIndex) || !compactor.idle) return;
-    this.#file = concatBytes([...writeSavedIndex(index, { revision, compactRevision: compactedRevision })]);
+  save(store: Store): void {
+    const saved = indexToSave(store);
+    if (saved !== undefined) this.#file = concatBytes([...writeSavedIndex(saved.index, saved)].flat());
   }
 
   /** Deletes the saved index, because the values that it belongs to have been replaced. */
@@ -35,6 +41,6 @@ export class SimSavedIndex {
     const loaded = readSavedIndex(fill, options);
     if (loaded === undefined || !fits(loaded, values)) return undefined;
     this.loaded++;
-    return loaded;
+    return compactSaved(loaded, values);
   }
 }

@@ -10,7 +10,7 @@ import { Random } from '../../dist/base/random.js';
 import { checkCatalog } from '../../dist/disk/values/stopped-catalog.js';
 import { startCluster } from '../harness/cluster.js';
 import { tempDir } from '../harness/scope.js';
-import { call, fillState, logIn } from '../harness/stored-state.js';
+import { call, fillCompressed, fillState, logIn } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 import { damagesOf, filesOf, isNamed, outcomesOf } from './damages.js';
 
@@ -24,6 +24,7 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
     const snapshots = signal === 'SIGTERM' ? ['--snapshot-count=20'] : [];
     const { members } = await startCluster(t, { flags: ['--enable-v2', '--bcrypt-cost=4', ...snapshots] });
     const [{ url, dataDir }] = members;
+    await fillCompressed(url);
     await fillState(url, { users: true, v2: true });
     const { raftAppliedIndex } = await call(url, 'status', {}, await logIn(url));
     const values = join(dataDir, 'member', 'snap', 'values');

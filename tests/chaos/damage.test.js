@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { Random } from '../../dist/base/random.js';
-import { checkCatalog } from '../../dist/disk/values/stopped-catalog.js';
+import { checkCatalog, readCatalog } from '../../dist/disk/values/stopped-catalog.js';
 import { Member } from '../harness/member.js';
 import { tempDir } from '../harness/scope.js';
-import { call, fillState, logIn, readState } from '../harness/stored-state.js';
+import { call, fillCompressed, fillState, logIn, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 import { damagesOf, filesOf, isNamed, outcomesOf } from './damages.js';
 
@@ -25,6 +25,7 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
     const snapshots = signal === 'SIGTERM' ? ['--snapshot-count=20'] : [];
     const member = await Member.create(t, { flags: ['--enable-v2', '--bcrypt-cost=4', ...snapshots] });
     await member.start().ready();
+    await fillCompressed(member.url);
     await fillState(member.url, kinds);
     const expected = await readState(member.url, kinds);
     // Until the values have it, the loss of a killed member's last write cannot be told from a torn one.
@@ -33,6 +34,7 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
     await waitFor('the values to be committed', () => checkCatalog(values) >= Number(raftAppliedIndex));
     await member.stop(signal);
 
+    ok(readCatalog(values)[0].index.dictionaryBytes > 0);
     const files = filesOf(member.dataDir);
     const random = new Random(seed);
     const damages = files.flatMap((file) => [...damagesOf(file, random, flips)]);

@@ -29,7 +29,7 @@ export function filesOf(dir) {
 }
 
 /**
- * The bytes that no checksum covers: the type of each record of the log, and the heads of the catalog.
+ * Bytes that are always tried: the type of each record of the log, which no checksum covers, and the first headers of the other files.
  *
  * @param {string} name
  * @param {Buffer} bytes
@@ -37,7 +37,8 @@ export function filesOf(dir) {
 function weakBytes(name, bytes) {
   /** @type {(from: number, count: number) => number[]} */
   const range = (from, count) => Array.from({ length: count }, (_, i) => from + i);
-  if (name.endsWith('.lmdb')) return [0, 2048, 4096].flatMap((meta) => range(meta + 24, 144));
+  if (name.endsWith('catalog')) return range(0, 20);
+  if (name.endsWith('.values')) return range(0, Math.min(24, bytes.length));
   const types = [];
   for (let at = 0; name.endsWith('.wal') && at < bytes.length; at += 8 + ((bytes.readUInt32LE(at) + 7) & ~7))
     types.push(at + 9);
@@ -54,7 +55,7 @@ export function* damagesOf({ name: file, size, content }, random, flips) {
   const bytes = Buffer.from(content, 'base64');
   const used = Math.min(size, bytes.length + 600);
   const written = [...bytes.keys()].filter((at) => bytes[at] !== 0 || (bytes[at - 1] ?? 0) > 0);
-  const share = { '.lmdb': 3, '.wal': 1, '.values': 0.5 }[extname(file)] ?? 0.1;
+  const share = file.endsWith('catalog') ? 3 : ({ '.wal': 1, '.values': 0.5 }[extname(file)] ?? 0.1);
   const count = Math.min(Math.ceil(share * flips), 8 * bytes.length);
   for (let i = 0; i < count; i++) {
     const at = i % 5 === 0 ? random.below(used) : random.pick(written);

@@ -39,7 +39,7 @@ async function fill({ url }) {
 
 /** @param {string} folder */
 function damageNewest(folder) {
-  const names = readdirSync(folder).filter((name) => /\.(wal|lmdb)$/.test(name));
+  const names = readdirSync(folder).filter((name) => /(\.wal|catalog)$/.test(name));
   const file = openSync(join(folder, names.sort().at(-1) ?? ''), 'r+');
   writeSync(file, Buffer.alloc(16_384, 0xff), 0, 16_384, 0);
   closeSync(file);

@@ -131,7 +131,7 @@ test('a member that has lost its catalog takes the data that agrees with its val
   const members = await filled(t);
   const [right, victim, wrong] = members;
   falsify(wrong, 'right-12', 'wrong-12');
-  fs.truncateSync(filesOf(victim, 'snap/values', '.lmdb')[0], 100);
+  fs.truncateSync(filesOf(victim, 'snap/values', 'catalog')[0], 100);
   const starts = [wrong.start(), victim.start()];
   await waitFor('the refusal of the wrong data', async () => {
     const answer = await fetch(`${victim.options.listenPeerUrls}/quorate/repair`).catch(() => undefined);

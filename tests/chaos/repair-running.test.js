@@ -2,11 +2,9 @@
 // the disk space, it says so and names the way out. Needs Linux with namespaces.
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { closeSync, cpSync, fstatSync, openSync, readFileSync, renameSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, cpSync, fstatSync, openSync, renameSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Random } from '../../dist/base/random.js';
-import { pageHeaderBytes, readMeta, readTree } from '../../dist/wire/lmdb/format.js';
 import { startCluster } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
 import { run } from '../harness/processes.js';
@@ -17,26 +15,12 @@ import { waitFor } from '../harness/wait.js';
 
 const repairsOf = ({ process }) => process.stderr.split('"repaired this member"').length - 1;
 
-const catalogOf = (dataDir) => join(dataDir, 'member', 'snap', 'values', 'book.lmdb');
+const catalogOf = (dataDir) => join(dataDir, 'member', 'snap', 'values', 'catalog');
 
 /** Overwrites the head of every page. */
 function damageCatalog(dataDir) {
   const file = openSync(catalogOf(dataDir), 'r+');
   for (let at = 0; at < fstatSync(file).size; at += 4096) writeSync(file, Buffer.alloc(64, 0xa5), 0, 64, at);
-  closeSync(file);
-}
-
-/** Overwrites all but the header of one page that every commit changes. LMDB would follow its offsets. */
-function damagePage(dataDir, name, random) {
-  const bytes = readFileSync(catalogOf(dataDir));
-  const metaAt = (offset) => readMeta(bytes.subarray(offset + pageHeaderBytes));
-  const { pageBytes } = metaAt(0);
-  const [meta] = [metaAt(0), metaAt(pageBytes)].sort((a, b) => Number(b.txid - a.txid));
-  const treeAt = () => bytes.indexOf(`${name}\0`, meta.main.root * pageBytes) + name.length + 1;
-  const page = name === 'meta' ? Number(meta.txid % 2n) : (meta[name] ?? readTree(bytes, treeAt())).root;
-  const file = openSync(catalogOf(dataDir), 'r+');
-  const wrong = random.bytes(pageBytes - pageHeaderBytes);
-  writeSync(file, wrong, 0, wrong.length, page * pageBytes + pageHeaderBytes);
   closeSync(file);
 }
 
@@ -47,7 +31,7 @@ function removeFolder(t, { dataDir }, folder) {
   rmSync(gone, { recursive: true });
 }
 
-test('a running member repairs its catalog and its missing folders in the same process', async (t) => {
+test('a running member repairs its missing folders in the same process', async (t) => {
   const cluster = await startCluster(t, { flags: ['--snapshot-count=5', '--scrub-interval=0'] });
   const victim = await cluster.leader();
   const other = cluster.members.find((member) => member !== victim).connect({ requestTimeoutMs: 5000 });
@@ -62,13 +46,11 @@ test('a running member repairs its catalog and its missing folders in the same p
   };
   // The next segment of the log is created after a megabyte.
   const cases = {
-    catalog: [() => damageCatalog(victim.dataDir), 10, /book\.lmdb/],
     snap: [() => removeFolder(t, victim, 'snap'), 10, /snap.*missing/],
     wal: [() => removeFolder(t, victim, 'wal'), 300_000, /"cause":"log".*wal.*missing/],
   };
   for (const [name, [damage, bytes, said]] of Object.entries(cases)) {
     await victim.connect().put('before', name);
-    // No commit is running when the catalog is damaged.
     await victim.connect().maintenance.defragment();
     const [before, from] = [repairsOf(victim), victim.process.stderr.length];
     damage();
@@ -99,15 +81,14 @@ test('a running member repairs its catalog and its missing folders in the same p
   damageCatalog(victim.dataDir);
   victim.flags = ['--auto-repair=false'];
   equal(await cluster.start(victim).process.exited, 1);
-  match(victim.process.tail, /book\.lmdb.*start without --auto-repair=false/);
+  match(victim.process.tail, /values\/catalog.*start without --auto-repair=false/);
 });
 
-test('a damaged page of the catalog is repaired in the same process, or after a crash, and nothing is lost', async (t) => {
-  const cluster = await startCluster(t, { flags: ['--snapshot-count=5', '--scrub-interval=0'] });
+test('a damaged catalog is rewritten in the same process, or repaired after a crash, and nothing is lost', async (t) => {
+  const cluster = await startCluster(t, { flags: ['--snapshot-count=5', '--scrub-interval=1s'] });
   const leader = await cluster.leader();
   const victim = cluster.members.find((member) => member !== leader);
   const etcd = leader.connect();
-  const random = new Random(1);
   const keys = [];
   const write = async () => {
     const key = `key/${String(keys.length).padStart(5, '0')}`;
@@ -115,36 +96,30 @@ test('a damaged page of the catalog is repaired in the same process, or after a 
     keys.push(key);
   };
   for (const crashes of [false, true]) {
-    for (const page of ['meta', 'main', 'free', 'records', 'segments']) {
-      await write();
-      await victim.connect().get('none');
-      // No commit is running afterwards, so the page stays in use.
-      await victim.connect().maintenance.defragment();
-      if (crashes) victim.pause();
-      damagePage(victim.dataDir, page, random);
-      if (crashes) {
-        await victim.stop('SIGKILL');
-        await write();
-        cluster.start(victim);
-      }
-      await waitFor(`the repair of the page ${page}`, async () => {
-        ok(victim.process.isRunning, victim.process.tail);
-        await write();
-        return repairsOf(victim) > 0;
-      });
-      match(victim.process.stderr, /"repairing this member".*book\.lmdb/);
-      await victim.ready();
-      const own = victim.connect();
-      const { pairs } = await own.list({ prefix: 'key/' });
-      deepEqual(
-        pairs.map((pair) => pair.text()),
-        keys,
+    await write();
+    await victim.connect().get('none');
+    await victim.connect().maintenance.defragment();
+    if (crashes) await victim.stop('SIGKILL');
+    damageCatalog(victim.dataDir);
+    if (!crashes) {
+      await waitFor('a clean scrub', () =>
+        /replacing the damaged catalog.*"damaged-files":0/s.test(victim.process.stderr),
       );
-      deepEqual(new Set(await own.leases.list()), new Set(await etcd.leases.list()));
-      // A process that has repaired itself several times waits before the next repair.
-      await victim.stop();
-      await cluster.start(victim).ready();
+      equal(repairsOf(victim), 0);
+      await victim.stop('SIGKILL');
     }
+    await write();
+    cluster.start(victim);
+    if (crashes) await waitFor('the repair', () => repairsOf(victim) > 0);
+    await victim.ready();
+    const own = victim.connect();
+    const { pairs } = await own.list({ prefix: 'key/' });
+    deepEqual(
+      pairs.map((pair) => pair.text()),
+      keys,
+    );
+    deepEqual(new Set(await own.leases.list()), new Set(await etcd.leases.list()));
+    equal(/"repairing this member".*values\/catalog/.test(victim.process.stderr), crashes);
   }
 });
 
@@ -163,7 +138,7 @@ test('a lone member names its damage and --despite-damage, and does not blame th
   renameSync(copy, join(member.dataDir, 'member', 'wal'));
   damageCatalog(member.dataDir);
   equal(await member.start().process.exited, 1);
-  match(member.process.tail, /book\.lmdb.*--despite-damage/);
+  match(member.process.tail, /values\/catalog.*--despite-damage/);
 });
 
 test('a repair that lacks space says so, and goes on when the data has shrunk', async (t) => {

@@ -57,17 +57,16 @@ async function untilCommitted(member) {
   );
 }
 
-/** A member regularly reads its storage version, and checks that whole page. Returns a text that is pages away from it. */
+/** Returns a text in a record that is too large for the catalog to keep in memory. */
 async function storeUnreadRecord({ url }) {
   const post = async (verb, body) =>
     ok((await fetch(`${url}/v3/auth/role/${verb}`, { method: 'POST', body: JSON.stringify(body) })).ok);
-  const names = Array.from({ length: 60 }, (_, i) => `${10 + i}`.padEnd(200, 'r'));
-  await Promise.all(names.map((name) => post('add', { name })));
-  await post('grant', { name: names[30], perm: { key: btoa('a-permission') } });
+  const name = 'r'.repeat(2000);
+  await post('add', { name });
+  await post('grant', { name, perm: { key: btoa('a-permission') } });
   return 'a-permission';
 }
 
-/** The catalog has old copies of its pages too. */
 function flipEach(path, text) {
   const bytes = readFileSync(path);
   for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) flipByte(path, at + 1);
@@ -80,11 +79,10 @@ test('the scrub finds damaged and missing values and a damaged catalog, and the 
   const permission = await storeUnreadRecord(victim);
   const damages = [
     () => damageValues(victim, random),
-    () => flipEach(filesOf(victim, 'snap/values', '.lmdb')[0], permission),
+    () => flipEach(filesOf(victim, 'snap/values', 'catalog')[0], permission),
     () => rmSync(filesOf(victim, 'snap/values', '.values')[0]),
   ];
   for (const [i, damage] of damages.entries()) {
-    // A commit checks the catalog's pages too, so none may be left that could find the damage before the scrub.
     await untilCommitted(victim);
     damage();
     await untilSaid(victim, '"repaired this member"', i + 1);

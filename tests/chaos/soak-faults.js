@@ -71,7 +71,7 @@ export const faults = {
   },
   'values-stopped': (world) => whileStopped(world, damageValues),
   'catalog-stopped': (world) =>
-    whileStopped(world, (victim) => truncateSync(filesOf(victim, 'snap/values', '.lmdb')[0], 100)),
+    whileStopped(world, (victim) => truncateSync(filesOf(victim, 'snap/values', 'catalog')[0], 100)),
 };
 
 async function whileFull(world, victims, act) {

@@ -196,7 +196,7 @@ test('optional work fails on a full disk, cleans up, and the member serves on', 
   await member.stop();
   await member.start().ready();
   const snap = join(dir, 'member', 'snap');
-  rmSync(join(snap, 'index'));
+  rmSync(join(snap, 'values', 'index'));
   writeFileSync(join(dir, 'ballast'), Buffer.alloc(statfsSync(dir).bavail * statfsSync(dir).bsize - 200_000));
 
   const failure = await etcd.maintenance.defragment().catch((cause) => cause);
@@ -213,7 +213,7 @@ test('optional work fails on a full disk, cleans up, and the member serves on', 
   equal(await member.stop(), 'SIGTERM');
   match(member.process.stderr, /failed to save the key index/);
   deepEqual(
-    readdirSync(snap).filter((name) => name.includes('tmp') || name === 'index'),
+    readdirSync(snap, { recursive: true }).filter((name) => /tmp|index/.test(name)),
     [],
   );
   const offline = await run(commandOf('quorateutl', 'defrag', '--data-dir', dir));

@@ -1,12 +1,15 @@
 // Proves: a directory of each release opens whole, whether it was stopped or killed, and wherever its migration is
 // killed. Older releases refuse today's format, and today's programs refuse a newer one, without changing a byte.
+
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { valuesFolderOf } from '../../dist/disk/member-folders.js';
+import { readCatalog } from '../../dist/disk/values/stopped-catalog.js';
 import { killAtEachStep, serves } from '../harness/kill-points.js';
 import { Member } from '../harness/member.js';
-import { run } from '../harness/processes.js';
+import { outputOf, run } from '../harness/processes.js';
 import { commandOf, releases } from '../harness/programs.js';
 import { tempDir } from '../harness/scope.js';
 import { fillState, hashesOf, readState } from '../harness/stored-state.js';
@@ -26,24 +29,33 @@ async function writtenBy(t, release, signal) {
   return { member, isWhole: async () => deepEqual(await readState(member.url, kinds), state) };
 }
 
-const withTodaysFormat = ['2b833e84'];
-
-for (const release of withTodaysFormat) {
-  for (const signal of ['SIGTERM', 'SIGKILL']) {
-    test(`a directory that ${release} has left at ${signal} opens whole, and can go back to it`, async (t) => {
-      const { member, isWhole } = await writtenBy(t, release, signal);
-      match((await run(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir))).stdout, /no damage found/);
-      for (const program of ['quorate', `quorate-${release}`]) {
-        member.program = program;
-        ok(await serves(member), member.process.tail);
-        await isWhole();
-        await member.stop(signal);
-      }
-    });
-  }
+for (const [release, format] of [
+  ['2b833e84', 3],
+  ['2b833e84', 2],
+  ['9825c776', 2],
+]) {
+  test(`${release} opens compressed values whole after a rollback to format ${format}`, async (t) => {
+    const { member } = await writtenBy(t, release, 'SIGKILL');
+    ok(await serves(member), member.process.tail);
+    const etcd = member.connect({ auth: { user: 'root', password: 'secret' } });
+    for (const alarm of await etcd.maintenance.alarms()) await etcd.maintenance.disarm(alarm);
+    for (let i = 0; i < 300; i++) await etcd.put(`text/${i % 250}`, `line ${i}\n`.repeat(500));
+    await etcd.compact((await etcd.put('mark', '')).revision, { physical: true });
+    await etcd.maintenance.defragment();
+    const state = await readState(member.url, kindsOf(release));
+    await member.stop('SIGKILL');
+    ok(readCatalog(valuesFolderOf(member.dataDir)).some(({ length, plainBytes }) => length < plainBytes / 2));
+    await outputOf(commandOf('quorateutl', 'rollback', '--data-dir', member.dataDir, `--to-format=${format}`));
+    for (const program of [`quorate-${release}`, 'quorate']) {
+      member.program = program;
+      ok(await serves(member), member.process.tail);
+      deepEqual(await readState(member.url, kindsOf(release)), state);
+      await member.stop();
+    }
+  });
 }
 
-for (const release of releases.filter((each) => !withTodaysFormat.includes(each))) {
+for (const release of releases) {
   for (const signal of ['SIGTERM', 'SIGKILL']) {
     test(`a directory that ${release} has left at ${signal} opens whole, and is then refused by it`, async (t) => {
       const { member, isWhole } = await writtenBy(t, release, signal);
@@ -51,11 +63,11 @@ for (const release of releases.filter((each) => !withTodaysFormat.includes(each)
       ok(await serves(member), member.process.tail);
       await isWhole();
       await member.stop(signal);
-      equal(readFileSync(join(member.dataDir, 'member', 'format'), 'utf8'), '3\n');
+      equal(readFileSync(join(member.dataDir, 'member', 'format'), 'utf8'), '4\n');
       const before = hashesOf(member.dataDir);
       member.program = `quorate-${release}`;
       equal(await serves(member), false);
-      match(member.process.tail, /member\/lock/);
+      match(member.process.tail, release === '2b833e84' ? /names data format 4/ : /member\/lock/);
       deepEqual(hashesOf(member.dataDir), before);
       member.program = 'quorate';
       ok(await serves(member));
@@ -99,9 +111,9 @@ test('every program refuses a newer format by name, and changes nothing', async 
   await member.start().ready();
   await member.stop('SIGKILL');
   const dir = member.dataDir;
-  writeFileSync(join(dir, 'member', 'format'), '4\r\n');
+  writeFileSync(join(dir, 'member', 'format'), '5\r\n');
   const before = hashesOf(dir);
-  const refusal = /member\/format names data format 4, but this version of Quorate reads formats up to 3/;
+  const refusal = /member\/format names data format 5, but this version of Quorate reads formats up to 4/;
   equal(await serves(member), false);
   match(member.process.tail, refusal);
   const out = join(tempDir(t), 'out');

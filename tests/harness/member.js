@@ -56,6 +56,8 @@ export class Member {
   env;
   /** @type {(command: Command) => Command} Changes the command of each start, as to run it in a control group. */
   wrap = (command) => command;
+  /** Gives every program etcd's 2 GiB, so that they can be compared. */
+  hasDefaultQuota = true;
   #scope;
   #certificates;
 
@@ -203,6 +205,7 @@ export class Member {
       `--initial-advertise-peer-urls=${this.peerUrl}`,
       ...(this.initialCluster === '' ? [] : [`--initial-cluster=${this.initialCluster}`]),
       `--listen-metrics-urls=http://127.0.0.1:${this.metricsPort}`,
+      ...(this.hasDefaultQuota ? ['--quota-backend-bytes=0'] : []),
       ...this.#tlsFlags('--'),
       ...this.#tlsFlags('--peer-'),
     ];

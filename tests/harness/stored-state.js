@@ -93,6 +93,19 @@ export async function fillState(url, { users = false, v2 = false }) {
   await call(url, 'alarm', { action: 'ACTIVATE', memberID: header.memberId, alarm: 'NOSPACE' }, token);
 }
 
+/**
+ * Leaves a compressed value file in a new member. `fillState` may follow.
+ *
+ * @param {string} url
+ */
+export async function fillCompressed(url) {
+  for (let i = 0; i < 8; i++)
+    await call(url, 'put', { key: base64(`text/${i % 7}`), value: base64(`line ${i}\n`.repeat(1400)) });
+  await call(url, 'compact', { revision: 9, physical: true });
+  const answer = await fetch(`${url}/v3/maintenance/defragment`, { method: 'POST', body: '{}' });
+  if (!answer.ok) throw new Error(await answer.text());
+}
+
 /** @param {string} url */
 export const logIn = async (url) => /** @type {string} */ ((await call(url, 'authenticate', root)).token);
 

@@ -20,7 +20,7 @@ const loadedByPath = {
   'host/password-worker': 'host/password-worker',
   'backup/worker': 'backup/worker',
   'backup/verifier': 'backup/verifier',
-  'disk/catalog-worker': 'disk/catalog-worker',
+  'disk/recode-worker': 'disk/recode-worker',
   'lib/child': 'cli/dev/child',
   'lib/waker': 'cli/dev/waker',
 };

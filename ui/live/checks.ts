@@ -121,8 +121,11 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
     },
     {
       name: t('Space used'),
-      value: `${used < 9.95 ? used.toFixed(1) : used.toFixed(0)} %`,
-      limit: percent(thresholds.quotaShare),
+      value:
+        fullest?.quotaBytes === null
+          ? size(fullest.inUseBytes)
+          : `${used < 9.95 ? used.toFixed(1) : used.toFixed(0)} %`,
+      limit: fullest?.quotaBytes === null ? '' : percent(thresholds.quotaShare),
       isBad: fails('nearlyFull', 'noSpace'),
       about: t('Once the quota is reached, all writes are rejected.'),
       command: `quoratectl compaction ${fullest?.revision ?? ''}`,

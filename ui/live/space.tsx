@@ -40,7 +40,7 @@ export function Space() {
 function forecastText(forecast: Forecast | undefined, freeBytes: number): string {
   const free = freeBytes > 1 << 20 ? ` ${t('{size} is free and will be reused.', { size: size(freeBytes) })}` : '';
   if (forecast === undefined) return t('A growth estimate needs ten minutes of data.') + free;
-  if (forecast.fullInSeconds === undefined) return t('The database is not growing.') + free;
+  if (forecast.bytesPerDay <= 1024) return t('The database is not growing.') + free;
   return (
     t('Growing by {size} per day, based on the last {time}.', {
       size: size(forecast.bytesPerDay),

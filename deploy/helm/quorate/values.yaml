@@ -39,8 +39,9 @@ compaction:
   mode: periodic
   retention: 1h
 
-# The size of the database at which writes are refused. 0 means 2 GiB.
-quotaBackendBytes: 0
+# The size of the database at which writes are refused. 0 means 2 GiB. With "auto", a new cluster is limited only by its
+# volumes and memory, and one from an earlier version keeps 2 GiB.
+quotaBackendBytes: auto
 
 tls:
   # For clients and members. This cannot be changed after the installation.

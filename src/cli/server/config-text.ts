@@ -27,7 +27,9 @@ export function configText(config: Config, origins: Origins): string {
   const root: Group = new Map();
   for (const name of optionNames) {
     const { fileKey } = anyOption(name);
-    if (fileKey !== undefined) place(root, fileKey.split('.'), lineOf(name, config, origins));
+    // For the quota, an explicit 0 differs from no value.
+    const mark = name === 'quotaBackendBytes' && !origins.has(name) ? '# ' : '';
+    if (fileKey !== undefined) place(root, (mark + fileKey).split('.'), lineOf(name, config, origins));
   }
   return printed(root, '');
 }

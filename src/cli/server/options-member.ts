@@ -57,7 +57,13 @@ export const member = {
     'quota-backend-bytes',
     0,
     int64,
-    'Database size at which writes are refused. 0 means 2 GiB, a negative number means no limit.',
+    'Database size at which writes are refused. 0 means 2 GiB, a negative number means no limit. A cluster that is founded without this flag has no limit.',
+  ),
+  snapshotSendRateMegabytes: option(
+    'snapshot-send-rate-megabytes',
+    0,
+    uint,
+    'Megabytes a second for each snapshot that is sent to another member. 0 means no limit.',
   ),
   memoryLimitBytes: option(
     'memory-limit-bytes',

@@ -71,6 +71,9 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     forceNewCluster: config.forceNewCluster,
     localAddress,
     peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
+    snapshotBytesPerSecond: config.snapshotSendRateMegabytes * 1e6 || undefined,
+    isQuotaDefault: !origins.has('quotaBackendBytes'),
+    quotaKnown: (bytes) => logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log),
     reusePort: config.socketReusePort,
     backup: backupOf(config),
     initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),
@@ -85,7 +88,6 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     },
     beforeOpen() {
       log.info('starting an etcd server', startFields(config, localAddress));
-      logQuota(config.quotaBackendBytes, log);
       noteIgnoredToken(config, log);
     },
     urls: {

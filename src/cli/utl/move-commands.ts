@@ -1,4 +1,5 @@
 /** `quorateutl adopt` and `quorateutl export`: a member changes from a Go etcd to Quorate, or back, with all its data. */
+import { quotaAdvice } from '../../apply/quota.js';
 import { faultText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
 import { Unservable } from '../../base/unservable.js';
@@ -56,7 +57,7 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
       if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
       const line = new ProgressLine(`writing ${to}`);
       try {
-        const { identity, applied, last, clusterVersion, hasV2Store } = await move({
+        const { identity, applied, last, clusterVersion, hasV2Store, sizeBytes } = await move({
           from,
           walDir: flags.get('wal-dir') ?? '',
           to,
@@ -69,6 +70,8 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
         output.out(
           `${to} has member ${idToHex(identity.memberId)} with ${isV2Left ? 'its v3' : 'all its'} data${rest}\n`,
         );
+        // Half-empty pages make etcd's file larger.
+        if (program === 'etcd') output.out(quotaAdvice(1.5 * sizeBytes));
         if (isV2Left)
           output.out(
             'etcd cannot read our v2 store: copy its keys while this member runs. See docs/reference/v2.md.\n',

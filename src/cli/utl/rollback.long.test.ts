@@ -1,4 +1,4 @@
-// Proves: a rollback removes the marks and the summary of format 3, and the next start brings them back. It refuses a running
+// Proves: a rollback leaves the marks and the catalog of an older format, and the next start raises it again. It refuses a running
 // member, damage and unknown files without a change. The suite `upgrade` runs the older release on the result.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import {
@@ -17,8 +17,7 @@ import { after, before, test } from 'node:test';
 import { open } from 'lmdb';
 import { formatFileOf, oldLockOf } from '../../disk/data-format.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
-import { catalogIn } from '../../disk/values/catalog.js';
-import { summaryKey } from '../../disk/values/catalog-sums.js';
+import { catalogIn } from '../../disk/values/catalog-entries.js';
 import { valueFileName } from '../../disk/values/value-file.js';
 import { startMember } from '../../host/embed.js';
 import { base64, call, putKeys } from '../fixtures/filled-directory.js';
@@ -26,7 +25,7 @@ import { runUtility } from '../fixtures/run-utility.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-rollback-'));
 const original = join(home, 'original');
-const format3 = { format: true, lock: true, summary: true };
+const format4 = { format: true, lock: true, summary: undefined };
 const format2 = { format: false, lock: false, summary: false };
 
 before(async () => {
@@ -42,11 +41,13 @@ function copy(): string {
 }
 
 async function marksOf(dir: string) {
+  const marks = { format: existsSync(formatFileOf(dir)), lock: existsSync(oldLockOf(dir)) };
+  if (!catalogIn(valuesFolderOf(dir)).endsWith('.lmdb')) return { ...marks, summary: undefined };
   const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
   const root = open({ path: catalogIn(valuesFolderOf(dir)), noSubdir: true, maxDbs: 2, ...encoding });
-  const summary = root.openDB('segments', encoding).getBinary(summaryKey)?.length !== 0;
+  const summary = root.openDB('segments', encoding).getBinary(Buffer.from('committed'))?.length !== 0;
   await root.close();
-  return { format: existsSync(formatFileOf(dir)), lock: existsSync(oldLockOf(dir)), summary };
+  return { ...marks, summary };
 }
 
 const rollBack = (dir: string, ...flags: string[]) => runUtility('rollback', '--data-dir', dir, ...flags);
@@ -61,6 +62,8 @@ test('a rollback can be repeated, and a start raises the format again', async ()
   const dir = copy();
   const identity = join(dir, 'member', 'identity');
   writeFileSync(identity, '');
+  match((await rollBack(dir, '--to-format=3')).out, /now has data format 3/);
+  deepEqual([await marksOf(dir), existsSync(identity)], [{ ...format4, summary: true }, true]);
   match((await rollBack(dir)).out, /now has data format 2/);
   equal(existsSync(identity), false);
   deepEqual(await marksOf(dir), format2);
@@ -69,7 +72,7 @@ test('a rollback can be repeated, and a start raises the format again', async ()
   const { count } = await call(member.clientUrl, 'kv/range', { key: base64('/'), rangeEnd: base64('0') });
   await member.close();
   equal(count, '200');
-  deepEqual(await marksOf(dir), format3);
+  deepEqual(await marksOf(dir), format4);
 });
 
 for (const [name, markOf] of Object.entries({ format: formatFileOf, lock: oldLockOf })) {
@@ -85,7 +88,7 @@ test('a running member is refused', async () => {
   const dir = copy();
   await using _member = await startMember({ dir });
   await refuses(dir, /is in use by/);
-  equal(readFileSync(formatFileOf(dir), 'utf8'), '3\n');
+  equal(readFileSync(formatFileOf(dir), 'utf8'), '4\n');
 });
 
 test('damage, a repair and unknown files are refused without a change', async () => {
@@ -96,7 +99,7 @@ test('damage, a repair and unknown files are refused without a change', async ()
   await refuses(damaged, /\.values: .*nothing was changed/);
   writeFileSync(join(unknown, 'member', 'promise'), '');
   await refuses(unknown, /would ignore .*promise.*nothing was changed/);
-  for (const dir of [damaged, repaired, unknown]) deepEqual(await marksOf(dir), format3);
+  for (const dir of [damaged, repaired, unknown]) deepEqual(await marksOf(dir), format4);
 });
 
 test('a log elsewhere must be named', async () => {

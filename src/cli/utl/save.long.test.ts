@@ -6,9 +6,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { plainBytes } from '../../base/bytes.js';
 import { startMember } from '../../host/embed.js';
-import { pageHeaderBytes, readMeta } from '../../wire/lmdb/format.js';
 import { base64, call, fillDirectory, putKeys, shortenSegments } from '../fixtures/filled-directory.js';
 import { serveAndKill } from '../fixtures/killed-member.js';
 import { runUtility } from '../fixtures/run-utility.js';
@@ -133,19 +131,14 @@ test('with a shortened log, only the damaged values are left out', async () => {
   ok(value === 'x' && count > allKeys - 100 && count < allKeys, `${count} of ${allKeys} keys`);
 });
 
-test('a damaged list of free pages, which only a writer needs, costs nothing', async () => {
-  const dir = damaged('free.etcd', 'snap/values', '.lmdb', (bytes) => {
-    const metas = [0, 4096].map((at) => readMeta(plainBytes(bytes.subarray(at + pageHeaderBytes))));
-    const { free, pageBytes } = metas.reduce((one, other) => (one.txid > other.txid ? one : other));
-    ok(free.root !== undefined);
-    bytes.fill(0xff, free.root * pageBytes, free.root * pageBytes + 8);
-  });
+test('a damaged commit of the catalog that later ones have outdated costs no key', async () => {
+  const dir = damaged('free.etcd', 'snap/values', 'catalog', (bytes) => bytes.fill(0xff, 4096, 4104));
   await shortenSegments(dir, 20_000);
   rmSync(join(dir, 'member', 'wal', '0000000000000000-0000000000000000.wal'));
   equal((await save(dir)).code, 1);
   const { code, out, err } = await save(dir, '--despite-damage');
   equal(code, 0, err);
-  ok(!out.includes('could not be read'), out);
+  match(out, /could not be read:\n {2}bytes 4096 to \d+ of .*catalog\n$/);
   equal((await restored('leased')).count, allKeys);
 });
 

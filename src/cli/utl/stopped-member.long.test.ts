@@ -18,7 +18,7 @@ import { after, before, test } from 'node:test';
 import { text } from '../../base/bytes.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { rewriteDatabase } from '../../disk/offline/rewritten-database.js';
-import { catalogIn } from '../../disk/values/catalog.js';
+import { catalogIn } from '../../disk/values/catalog-entries.js';
 import { StoppedCatalog } from '../../disk/values/stopped-catalog.js';
 import { startMember } from '../../host/embed.js';
 import { termKey } from '../../mvcc/buckets.js';
@@ -58,7 +58,7 @@ async function versionIn(dir: string): Promise<string> {
   if (existsSync(database)) return JSON.parse(await done('snapshot', 'status', database, '-w', 'json')).version;
   const catalog = new StoppedCatalog(catalogIn(valuesFolderOf(dir)));
   let version = '';
-  catalog.eachRecord((_bucket, key, value) => {
+  catalog.verify((_bucket, key, value) => {
     if (text(key) === 'storageVersion') version = text(value);
   });
   catalog.close();

@@ -1,4 +1,6 @@
 /** `quorateutl verify`: checks all files of a stopped member, and says what can be done about damage. */
+import { dirname } from 'node:path';
+import { catalogIn } from '../../disk/values/catalog-entries.js';
 import { visibleJson, visibleText } from '../../base/visible-text.js';
 import type { Finding } from '../../disk/offline/verify/findings.js';
 import { type VerifyReport, verify } from '../../disk/offline/verify/verify.js';
@@ -62,7 +64,7 @@ function adviceFor(damages: readonly Finding[], dataDir: string): string[] {
       : log
         ? 'everything before the damage of the log'
         : 'what can still be read of the values';
-  const isOfCatalog = damages.some(({ path }) => path.endsWith('.lmdb'));
+  const isOfCatalog = damages.some(({ path }) => path === catalogIn(dirname(path)));
   return [
     'What to do:',
     '- In a cluster, keep its files and start it among the others: it repairs itself. Replace it with quoratectl member',

@@ -16,7 +16,6 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import { verify } from '../../disk/offline/verify/verify.js';
-import { StoppedCatalog } from '../../disk/values/stopped-catalog.js';
 import { fillDirectory, shortenSegments } from '../fixtures/filled-directory.js';
 import { serveAndKill } from '../fixtures/killed-member.js';
 import { runUtility } from '../fixtures/run-utility.js';
@@ -28,25 +27,11 @@ const verdictOf = (dataDir: string) => verify({ dataDir, walDir: '', progress() 
 
 const filesIn = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && !/lock$|\.tmp$|^(pid|format|README)$/.test(entry.name))
+    .filter((entry) => entry.isFile() && !/lock$|\.tmp$|^(pid|format|no-quota|README)$/.test(entry.name))
     .map((entry) => join(entry.parentPath, entry.name))
     .sort();
 
-/** Everything that a member reads from the catalog. LMDB never clears the space that it no longer uses. */
-function contentOf(path: string): string {
-  const catalog = new StoppedCatalog(path);
-  const content: string[] = [];
-  catalog.eachRecord((bucket, key, value) =>
-    content.push(`${bucket} ${Buffer.from(key).toString('hex')} ${Buffer.from(value).toString('hex')}`),
-  );
-  for (const { index, ...file } of catalog.valueFiles())
-    content.push(JSON.stringify([file, [...index.pack(0, index.count)]]));
-  catalog.close();
-  return content.join('\n');
-}
-
-/** Flips a bit and checks the directory. Returns false if the bit is in a part of the catalog that is not in use. */
-function isFlipFound(path: string, bytes: Buffer, random: Random): boolean {
+function checkFlip(path: string, bytes: Buffer, random: Random): void {
   const written = path.endsWith('.wal') ? bytes.findLastIndex((byte) => byte !== 0) + 1 : bytes.length;
   const at = random.below(written);
   const changed = Buffer.from(bytes);
@@ -54,11 +39,10 @@ function isFlipFound(path: string, bytes: Buffer, random: Random): boolean {
   writeFileSync(path, changed);
   const { findings } = verdictOf(dir);
   deepEqual(readFileSync(path), changed, 'nothing is changed by the check');
-  if (findings.some((finding) => path.startsWith(finding.path))) return true;
-  const content = path.endsWith('.lmdb') ? contentOf(path) : '';
-  writeFileSync(path, bytes);
-  ok(content !== '' && content === contentOf(path), `${path}: a change of byte ${at} is not found`);
-  return false;
+  ok(
+    findings.some((finding) => path.startsWith(finding.path)),
+    `${path}: a change of byte ${at} is not found`,
+  );
 }
 
 after(() => rmSync(home, { recursive: true }));
@@ -80,8 +64,8 @@ test('every flipped bit is found in what a member reads', () => {
   let found = 0;
   for (const path of filesIn(dir)) {
     const bytes = readFileSync(path);
-    const wanted = found + (path.endsWith('.lmdb') ? 40 : 12);
-    while (found < wanted) if (isFlipFound(path, bytes, random)) found++;
+    const wanted = found + (path.endsWith('catalog') ? 40 : 12);
+    for (; found < wanted; found++) checkFlip(path, bytes, random);
     writeFileSync(path, bytes);
   }
   ok(found > 100);
@@ -97,13 +81,10 @@ test('every file that is cut or missing is found', () => {
   );
   for (const path of filesIn(dir)) {
     const bytes = readFileSync(path);
-    const content = path.endsWith('.lmdb') ? contentOf(path) : '';
     for (let i = 0; i < 3; i++) {
       const length = random.below(bytes.length);
       truncateSync(path, length);
-      // The last pages of the catalog may not be in use.
-      const isFound = verdictOf(dir).findings.length > 0 || (content !== '' && contentOf(path) === content);
-      ok(isFound, `${path}, cut at ${length} of ${bytes.length}`);
+      ok(verdictOf(dir).findings.length > 0, `${path}, cut at ${length} of ${bytes.length}`);
       writeFileSync(path, bytes);
     }
     renameSync(path, join(home, 'away'));
@@ -125,7 +106,7 @@ test('damage is named, with what to do', async () => {
   equal(code, 1);
   match(
     out,
-    /\nDAMAGED .*0001\.values: bytes \d+ to \d+ are damaged\n1 damage found\n\nWhat to do:\n- If other members/,
+    /\nDAMAGED .*0001\.values: bytes \d+ to \d+ are damaged\n1 damage found\n\nWhat to do:\n- In a cluster/,
   );
   const { findings } = JSON.parse((await runUtility('verify', '--data-dir', whole, '-w', 'json')).out);
   equal(findings.length, 1);
@@ -155,5 +136,5 @@ test('the advice says when a rescue depends on the whole log', async () => {
   const withCatalog = await adviceWithout('.values');
   match(withCatalog, /--despite-damage/);
   ok(!condition.test(withCatalog), withCatalog);
-  match(await adviceWithout('book.lmdb'), condition);
+  match(await adviceWithout('catalog'), condition);
 });

@@ -58,6 +58,7 @@ export interface Moved {
   /** Such as `3.5.0`. Older servers cannot start on the result. */
   readonly clusterVersion: string | undefined;
   readonly hasV2Store: boolean;
+  readonly sizeBytes: number;
 }
 
 /** Rejects with a reason in one line, and then leaves nothing behind. */
@@ -99,7 +100,7 @@ export async function exportDirectory(options: MoveOptions): Promise<Moved> {
   });
 }
 
-type State = Pick<Moved, 'applied' | 'clusterVersion' | 'hasV2Store'> & {
+type State = Pick<Moved, 'applied' | 'clusterVersion' | 'hasV2Store' | 'sizeBytes'> & {
   /** The log of the result begins there. */
   readonly snapshot?: Snapshot;
 };
@@ -109,6 +110,7 @@ function stateOf(values: ValueStore): State {
   return {
     applied: readRecordedNumber(values, appliedKey),
     clusterVersion: version && text(version),
+    sizeBytes: values.sizeInUseBytes(),
     hasV2Store: values.getRecord(buckets.v2, v2OpenKey) !== undefined,
   };
 }

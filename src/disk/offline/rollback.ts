@@ -1,49 +1,145 @@
 /**
- * Lowers the data format of a stopped member, so that the previous release starts on it. Nothing is lost, because format
- * 3 only adds to format 2.
+ * Lowers the data format of a stopped member, so that an older release starts on it. It decompresses the value files
+ * one by one, and then writes the catalog with LMDB.
  *
  * Rule: the data changes first and the marks last, so the older release sees only a finished directory. After a kill at
  * any step, this release still starts on it, and the rollback can be repeated.
  */
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+
+import { chmodSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { checkFormat, formatFileOf, oldLockOf } from '../data-format.js';
+import { printBytes } from '../../base/go-text.js';
+import { buckets, savedIndexKey } from '../../mvcc/buckets.js';
+import { checkFormat, formatFileOf, oldLockOf, writeFormat } from '../data-format.js';
 import { hasGoDatabase } from '../go-data-dir.js';
-import { valuesFolderOf } from '../member-folders.js';
+import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
+import { nativeFault } from '../native-packages.js';
 import { syncFolderNow } from '../platform.js';
-import { catalogIn } from '../values/catalog.js';
-import { removeSummary } from '../values/catalog-migration.js';
-import { settleReplacement } from '../values/replacement.js';
+import { savedIndexIn } from '../saved-index.js';
+import { incomingFolderIn } from '../transfer/incoming-files.js';
+import { isReceivedFolder } from '../transfer/received-folder.js';
+import { catalogIn, lmdbCatalogIn, manifestIn } from '../values/catalog-entries.js';
+import { freeBytesOf } from '../values/held-files.js';
+import { writeLmdbCatalog } from '../values/lmdb-catalog.js';
+import { folderInUse } from '../values/replacement.js';
+import { readCatalog, StoppedCatalog } from '../values/stopped-catalog.js';
+import { openStopped } from './scratch-values.js';
 import { type VerifyOptions, verify } from './verify/verify.js';
 
-export const previousFormat = 2;
+export type OlderFormat = 2 | 3;
 
 /**
  * The names in `member/` that the previous release uses, or may ignore. An unknown one could be important, like
  * the mark of a repair, which keeps a member from voting.
  */
-const harmlessNames = ['backup-verify', 'damaged', 'etcd-original', 'format', 'lock', 'pid', 'replaced', 'snap', 'wal'];
-/** The previous release would let the copy of term and vote go stale, and could not use the reserve of disk space. */
+const harmlessNames = [
+  'backup-verify',
+  'damaged',
+  'etcd-original',
+  'format',
+  'lock',
+  'no-quota',
+  'pid',
+  'replaced',
+  'restored',
+  'snap',
+  'wal',
+];
+/** Format 2's release would let the copy of term and vote go stale, and could not use the reserve of disk space. */
 const removedNames = ['format.tmp', 'identity', 'identity.tmp', 'repair.tmp', 'reserve'];
 
-/** The directory must be locked. Returns false if it has an older format already. Throws before the first change. */
-export async function rollBack(options: VerifyOptions): Promise<boolean> {
+/**
+ * The directory must be locked. Returns the size of the database, or undefined if the format is low enough already. What
+ * can be foreseen is thrown before the first change.
+ */
+export async function rollBack(options: VerifyOptions, format: OlderFormat): Promise<number | undefined> {
   const { dataDir } = options;
-  const oldLock = oldLockOf(dataDir);
+  const [member, folder, oldLock] = [join(dataDir, 'member'), valuesFolderOf(dataDir), oldLockOf(dataDir)];
   const hasLockFolder = statSync(oldLock, { throwIfNoEntry: false })?.isDirectory() === true;
-  if (checkFormat(dataDir) === undefined && !hasLockFolder && !hasGoDatabase(dataDir)) return false;
-  const obstacle = obstacleTo(options);
+  const isOlder = (checkFormat(dataDir) ?? (hasLockFolder ? 3 : 2)) <= format && !existsSync(manifestIn(folder));
+  if (isOlder && !hasGoDatabase(dataDir)) return undefined;
+  const obstacle = nativeFault('lmdb') ?? obstacleTo(options) ?? lackOfSpace(folderInUse(folder));
   if (obstacle !== undefined) throw new Error(`${obstacle}; nothing was changed`);
-  const values = valuesFolderOf(dataDir);
-  settleReplacement(values);
-  if (existsSync(catalogIn(values))) await removeSummary(catalogIn(values));
-  const member = join(dataDir, 'member');
-  for (const name of removedNames) rmSync(join(member, name), { recursive: true, force: true });
-  syncFolderNow(member);
-  if (hasLockFolder) rmSync(oldLock, { recursive: true });
-  rmSync(formatFileOf(dataDir), { force: true });
-  syncFolderNow(member);
-  return true;
+  const sizeBytes = await decompress(dataDir);
+  await writeOldCatalog(folder, format);
+  for (const path of [savedIndexIn(folder), `${savedIndexIn(folder)}.tmp`, manifestIn(folder)])
+    rmSync(path, { force: true });
+  syncFolderNow(folder);
+  rmSync(incomingFolderIn(snapFolderOf(dataDir)), { recursive: true, force: true });
+  if (format === 3) writeFormat(dataDir, format);
+  else {
+    for (const name of removedNames) rmSync(join(member, name), { recursive: true, force: true });
+    syncFolderNow(member);
+    for (const path of [oldLock, formatFileOf(dataDir)]) rmSync(path, { recursive: true, force: true });
+    syncFolderNow(member);
+  }
+  return sizeBytes;
+}
+
+async function decompress(dataDir: string): Promise<number> {
+  const values = openStopped(dataDir, 'undo');
+  try {
+    values.deleteRecord(buckets.local, savedIndexKey);
+    const failure = await new Promise<string | undefined>((resolve) => values.defragment(resolve));
+    if (failure !== undefined) throw new Error(`${failure}; this version still starts on the directory`);
+    return values.sizeBytes();
+  } finally {
+    await values.close();
+  }
+}
+
+/** The file does not count while the manifest exists. */
+export async function writeOldCatalog(folder: string, format: OlderFormat): Promise<void> {
+  const { open }: typeof import('lmdb') = createRequire(import.meta.url)('lmdb');
+  const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
+  const path = lmdbCatalogIn(folder);
+  const root = open({ path, noSubdir: true, maxDbs: 2, overlappingSync: false, ...encoding });
+  const catalog = new StoppedCatalog(manifestIn(folder));
+  try {
+    // The records include the hashes of passwords.
+    chmodSync(path, 0o600);
+    const trees = { records: root.openDB('records', encoding), segments: root.openDB('segments', encoding) };
+    root.transactionSync(() =>
+      writeLmdbCatalog(catalog, format, (tree, name, value) => trees[tree].putSync(name, value)),
+    );
+  } finally {
+    catalog.close();
+    await root.close();
+  }
+  syncFolderNow(folder);
+  const [written, original] = [path, manifestIn(folder)].map(entriesIn);
+  if (written !== original) throw new Error(`${path} has ${written} of ${original} entries`);
+}
+
+function entriesIn(path: string): number {
+  const catalog = new StoppedCatalog(path);
+  let count = 0;
+  try {
+    catalog.eachEntry(() => count++);
+    return count;
+  } finally {
+    catalog.close();
+  }
+}
+
+/** LMDB crashes on a full disk. Its pages may be mostly empty, and uncompressed files have more blocks to list. */
+function lackOfSpace(folder: string): string | undefined {
+  const files = readCatalog(folder).filter(({ index }) => index.dictionaryBytes > 0);
+  const growth = files.reduce(
+    (sum, { plainBytes, droppedBytes, length }) => sum + Math.max(0, 1.03 * (plainBytes - droppedBytes) - length),
+    0,
+  );
+  const needed = Math.ceil(
+    growth +
+      Math.max(0, ...files.map(({ length }) => length + (16 << 20))) +
+      4 * statSync(catalogIn(folder)).size +
+      (1 << 20),
+  );
+  const free = freeBytesOf(folder);
+  return free < needed
+    ? `the older format needs ${printBytes(needed)} more in ${folder}, but ${printBytes(free)} are free`
+    : undefined;
 }
 
 function obstacleTo(options: VerifyOptions): string | undefined {
@@ -53,6 +149,9 @@ function obstacleTo(options: VerifyOptions): string | undefined {
   const names = readdirSync(member).filter((name) => !name.startsWith('.'));
   if (names.includes('repair') || names.includes('replacing'))
     return `${dataDir} is being repaired: start the member, and let it finish first`;
+  const snap = snapFolderOf(dataDir);
+  if (readdirSync(snap).some((name) => name.endsWith('.snap.db') && isReceivedFolder(join(snap, name))))
+    return `${dataDir} has a snapshot that is not in use yet: start the member, and stop it again`;
   const unknown = names.find((name) => !harmlessNames.includes(name) && !removedNames.includes(name));
   if (unknown !== undefined)
     return `the older version would ignore ${join(member, unknown)}: if the file is yours, move it away`;

@@ -4,8 +4,9 @@
  *
  * Value files that are full are only read, so the copy links to them. The catalog and the file that grows are copied.
  */
+
 import { copyFileSync, existsSync, mkdirSync, readdirSync, statSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import type { RecoveredLog } from '../../member/recovered-log.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
@@ -13,10 +14,11 @@ import { recordFormat } from '../data-format.js';
 import { isGoDataDir } from '../go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
 import { restoreValues } from '../restore-values.js';
-import { catalogIn } from '../values/catalog.js';
+import { catalogIn } from '../values/catalog-entries.js';
+import type { Compression } from '../values/collector.js';
 import { listedBlocks } from '../values/listed-blocks.js';
 import { folderInUse, settleReplacement } from '../values/replacement.js';
-import { checkCatalog, StoppedCatalog } from '../values/stopped-catalog.js';
+import { checkCatalog, type ListedFile, readCatalog } from '../values/stopped-catalog.js';
 import { committed, openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { valueFileName } from '../values/value-file.js';
 import { importGoState } from './go-state.js';
@@ -60,25 +62,25 @@ async function copyAsTheyAre(
   }
   const folder = folderInUse(valuesFolderOf(dataDir));
   checkCatalog(folder);
-  const names = readdirSync(folder).filter((name) => name.endsWith('.values'));
-  const growing = names.sort().at(-1);
+  const names = readCatalog(folder).map(({ number }) => valueFileName(number));
+  const growing = names.at(-1);
   for (const name of names) {
     if (name === growing) copyFileSync(join(folder, name), join(scratch, name));
     else link(join(folder, name), join(scratch, name));
   }
-  copyFileSync(catalogIn(folder), catalogIn(scratch));
+  copyFileSync(catalogIn(folder), join(scratch, basename(catalogIn(folder))));
   return openStoredValues(scratch, { onFatal });
 }
 
 /** Opens the values of a stopped member themselves, to change them. The directory must be locked. */
-export function openStopped(dataDir: string): StoredValues {
+export function openStopped(dataDir: string, compression: Compression = 'copies'): StoredValues {
   const folder = valuesFolderOf(dataDir);
   // A tool must not create a catalog where it is lost.
   statSync(catalogIn(folderInUse(folder)));
   checkCatalog(folderInUse(folder));
   recordFormat(dataDir);
   settleReplacement(folder);
-  return openStoredValues(folder, { onFatal });
+  return openStoredValues(folder, { onFatal, compression });
 }
 
 function link(from: string, to: string): void {
@@ -93,16 +95,18 @@ function link(from: string, to: string): void {
 /** Called for each part of a value file that cannot be read. */
 export type LossVisitor = (path: string, from: number, to: number) => void;
 
-/** Copies every value that can still be read into a store of its own. Rejects if an entry of the catalog is damaged. */
+/** Copies every value that can still be read into a store of its own. Rejects if the catalog cannot be read at all. */
 export async function copyReadableValues({ dataDir, scratch }: ValuesPlace, lost: LossVisitor): Promise<StoredValues> {
   const folder = folderInUse(valuesFolderOf(dataDir));
-  const catalog = new StoppedCatalog(catalogIn(folder));
   const values = openStoredValues(scratch, { onFatal });
   try {
-    catalog.eachRecord((bucket, key, value) => values.setRecord(bucket, key, value));
-    const files = catalog
-      .valueFiles()
-      .sort((a, b) => a.index.mainOf(0) - b.index.mainOf(0) || a.index.subOf(0) - b.index.subOf(0));
+    let hasSkipped = false;
+    const skipped = (from: number, to: number) => {
+      hasSkipped = true;
+      lost(catalogIn(folder), from, to);
+    };
+    const files = readCatalog(folder, (bucket, key, value) => values.setRecord(bucket, key, value), skipped);
+    if (hasSkipped) reportUnlisted(folder, files, lost);
     for (const file of files) {
       const path = join(folder, valueFileName(file.number));
       if (!existsSync(path)) {
@@ -124,7 +128,14 @@ export async function copyReadableValues({ dataDir, scratch }: ValuesPlace, lost
   } catch (cause) {
     await values.close();
     throw cause;
-  } finally {
-    catalog.close();
+  }
+}
+
+/** The files, or their beginnings, that only skipped parts of the catalog have listed. */
+function reportUnlisted(folder: string, files: readonly ListedFile[], lost: LossVisitor): void {
+  for (const name of readdirSync(folder).filter((each) => each.endsWith('.values'))) {
+    const index = files.find(({ number }) => valueFileName(number) === name)?.index;
+    const end = index?.count ? index.offsetOf(0) - index.dictionaryBytes : statSync(join(folder, name)).size;
+    if (end > 0) lost(join(folder, name), 0, end);
   }
 }

@@ -1,58 +1,42 @@
-/**
- * Checks the catalog while it is in use, as a start does. That cannot be cut into slices, so it runs in a thread.
- *
- * An open view keeps LMDB from reusing the pages of its own transaction and of all later ones. So whichever transaction
- * the thread finds in the file stays whole while it reads.
- */
-import { Worker } from 'node:worker_threads';
-import type { ValuesView } from '../../mvcc/value-store.js';
-import { catalogIn } from '../values/catalog-entries.js';
+/** Checks the catalog while it is in use. Its frames never change once they are synced. */
+import { noBytes } from '../../base/bytes.js';
+import type { Manifest } from '../values/manifest.js';
+import {
+  damagedAt,
+  decodeHeader,
+  frameBytesOf,
+  frameHeaderBytes,
+  headerBytes,
+  isWholeFrame,
+} from '../values/manifest-format.js';
 import type { StoredValues } from '../values/stored-values.js';
-import { catalogWorkerUrl } from '../worker-urls.js';
-import type { FileCheck } from './file-check.js';
+import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
 
-export interface CatalogCheckResult {
-  readonly readBytes: number;
-  readonly fault: string | undefined;
+export function* catalogChecks(values: StoredValues): Generator<FileCheck> {
+  const { manifest } = values;
+  if (manifest !== undefined)
+    yield {
+      path: manifest.path,
+      isInUse: () => values.manifest === manifest,
+      run: (read) => checkFrames(manifest, read),
+    };
 }
 
-export interface CatalogCheckParts {
-  readonly values: StoredValues;
-  readonly folder: string;
-  readonly signal: AbortSignal;
-  counted(bytes: number): void;
-}
-
-export function catalogCheck({ values, folder, signal, counted }: CatalogCheckParts): FileCheck {
-  const { files } = values;
-  const path = catalogIn(folder);
-  let view: ValuesView | undefined;
-  let isLost = false;
-  return {
-    path,
-    isInUse: () => files !== undefined && values.files === files && !isLost,
-    async run() {
-      view ??= values.view(() => {
-        isLost = true;
-      });
-      const { readBytes, fault } = await inThread(path, signal);
-      counted(readBytes);
-      return fault;
-    },
-    close: () => view?.close(),
-  };
-}
-
-function inThread(path: string, signal: AbortSignal): Promise<CatalogCheckResult> {
-  const worker = new Worker(catalogWorkerUrl(), { execArgv: [], workerData: path });
-  const stop = () => void worker.terminate();
-  signal.addEventListener('abort', stop);
-  return new Promise<CatalogCheckResult>((resolve, reject) => {
-    let result: CatalogCheckResult | undefined;
-    worker.on('message', (message: CatalogCheckResult) => {
-      result = message;
-    });
-    worker.on('error', (cause) => reject(new Error(`its thread failed: ${String(cause)}`)));
-    worker.on('exit', () => (result === undefined ? reject(new Error('its thread has ended')) : resolve(result)));
-  }).finally(() => signal.removeEventListener('abort', stop));
+async function checkFrames(manifest: Manifest, read: ReadFile): Promise<string | undefined> {
+  const { salt, syncedBytes } = manifest;
+  // A commit rewrites the header, which also repairs it.
+  if (decodeHeader(await read(0, headerBytes))?.salt !== salt && manifest.length === syncedBytes) return damagedAt(0);
+  let bytes = noBytes;
+  for (let at = headerBytes; at < syncedBytes; ) {
+    const length = bytes.length < frameHeaderBytes ? frameHeaderBytes : frameBytesOf(bytes);
+    if (at + length > syncedBytes) return damagedAt(at);
+    if (bytes.length < length) {
+      bytes = await read(at, Math.max(length, Math.min(sliceBytes, syncedBytes - at)));
+      if (bytes.length < length) return `bytes ${at + bytes.length} to ${syncedBytes} are missing`;
+    } else if (isWholeFrame(bytes.subarray(0, length), at, salt)) {
+      bytes = bytes.subarray(length);
+      at += length;
+    } else return damagedAt(at);
+  }
+  return undefined;
 }

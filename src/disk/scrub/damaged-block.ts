@@ -1,4 +1,5 @@
 /** Makes a damaged block of a value file again, from a peer's revisions. The catalog says what must fit into it. */
+
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
 import type { Candidate } from '../../member/repair/examination.js';
 import {
@@ -9,7 +10,8 @@ import {
   type Row,
   successorOf,
 } from '../../member/repair/revisions.js';
-import { BlockWriter, blockHeaderBytes, rowHeaderBytes } from '../values/block.js';
+import type { Compressor } from '../../wire/lz.js';
+import { BlockWriter, blockHeaderBytes, packBlock, rowHeaderBytes } from '../values/block.js';
 
 const checksumBytes = 4;
 
@@ -18,6 +20,8 @@ export interface BlockShape {
   readonly range: RevisionRange;
   readonly sizeBytes: number;
   readonly isDense: boolean;
+  /** For a block of a compressed file. */
+  readonly compressor?: Compressor | undefined;
   /** For each row, whether a compaction has dropped it. */
   readonly dropped: readonly boolean[];
   /** What the file has in its place. Empty if that cannot be read. */
@@ -46,15 +50,15 @@ export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate
   const live = rows.filter(({ isDropped }) => !isDropped);
   const hasRange = isComplete && (revisions.revision === 0 || revisions.revision >= range.to.main);
   const fits = hasRange && live.length === dropped.filter((isDropped) => !isDropped).length;
-  const padded = fits ? blockOf(shape, withPadding(shape, live)) : undefined;
+  const padded = fits ? blockOf(shape, withPadding(shape, live), shape.sizeBytes) : undefined;
   return padded && { bytes: padded, isProven: false };
 }
 
 /** Dropped rows are never read, but they keep the others in their places. */
-function withPadding({ range, sizeBytes, isDense, dropped }: BlockShape, live: readonly Row[]): Row[] {
+function withPadding({ range, sizeBytes, isDense, dropped, compressor }: BlockShape, live: readonly Row[]): Row[] {
   const rows: Row[] = [];
   const left = [...live];
-  const spareBytes = sizeBytes - sizeOf(live) - (dropped.length - live.length) * rowHeaderBytes;
+  const spareBytes = compressor ? 0 : sizeBytes - sizeOf(live) - (dropped.length - live.length) * rowHeaderBytes;
   for (const [at, isDropped] of dropped.entries()) {
     const last = rows.at(-1);
     const position = last === undefined ? range.from : isDense ? { main: last.main + 1, sub: 0 } : successorOf(last);
@@ -67,13 +71,18 @@ function withPadding({ range, sizeBytes, isDense, dropped }: BlockShape, live: r
 const sizeOf = (rows: readonly Row[]): number =>
   rows.reduce((bytes, { value }) => bytes + rowHeaderBytes + value.length, blockHeaderBytes);
 
-function blockOf({ range, sizeBytes, isDense, dropped }: BlockShape, rows: readonly Row[]): Bytes | undefined {
+function blockOf(
+  { range, sizeBytes, isDense, dropped, compressor }: BlockShape,
+  rows: readonly Row[],
+  lengthMin = 0,
+): Bytes | undefined {
   const ascends = rows.every((row, at) => compareRevisions(row, rows[at + 1] ?? range.to) < 0);
   const begins = rows[0] !== undefined && compareRevisions(rows[0], range.from) === 0;
-  if (rows.length !== dropped.length || sizeOf(rows) !== sizeBytes || !begins || !ascends) return undefined;
-  const writer = new BlockWriter(sizeBytes);
+  if (rows.length !== dropped.length || !begins || !ascends) return undefined;
+  const writer = new BlockWriter(sizeOf(rows));
   for (const { main, sub, isTombstone, value } of rows) writer.add(main, sub, isTombstone, value);
   if (isDense && !writer.isDense) return undefined;
   writer.finish();
-  return writer.slab;
+  const stored = compressor ? packBlock(writer.slab, compressor, lengthMin) : writer.slab;
+  return stored.length === sizeBytes ? stored.slice() : undefined;
 }

@@ -15,8 +15,6 @@ export interface FileCheck {
   run(read: ReadFile): Promise<string | undefined>;
   /** Begins to repair the file. Returns false if that is not possible. */
   repair?(error: string): boolean;
-  /** Releases what the runs needed. */
-  close?(): void;
 }
 
 /** Errors that say that the file is lost or cannot be read. Others, such as a lack of descriptors, say nothing about it. */

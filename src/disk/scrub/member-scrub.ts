@@ -1,10 +1,12 @@
 /** The scrub of a member's data directory: which files it reads, and how each kind is repaired. */
+
 import type { DiskCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
+import { damageAdvice } from '../../wire/wal/open.js';
 import { renameNow } from '../platform.js';
 import type { LogTrimmer } from '../space/log-trimmer.js';
 import type { StoredValues } from '../values/stored-values.js';
-import { catalogCheck } from './catalog-check.js';
+import { catalogChecks } from './catalog-check.js';
 import type { FileCheck } from './file-check.js';
 import { segmentChecks, snapChecks, type WrittenLog } from './log-checks.js';
 import { Scrub, type ScrubOptions } from './scrub.js';
@@ -19,7 +21,6 @@ export interface ScrubSettings extends Pick<ScrubOptions, 'intervalMs' | 'autoRe
 
 export interface ScrubbedFiles {
   readonly values: StoredValues;
-  readonly valuesFolder: string;
   readonly snapFolder: string;
   readonly logFolder: string;
   readonly writer: WrittenLog;
@@ -30,26 +31,31 @@ export interface ScrubbedFiles {
 
 export function memberScrub(files: ScrubbedFiles, settings: ScrubSettings): Scrub {
   const { log, counters } = files;
-  return new Scrub({ ...settings, log, counters, checks: (signal) => checksOf(files, settings, signal) });
+  return new Scrub({ ...settings, log, counters, checks: () => checksOf(files, settings) });
 }
 
-function* checksOf(files: ScrubbedFiles, settings: ScrubSettings, signal: AbortSignal): Generator<FileCheck> {
-  const { values, counters } = files;
-  const counted = (bytes: number) => {
-    counters.scrubbedBytes += bytes;
-  };
+function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): Generator<FileCheck> {
+  const { values } = files;
   const ofValues = (check: FileCheck): FileCheck => ({
     ...check,
     repair: (error) => settings.rebuild(check.path, error),
   });
   const ofLog = (check: FileCheck): FileCheck => ({ ...check, repair: () => dropFromLog(files, check.path) });
-  // On a full disk, the catalog has to reuse the pages that the check would hold.
-  if (values.space?.shortage === undefined)
-    yield ofValues(catalogCheck({ values, folder: files.valuesFolder, signal, counted }));
+  for (const check of catalogChecks(values))
+    yield { ...check, repair: (error) => rewriteCatalog(files, settings, check.path, error) };
   for (const check of valueChecks(values)) yield ofValues(check);
   for (const check of snapChecks(files.snapFolder)) yield ofLog(check);
   for (const check of segmentChecks(files.logFolder, files.writer)) yield ofLog(check);
   yield* settings.otherFiles;
+}
+
+function rewriteCatalog({ values, log }: ScrubbedFiles, settings: ScrubSettings, path: string, error: string): true {
+  log.warn('replacing the damaged catalog by a checkpoint', { path });
+  values.rewriteCatalog(() => {
+    if (values.files !== undefined && !settings.rebuild(path, error))
+      log.error('failed to replace the damaged catalog', { path, error, 'what-to-do': damageAdvice });
+  });
+  return true;
 }
 
 /** A running member has in memory whatever its values lack, so it can do without its old log, even if it is alone. */

@@ -90,9 +90,10 @@ test('files that change during a pass are not reported', async (t) => {
       await new Promise((resolve) => files.values.defragment(resolve));
     }
   })();
-  for (let passes = 0; passes < 6; passes++) await scrub.pass();
+  const isTrimmed = () => (files.writer.segments[0]?.sequence ?? 0) > 0;
+  for (let passes = 0; passes < 6; passes += isTrimmed() ? 1 : 0) await scrub.pass();
   isOver = true;
   await churn;
   equal(files.counters.damagedFiles, 0);
-  ok(files.counters.lastScrubSeconds > 0 && (files.writer.segments[0]?.sequence ?? 0) > 0);
+  ok(files.counters.lastScrubSeconds > 0);
 });

@@ -27,7 +27,7 @@ export interface ScrubOptions {
   readonly log: Logger;
   readonly counters: DiskCounters;
   /** The files as they are when each is asked for. */
-  checks(signal: AbortSignal): Iterable<FileCheck>;
+  checks(): Iterable<FileCheck>;
   /** `--auto-repair`. Without it, damage is only reported. */
   readonly autoRepair: boolean;
   /** Tests are faster. */
@@ -81,10 +81,10 @@ export class Scrub {
     const damaged = new Set<string>();
     let isComplete = true;
     let files = 0;
-    for (const check of this.#options.checks(this.#stopping.signal)) {
+    for (const check of this.#options.checks()) {
       files++;
       try {
-        const error = await this.#confirmedFault(check).finally(() => check.close?.());
+        const error = await this.#confirmedFault(check);
         if (error === undefined) continue;
         damaged.add(check.path);
         this.#report(check, error);

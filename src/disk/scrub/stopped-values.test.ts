@@ -1,6 +1,6 @@
 // Proves: a damaged block is made again from a peer's revisions, wherever the peer's own blocks end, and only its own
 // remains prove it.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, fail, ok } from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -94,4 +94,40 @@ test('a damaged member supplies its other blocks, and can read them without its 
   const bare = await one.examine();
   deepEqual([bare.damagedBlocks, bare.newest?.main], [[], last]);
   equal([...bare.pages()].flat()[0]?.main, first.damagedBlocks[0]?.range.to.main);
+});
+
+test('blocks of a compressed file are rewritten, and one copy of its dictionary from the other', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'stopped-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const word = 'right'.repeat(20);
+  const values = fill(openStoredValues(folder, options), [2], word);
+  await new Promise((resolve) => values.defragment(resolve));
+  values.drop(4, 0, false);
+  await committed(values);
+  const { path, index } = values.files?.all[0] ?? fail();
+  await values.close();
+  const [whole, peer] = [readFileSync(path), fill(new MemoryValues(), [2, 4], word)];
+  const examine = async (...harmed: number[]) => {
+    if (harmed.length > 0)
+      writeFileSync(
+        path,
+        whole.map((byte, at) => (harmed.includes(at) ? ~byte : byte)),
+      );
+    const stopped = new StoppedValues(folder, join(folder, 'copies'));
+    await stopped.examine({ cause: 'values', path, error: '' }, new Set());
+    return stopped;
+  };
+  const lost = await examine(20, index.dictionaryBytes - 1);
+  deepEqual([lost.damage?.path, lost.damagedBlocks], [path, []]);
+  const proofs = (await examine(20, index.offsetOf(0) + 14, index.offsetOf(3) + 14)).damagedBlocks.map((block) => {
+    const candidate = block.candidateFrom(pageOf(peer, block.range));
+    ok(candidate && block.rewrite(candidate.bytes));
+    return candidate.isProven;
+  });
+  deepEqual([proofs, (await examine()).damage], [[true, false, true], undefined]);
+  const again = openStoredValues(folder, options);
+  deepEqual(pageOf(again), pageOf(peer));
+  await again.close();
+  rmSync(catalogIn(folder));
+  equal((await examine()).newest?.main, last);
 });

@@ -1,8 +1,9 @@
-/** The value files of a halted member, read past the cache and without LMDB. */
+/** The value files of a halted member, read past the cache. */
+
 import { closeSync, constants, openSync, readdirSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { type Bytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
+import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
 import type { DamagedBlock, ExaminedValues } from '../../member/repair/examination.js';
@@ -17,10 +18,11 @@ import {
 } from '../../member/repair/revisions.js';
 import type { Damage } from '../../member/repair/status.js';
 import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
-import { DamagedFile } from '../damage.js';
+import { Compressor, type Viewed, viewed } from '../../wire/lz.js';
+import { DamagedFile, damagedBytes } from '../damage.js';
 import { makeDurableFolders } from '../make-folders.js';
 import { codeOf, syncFileNow, syncFolderNow } from '../platform.js';
-import { Block, blockHeaderBytes } from '../values/block.js';
+import { Block, blockHeaderBytes, dictionaryIn, isIntact, storedBytesAt } from '../values/block.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import { type ListedFile, StoppedCatalog } from '../values/stopped-catalog.js';
 import { valueFileName } from '../values/value-file.js';
@@ -53,7 +55,11 @@ export class StoppedValues implements ExaminedValues {
   readonly #copiesFolder: string;
   /** In the order of their revisions. Undefined without a catalog. */
   #files: readonly ListedFile[] | undefined;
+  readonly #block = new Block();
   #open: UncachedFile | undefined;
+  #dictionary: { readonly file: ListedFile; readonly found: Viewed | undefined } | undefined;
+  /** No block of such a file can be made again. */
+  #isDictionaryLost = false;
 
   /** Blocks are copied to `copiesFolder` before they are overwritten. */
   constructor(folder: string, copiesFolder: string) {
@@ -68,7 +74,7 @@ export class StoppedValues implements ExaminedValues {
       const path = this.#pathOf(file);
       if (!intact.has(path) && (await this.#examineFile(file))) intact.add(path);
     }
-    if (this.damagedBlocks.length > damagedBlocksMax) this.damagedBlocks = [];
+    if (this.damagedBlocks.length > damagedBlocksMax || this.#isDictionaryLost) this.damagedBlocks = [];
     await this.#findNewest();
   }
 
@@ -123,12 +129,15 @@ export class StoppedValues implements ExaminedValues {
   *#unlistedRows(): Generator<Row> {
     for (const name of attempt(() => readdirSync(this.#folder)) ?? []) {
       const path = join(this.#folder, name);
+      let dictionary: Viewed | undefined;
       for (let offset = 0; name.endsWith('.values'); ) {
         const head = attempt(() => this.#read({ path, offset, end: offset + blockHeaderBytes }));
-        const length = head === undefined ? 0 : new DataView(head.buffer, head.byteOffset).getUint32(4, true);
-        if (length === 0 || length > blockBytesLimit) break;
-        const end = offset + blockHeaderBytes + length;
-        yield* rowsIn(attempt(() => this.#read({ path, offset, end })) ?? noBytes, []) ?? [];
+        const length = head === undefined ? 0 : storedBytesAt(viewed(head).view, 0);
+        if (length <= blockHeaderBytes || length > blockBytesLimit) break;
+        const read = (end: number) => attempt(() => this.#read({ path, offset, end })) ?? noBytes;
+        if (offset === 0) dictionary = dictionaryIn(read(2 * length));
+        const end = offset === 0 && dictionary ? 2 * length : offset + length;
+        yield* rowsIn(read(end), dictionary, []) ?? [];
         offset = end;
       }
     }
@@ -146,9 +155,7 @@ export class StoppedValues implements ExaminedValues {
       });
       this.applied = applied;
       this.compacted = compacted;
-      this.#files = files
-        .filter(({ index }) => index.count > 0)
-        .sort((a, b) => compareRevisions(firstOf(a, 0), firstOf(b, 0)));
+      this.#files = files.filter(({ index }) => index.count > 0);
     } catch (cause) {
       this.#found(path, cause);
     }
@@ -156,20 +163,55 @@ export class StoppedValues implements ExaminedValues {
 
   async #examineFile(file: ListedFile): Promise<boolean> {
     const before = this.damagedBlocks.length;
+    for (const copy of file.index.dictionaryCopies) {
+      const place = { ...this.#place(file, 0), ...copy };
+      if (this.#isIntact(place)) continue;
+      const bytes = this.#intactCopy(file);
+      this.#isDictionaryLost ||= bytes === undefined;
+      if (bytes === undefined) return false;
+      this.damagedBlocks.push({ ...this.#damagedBlock(place), candidateFrom: () => ({ bytes, isProven: true }) });
+    }
     for (let number = 0, restAt = 0; number < file.index.count; number++) {
       if (this.damagedBlocks.length > damagedBlocksMax) return false;
       const place = this.#place(file, number);
-      const { path, offset, end } = place;
-      if (offset >= restAt) restAt = await nextTurn(offset + windowBytes);
-      try {
-        if (blockIn(this.#read(place)) === undefined)
-          throw new DamagedFile(path, `bytes ${offset} to ${end} are damaged`);
-      } catch (cause) {
-        this.#found(path, cause);
-        this.damagedBlocks.push(this.#damagedBlock(place));
-      }
+      if (place.offset >= restAt) restAt = await nextTurn(place.offset + windowBytes);
+      if (!this.#isIntact(place)) this.damagedBlocks.push(this.#damagedBlock(place));
     }
     return this.damagedBlocks.length === before;
+  }
+
+  #isIntact(place: Place): boolean {
+    try {
+      const { file, offset, end } = place;
+      const stored = viewed(this.#read(place));
+      const isDictionary = offset < file.index.dictionaryBytes;
+      if (
+        isDictionary
+          ? isIntact(stored, 0, end - offset)
+          : this.#block.openStored(stored, 0, end - offset, this.#dictionaryOf(file))
+      )
+        return true;
+      throw damagedBytes(place.path, place.offset, place.end);
+    } catch (cause) {
+      this.#found(place.path, cause);
+      return false;
+    }
+  }
+
+  /** Of the file's dictionary. Each is read by itself, because the other may be on a bad sector. */
+  #intactCopy(file: ListedFile): Bytes | undefined {
+    const copies = file.index.dictionaryCopies.map((copy) =>
+      attempt(() => this.#read({ ...copy, path: this.#pathOf(file) })),
+    );
+    return copies.find((bytes) => bytes && isIntact(viewed(bytes), 0, bytes.length))?.slice();
+  }
+
+  #dictionaryOf(file: ListedFile): Viewed | undefined {
+    if (this.#dictionary?.file !== file) {
+      const copy = this.#intactCopy(file);
+      this.#dictionary = { file, found: copy && dictionaryIn(concatBytes([copy, copy])) };
+    }
+    return this.#dictionary.found;
   }
 
   #found(path: string, cause: unknown): void {
@@ -203,8 +245,11 @@ export class StoppedValues implements ExaminedValues {
     let isWritable = true;
     return {
       range,
-      candidateFrom: (revisions) =>
-        candidateFor({ ...shape, dropped: droppedIn(place), remains: remains() }, revisions),
+      candidateFrom: (revisions) => {
+        const dictionary = this.#dictionaryOf(file);
+        const compressor = dictionary && new Compressor(dictionary.bytes);
+        return candidateFor({ ...shape, compressor, dropped: droppedIn(place), remains: remains() }, revisions);
+      },
       rewrite(bytes) {
         isWritable &&= attempt(() => rewrite(bytes)) === true;
         return isWritable;
@@ -236,7 +281,7 @@ export class StoppedValues implements ExaminedValues {
   }
 
   #rowsAt(place: Place): Row[] | undefined {
-    return rowsIn(attempt(() => this.#read(place)) ?? noBytes, droppedIn(place));
+    return rowsIn(attempt(() => this.#read(place)) ?? noBytes, this.#dictionaryOf(place.file), droppedIn(place));
   }
 
   #read({ path, offset, end }: Pick<Place, 'path' | 'offset' | 'end'>): Bytes {
@@ -262,15 +307,9 @@ function droppedIn({ file, number }: Place): boolean[] {
   return Array.from(marks.subarray(index.rowsBefore(number), end), Boolean);
 }
 
-function blockIn(bytes: Bytes): Block | undefined {
+function rowsIn(bytes: Bytes, dictionary: Viewed | undefined, dropped: readonly boolean[]): Row[] | undefined {
   const block = new Block();
-  block.open(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.length), 0, bytes.length);
-  return block.isWhole() ? block : undefined;
-}
-
-function rowsIn(bytes: Bytes, dropped: readonly boolean[]): Row[] | undefined {
-  const block = blockIn(bytes);
-  if (block === undefined) return undefined;
+  if (!block.openStored(viewed(bytes), 0, bytes.length, dictionary)) return undefined;
   const rows: Row[] = [];
   for (; block.hasRow; block.next()) {
     const { main, sub, isTombstone, position } = block;

@@ -1,5 +1,6 @@
 /** Checks the blocks of value files. Files only grow, so the blocks that were written before a check do not change. */
-import { Block } from '../values/block.js';
+import { viewed } from '../../wire/lz.js';
+import { isIntact } from '../values/block.js';
 import type { StoredValues } from '../values/stored-values.js';
 import type { ValueFile } from '../values/value-file.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
@@ -21,19 +22,21 @@ export function* valueChecks(values: StoredValues): Generator<FileCheck> {
 
 async function checkBlocks(valueFile: ValueFile, read: ReadFile): Promise<string | undefined> {
   const { index, writtenBytes } = valueFile;
-  const block = new Block();
+  for (const { offset, end } of index.dictionaryCopies) {
+    const bytes = await read(offset, end - offset);
+    if (!isIntact(viewed(bytes), 0, bytes.length)) return `bytes ${offset} to ${end} are damaged`;
+  }
   const isWritten = (number: number) => number < index.count && index.offsetOf(number) < writtenBytes;
   for (let from = 0; isWritten(from); ) {
     const start = index.offsetOf(from);
     let to = from + 1;
     while (isWritten(to) && valueFile.endOf(to) - start <= sliceBytes) to++;
     const bytes = await read(start, valueFile.endOf(to - 1) - start);
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    const stored = viewed(bytes);
     for (; from < to; from++) {
       const [offset, end] = [index.offsetOf(from), valueFile.endOf(from)];
       if (end - start > bytes.length) return `bytes ${start + bytes.length} to ${writtenBytes} are missing`;
-      block.open(bytes, view, offset - start, end - start);
-      if (!block.isWhole()) return `bytes ${offset} to ${end} are damaged`;
+      if (!isIntact(stored, offset - start, end - start)) return `bytes ${offset} to ${end} are damaged`;
     }
   }
   return undefined;

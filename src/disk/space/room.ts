@@ -16,12 +16,8 @@ export interface Room {
   repeatOptional(cause: unknown, bytes: number, write: () => void): void;
   /** What optional work may use: the free space and most of the reserve. */
   spareBytes(): number;
-  /** Throws ENOSPC unless the file system says that `bytes` are free. */
-  demand(bytes: number): void;
-  /** Resolves when a few small files can be created, for a library that cannot repeat a write. */
+  /** Resolves when a few small files can be created. */
   secure(): Promise<void>;
-  /** Whether a block that a file has can be written again on a full disk. Not so with copy on write. */
-  readonly overwritesInPlace: boolean;
 }
 
 /**

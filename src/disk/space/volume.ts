@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { Reserve, spareFilesMax } from './reserve.js';
-import { isDiskFull, noSpaceError, type Room } from './room.js';
+import { isDiskFull, type Room } from './room.js';
 
 export const mebibyte = 1 << 20;
 /** The reserve of an empty member. */
@@ -25,8 +25,6 @@ const untakenBytes = mebibyte;
 const probeBytes = 256 << 10;
 const freeFilesMin = 8;
 const retryMs = 200;
-/** The magic numbers of Btrfs, ZFS and bcachefs. */
-const copyOnWriteTypes = [0x9123683e, 0x2fc12fc1, 0xca451a4e];
 
 export type VolumeStats = Record<'type' | 'bsize' | 'blocks' | 'bavail' | 'files' | 'ffree', number>;
 
@@ -50,7 +48,6 @@ export class Volume implements Room {
   /** Both are `Infinity` if the file system does not say. */
   sizeBytes = Number.POSITIVE_INFINITY;
   availableBytes = Number.POSITIVE_INFINITY;
-  overwritesInPlace = false;
   readonly #options: VolumeOptions;
   readonly #reserve: Reserve;
   #freeFiles = Number.POSITIVE_INFINITY;
@@ -84,7 +81,6 @@ export class Volume implements Room {
     this.sizeBytes = stats.blocks * stats.bsize;
     this.availableBytes = stats.bavail * stats.bsize;
     this.#freeFiles = stats.files > 0 ? stats.ffree : Number.POSITIVE_INFINITY;
-    this.overwritesInPlace = process.platform === 'linux' && !copyOnWriteTypes.includes(stats.type >>> 0);
   }
 
   get reservedBytes(): number {
@@ -276,11 +272,6 @@ export class Volume implements Room {
   spareBytes(): number {
     this.measure();
     return this.availableBytes + this.#optionalBytes;
-  }
-
-  demand(bytes: number): void {
-    this.measure();
-    if (this.availableBytes < bytes + probeBytes) throw noSpaceError(`${this.path} is full`);
   }
 
   /** Throws `cause` unless it says that the disk is full. */

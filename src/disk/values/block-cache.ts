@@ -1,10 +1,11 @@
 /**
  * A cache of recently read blocks, in memory that is allocated once. Each block can be in one slot only, so a lookup is
- * a single comparison. A block larger than a slot is read into a separate buffer, which the next such block overwrites.
+ * a single comparison. Of the blocks that are larger than a slot, only the last one is kept.
  */
 import { readSync } from 'node:fs';
-import type { Bytes } from '../../base/bytes.js';
-import { DamagedFile } from '../damage.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import { type Viewed, viewed } from '../../wire/lz.js';
+import { damagedBytes } from '../damage.js';
 import { type Block, blockBytesMax } from './block.js';
 import { ReadWindows, type WindowSource } from './read-windows.js';
 
@@ -21,6 +22,7 @@ class Arena {
 /** The file from which the cache reads. */
 export interface BlockSource extends WindowSource {
   readonly path: string;
+  readonly dictionary: Viewed | undefined;
 }
 
 /** Two misses within this distance indicate that a reader is working its way through the file. */
@@ -30,18 +32,21 @@ export class BlockCache {
   readonly #slots: number;
   readonly #valueFiles: Float64Array;
   readonly #offsets: Float64Array;
+  readonly #lengths: Uint16Array;
   readonly #arenas: (Arena | undefined)[] = [];
   readonly #windows = new ReadWindows();
   /** Position of the last miss. */
   #missValueFile = empty;
   #missOffset = 0;
-  #large: Bytes = new Uint8Array(0);
-  #largeView = new DataView(this.#large.buffer);
+  /** The last miss as its file has it, and as it was opened if it is too large for a slot. */
+  #stored = viewed(noBytes);
+  #large: (Viewed & { readonly end: number }) | undefined;
 
   constructor(sizeBytes: number) {
     this.#slots = Math.max(slotsPerArena, Math.floor(sizeBytes / slotBytes));
     this.#valueFiles = new Float64Array(this.#slots).fill(empty);
     this.#offsets = new Float64Array(this.#slots);
+    this.#lengths = new Uint16Array(this.#slots);
   }
 
   /**
@@ -49,53 +54,46 @@ export class BlockCache {
    * have the same `block`.
    */
   read(source: BlockSource, offset: number, end: number, block: Block): void {
-    if (end - offset > slotBytes) {
-      this.#readLarge(source, offset, end, block);
-      return;
-    }
+    if (this.#large !== undefined && this.#missValueFile === source.number && this.#missOffset === offset)
+      return block.open(this.#large.bytes, this.#large.view, 0, this.#large.end);
     const slot = ((offset >>> 6) ^ Math.imul(source.number, 0x9e3779b1)) >>> 0;
     const at = slot % this.#slots;
+    const isHit = this.#valueFiles[at] === source.number && this.#offsets[at] === offset;
+    if (!isHit) this.#load(source, offset, end, block);
+    if (!isHit && block.end > slotBytes) {
+      this.#large = { bytes: block.bytes, view: block.view, end: block.end };
+      return;
+    }
     const arena = this.#arena(Math.floor(at / slotsPerArena));
     const start = (at % slotsPerArena) * slotBytes;
-    if (this.#valueFiles[at] === source.number && this.#offsets[at] === offset)
-      return block.reopen(arena.bytes, arena.view, start, start + end - offset);
-    block.open(arena.bytes, arena.view, start, start + end - offset);
-    this.#valueFiles[at] = empty;
-    this.#fill(source, arena.bytes, start, offset, end, block);
-    this.#valueFiles[at] = source.number;
-    this.#offsets[at] = offset;
+    if (!isHit) {
+      arena.bytes.set(block.bytes.subarray(0, block.end), start);
+      this.#valueFiles[at] = source.number;
+      this.#offsets[at] = offset;
+      this.#lengths[at] = block.end;
+    }
+    block.reopen(arena.bytes, arena.view, start, start + (this.#lengths[at] as number));
   }
 
-  #fill(source: BlockSource, bytes: Bytes, start: number, offset: number, end: number, block: Block): void {
-    const near = this.#missValueFile === source.number && Math.abs(offset - this.#missOffset) < nearBytes;
+  #load(source: BlockSource, offset: number, end: number, block: Block): void {
+    const length = end - offset;
+    const isNear =
+      length <= slotBytes && this.#missValueFile === source.number && Math.abs(offset - this.#missOffset) < nearBytes;
     this.#missValueFile = source.number;
     this.#missOffset = offset;
-    if (near && this.#windows.copy(source, offset, end, bytes, start)) {
-      if (!block.isWhole()) throw corrupt(source, offset, end);
-    } else fill(source, bytes, start, offset, end, block);
-  }
-
-  #readLarge(source: BlockSource, offset: number, end: number, block: Block): void {
-    if (this.#large.length < end - offset || this.#large.length > 16 * (end - offset)) {
-      // Not a `Buffer` either: callers copy values with `slice`, and `Buffer.slice` does not copy.
-      this.#large = new Uint8Array(end - offset);
-      this.#largeView = new DataView(this.#large.buffer);
-    }
-    block.open(this.#large, this.#largeView, 0, end - offset);
-    fill(source, this.#large, 0, offset, end, block);
+    this.#large = undefined;
+    // Not a `Buffer` either: callers copy values with `slice`, and `Buffer.slice` does not copy.
+    if (this.#stored.bytes.length < length) this.#stored = viewed(new Uint8Array(Math.max(length, 4 * slotBytes)));
+    const { bytes } = this.#stored;
+    const isRead =
+      (isNear && this.#windows.copy(source, offset, end, bytes, 0)) ||
+      readSync(source.file, bytes, 0, length, offset) === length;
+    if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary))
+      throw damagedBytes(source.path, offset, end);
   }
 
   #arena(number: number): Arena {
     this.#arenas[number] ??= new Arena();
     return this.#arenas[number];
   }
-}
-
-function fill(source: BlockSource, bytes: Bytes, start: number, offset: number, end: number, block: Block): void {
-  const read = readSync(source.file, bytes, start, end - offset, offset);
-  if (read !== end - offset || !block.isWhole()) throw corrupt(source, offset, end);
-}
-
-export function corrupt(source: BlockSource, offset: number, end: number): DamagedFile {
-  return new DamagedFile(source.path, `bytes ${offset} to ${end} are damaged`);
 }

@@ -16,13 +16,23 @@ export class BlockIndex {
   #dense = new Uint8Array(16);
 
   add(main: number, sub: number, offset: number, rowsBefore: number, dense: boolean): void {
-    if (this.count === this.#mains.length) this.#grow();
+    if (this.count === this.#mains.length) this.#resize(Math.max(16, 2 * this.count));
     const at = this.count++;
     this.#mains[at] = main;
     this.#subs[at] = sub;
     this.#offsets[at] = offset;
     this.#rowsBefore[at] = rowsBefore;
     this.#dense[at] = dense ? 1 : 0;
+  }
+
+  /** What precedes the first block. 0 unless the file is compressed. */
+  get dictionaryBytes(): number {
+    return this.count === 0 || this.rowsBefore(0) > 0 ? 0 : this.offsetOf(0);
+  }
+
+  get dictionaryCopies(): { readonly offset: number; readonly end: number }[] {
+    const half = this.dictionaryBytes / 2;
+    return half === 0 ? [] : [0, half].map((offset) => ({ offset, end: offset + half }));
   }
 
   mainOf(block: number): number {
@@ -87,22 +97,26 @@ export class BlockIndex {
     }
   }
 
-  #grow(): void {
-    const size = 2 * this.#mains.length;
-    const mains = new Float64Array(size);
-    mains.set(this.#mains);
-    this.#mains = mains;
-    this.#subs = grown(this.#subs, size);
-    this.#offsets = grown(this.#offsets, size);
-    this.#rowsBefore = grown(this.#rowsBefore, size);
-    const dense = new Uint8Array(size);
-    dense.set(this.#dense);
-    this.#dense = dense;
+  /** Gives up the room for further blocks. */
+  trim(): void {
+    this.#resize(this.count);
+  }
+
+  #resize(size: number): void {
+    const filled = <T extends Float64Array | Uint32Array | Uint8Array>(array: T, old: T) => {
+      array.set(old.subarray(0, this.count));
+      return array;
+    };
+    this.#mains = filled(new Float64Array(size), this.#mains);
+    this.#subs = filled(new Uint32Array(size), this.#subs);
+    this.#offsets = filled(new Uint32Array(size), this.#offsets);
+    this.#rowsBefore = filled(new Uint32Array(size), this.#rowsBefore);
+    this.#dense = filled(new Uint8Array(size), this.#dense);
   }
 }
 
-function grown(words: Uint32Array<ArrayBuffer>, size: number): Uint32Array<ArrayBuffer> {
-  const larger = new Uint32Array(size);
-  larger.set(words);
-  return larger;
+/** Whether a row is in a bit set of rows. */
+export function hasBit(bits: Uint32Array, at: number): boolean {
+  const word = at >>> 5;
+  return word < bits.length && ((bits[word] as number) & (1 << (at & 31))) !== 0;
 }

@@ -4,20 +4,104 @@
  *     block   checksum 4 | bytes of its rows 4 | rows
  *     row     main, low 4 | main, high 21 bits, and the top bit for a tombstone 4 | sub 4 | length 4 | value
  *
+ * A compressed file begins with two copies of its dictionary. They, and each block that shrinks, are stored as:
+ *
+ *     packed  checksum 4 | bytes after this field, with the top bit set 4 | uncompressed bytes 4 | see `wire/lz.ts`
+ *
  * Numbers are little-endian. The checksum (CRC-32C) covers everything after it. Revisions ascend within a block.
  */
 
-import type { Bytes } from '../../base/bytes.js';
+import { readSync } from 'node:fs';
+import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import { Compressor, Decompressor, type Viewed, viewed } from '../../wire/lz.js';
 import { checksum } from '../checksum.js';
 
 export const blockHeaderBytes = 8;
 export const rowHeaderBytes = 16;
 /** Maximum size of a block. Only a block with a single row may be larger. */
 export const blockBytesMax = 4096;
+/** A block of a compressed file may be this large if it has few rows. Each block takes memory, and each read unpacks one. */
+const packedBlock = { bytesMax: 12 << 10, rowsMax: 4 };
+/** No request is that large, so a longer block has a damaged header. */
+const blockBytesLimit = 1 << 30;
+const packedHeaderBytes = 12;
+const sectorBytes = 4096;
+const packedBit = 0x8000_0000;
 const tombstoneBit = 0x8000_0000;
 const highMask = 0x1f_ffff;
 const wordSize = 0x1_0000_0000;
+
+const nothing = viewed(noBytes);
+const decompressor = new Decompressor();
+
+/** The length of the stored block whose header is at `start`. */
+export const storedBytesAt = (view: DataView, start: number): number =>
+  blockHeaderBytes + (view.getUint32(start + 4, true) % packedBit);
+
+/** Whether the length and the checksum of a stored block match its bytes. */
+export const isIntact = ({ bytes, view }: Viewed, start: number, end: number): boolean =>
+  end - start >= packedHeaderBytes &&
+  storedBytesAt(view, start) === end - start &&
+  checksum(bytes, start + 4, end, 0) === view.getUint32(start, true);
+
+/** -1 if the block is not compressed. */
+const unpackedBytesAt = ({ view }: Viewed, start: number): number =>
+  view.getUint32(start + 4, true) < packedBit ? -1 : view.getUint32(start + 8, true);
+
+let packBuffer = nothing;
+
+/** The result is valid until the next call. */
+function pack(content: Bytes, compressor: Compressor, lengthMin = 0): Bytes {
+  const data = compressor.compress(content);
+  const length = Math.max(lengthMin, packedHeaderBytes + data.length);
+  if (packBuffer.bytes.length < length) packBuffer = viewed(new Uint8Array(2 * length));
+  const [bytes, { view }] = [packBuffer.bytes.subarray(0, length).fill(0, data.length), packBuffer];
+  bytes.set(data, packedHeaderBytes);
+  view.setUint32(4, packedBit + bytes.length - blockHeaderBytes, true);
+  view.setUint32(8, content.length, true);
+  view.setUint32(0, checksum(bytes, 4, bytes.length, 0), true);
+  return bytes;
+}
+
+/** Returns a finished block as a compressed file stores it, valid until the next call. A repair may have it padded to `lengthMin`. */
+export function packBlock(plain: Bytes, compressor: Compressor, lengthMin = 0): Bytes {
+  const packed = pack(plain.subarray(blockHeaderBytes), compressor, lengthMin);
+  return packed.length < plain.length || packed.length === lengthMin ? packed : plain;
+}
+
+/** No sector has parts of both copies. */
+export function encodeDictionary(dictionary: Bytes): Bytes {
+  const compressor = new Compressor(noBytes);
+  const copy = pack(dictionary, compressor, sectorBytes * Math.ceil(pack(dictionary, compressor).length / sectorBytes));
+  return concatBytes([copy, copy]);
+}
+
+/** Reads what precedes a file's first block. One copy of the dictionary may be on a bad sector. */
+export function readHead(file: number, length: number): Bytes {
+  const head = new Uint8Array(length);
+  const failures: unknown[] = [];
+  for (let at = 0; at < length; at += length / 2) {
+    try {
+      readSync(file, head, at, length / 2, at);
+    } catch (cause) {
+      if (failures.push(cause) === 2) throw cause;
+    }
+  }
+  return head;
+}
+
+/** `head` is all that precedes a file's first block. Undefined if neither copy is intact. */
+export function dictionaryIn(head: Bytes): Viewed | undefined {
+  const [stored, half] = [viewed(head), head.length >>> 1];
+  const start = [0, half].find((at) => isIntact(stored, at, at + half));
+  const length = start === undefined ? -1 : unpackedBytesAt(stored, start);
+  if (start === undefined || length < 0 || length > blockBytesLimit) return undefined;
+  const dictionary = viewed(new Uint8Array(length));
+  return decompressor.open(stored, start + packedHeaderBytes, start + half).fill(dictionary, 0, length, nothing)
+    ? dictionary
+    : undefined;
+}
 
 /** A cursor over the rows of one block. */
 export class Block {
@@ -27,7 +111,12 @@ export class Block {
   /** Offset of the current row, and the number of rows before it. */
   row = 0;
   position = 0;
-  #view: DataView = new DataView(new ArrayBuffer(0));
+  #view = nothing.view;
+  #unpacked = nothing;
+
+  get view(): DataView {
+    return this.#view;
+  }
 
   /** `view` covers the same buffer as `bytes`, from the same offset. */
   open(bytes: Bytes, view: DataView, start: number, end: number): void {
@@ -73,6 +162,11 @@ export class Block {
     return this.bytes.subarray(from, from + this.valueLength);
   }
 
+  /** With its header. */
+  rowBytes(): Bytes {
+    return this.bytes.subarray(this.row, this.row + rowHeaderBytes + this.valueLength);
+  }
+
   next(): void {
     this.row += rowHeaderBytes + this.valueLength;
     this.position++;
@@ -99,14 +193,26 @@ export class Block {
     return this.hasRow && this.main === main && this.sub === sub;
   }
 
-  /** Whether the block's checksum and length match its bytes, and its rows fill it exactly. */
-  isWhole(): boolean {
-    if (this.end - this.start < blockHeaderBytes) return false;
-    if (this.#view.getUint32(this.start + 4, true) !== this.end - this.start - blockHeaderBytes) return false;
-    let row = this.start + blockHeaderBytes;
+  /** Opens a block as a file has it. Returns false if it is damaged, or needs a dictionary that is missing. */
+  openStored(stored: Viewed, start: number, end: number, dictionary: Viewed | undefined): boolean {
+    if (!isIntact(stored, start, end)) return false;
+    const length = blockHeaderBytes + unpackedBytesAt(stored, start);
+    if (length < blockHeaderBytes) this.open(stored.bytes, stored.view, start, end);
+    else {
+      if (dictionary === undefined || length > blockBytesLimit) return false;
+      if (this.#unpacked.bytes.length < length)
+        this.#unpacked = viewed(new Uint8Array(Math.max(length, packedBlock.bytesMax)));
+      this.open(this.#unpacked.bytes, this.#unpacked.view, 0, length);
+      if (
+        !decompressor
+          .open(stored, start + packedHeaderBytes, end)
+          .fill(this.#unpacked, blockHeaderBytes, length, dictionary)
+      )
+        return false;
+    }
+    let { row } = this;
     while (row + rowHeaderBytes <= this.end) row += rowHeaderBytes + this.#view.getUint32(row + 12, true);
-    if (row !== this.end) return false;
-    return checksum(this.bytes, this.start + 4, this.end, 0) === this.#view.getUint32(this.start, true);
+    return row === this.end;
   }
 }
 
@@ -130,7 +236,10 @@ export class BlockWriter {
   readonly #slabBytes: number;
   #spare: ArrayBufferLike[] = [];
 
-  constructor(slabBytes: number) {
+  constructor(
+    slabBytes: number,
+    readonly isForPacking = false,
+  ) {
     this.#slabBytes = slabBytes;
     this.slab = new Uint8Array(slabBytes);
     this.view = new DataView(this.slab.buffer);
@@ -147,7 +256,8 @@ export class BlockWriter {
   /** Whether a row of this length fits into the current block. */
   fits(valueLength: number): boolean {
     const rowBytes = rowHeaderBytes + valueLength;
-    return this.end + rowBytes <= this.slab.length && (this.isEmpty || this.length + rowBytes <= blockBytesMax);
+    const bytesMax = this.isForPacking && this.rows < packedBlock.rowsMax ? packedBlock.bytesMax : blockBytesMax;
+    return this.end + rowBytes <= this.slab.length && (this.isEmpty || this.length + rowBytes <= bytesMax);
   }
 
   /** Makes room for a row of this length. The current block must be empty. */

@@ -1,29 +1,87 @@
-/** The place of the catalog, and its entries about value files. Unlike `catalog.ts`, this does not load LMDB. */
+/**
+ * The place of the catalog, and its entries. Numbers in names are big-endian.
+ *
+ *     bucket, 0, key                  -> the record's value
+ *     0, 'S', number 8                -> length 8 | dropped bytes 8 | rows 4 | drop lists 4 | uncompressed length 8
+ *     0, 'I', number 8, chunk 4       -> packed index of 256 blocks
+ *     0, 'D', number 8, sequence 4    -> dropped rows, 4 each
+ */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Bytes } from '../../base/bytes.js';
+import { viewed } from '../../wire/lz.js';
 
-/** The catalog's file in a folder of values. */
-export const catalogIn = (folder: string): string => join(folder, 'book.lmdb');
+export const manifestIn = (folder: string): string => join(folder, 'catalog');
+/** Up to format 3. */
+export const lmdbCatalogIn = (folder: string): string => join(folder, 'book.lmdb');
 
-/** What a start needs to know about a value file. */
+/** The catalog's file in a folder of values. A migration or a rollback has both for a moment, and then the new one counts. */
+export const catalogIn = (folder: string): string =>
+  !existsSync(manifestIn(folder)) && existsSync(lmdbCatalogIn(folder)) ? lmdbCatalogIn(folder) : manifestIn(folder);
+
+/** The names of buckets are ASCII. */
+export function recordName(bucket: string, key: Bytes): Bytes {
+  const name = new Uint8Array(bucket.length + 1 + key.length);
+  for (let i = 0; i < bucket.length; i++) name[i] = bucket.charCodeAt(i);
+  name.set(key, bucket.length + 1);
+  return name;
+}
+
+export function fileEntryName(kind: 'S' | 'I' | 'D', number: number, part?: number): Bytes {
+  const { bytes, view } = viewed(new Uint8Array(part === undefined ? 10 : 14));
+  bytes[1] = kind.charCodeAt(0);
+  view.setBigUint64(2, BigInt(number));
+  if (part !== undefined) view.setUint32(10, part);
+  return bytes;
+}
+
+export const fileNumberIn = (name: Bytes): number => Number(viewed(name).view.getBigUint64(2));
+
+/** Undefined for any other kind of entry. */
+export const indexChunkIn = (name: Bytes): number | undefined =>
+  name[0] === 0 && name[1] === 0x49 ? viewed(name).view.getUint32(10) : undefined;
+
+/** What a start needs to know about a value file. See `ValueFile`. */
 export interface StoredFile {
   readonly number: number;
   readonly length: number;
+  readonly plainBytes: number;
   readonly droppedBytes: number;
   readonly rows: number;
   readonly dropLists: number;
 }
 
-export function readStoredFile(key: Buffer, value: Buffer): StoredFile {
+export function storedFileBytes({
+  length,
+  plainBytes,
+  droppedBytes,
+  rows,
+  dropLists,
+}: Omit<StoredFile, 'number'>): Bytes {
+  const { bytes, view } = viewed(new Uint8Array(32));
+  view.setFloat64(0, length, true);
+  view.setFloat64(8, droppedBytes, true);
+  view.setUint32(16, rows, true);
+  view.setUint32(20, dropLists, true);
+  view.setFloat64(24, plainBytes, true);
+  // As in the formats without compression.
+  return plainBytes === length ? bytes.subarray(0, 24) : bytes;
+}
+
+export function readStoredFile(name: Bytes, value: Bytes): StoredFile {
+  const { view } = viewed(value);
   return {
-    number: Number(key.readBigUInt64BE(1)),
-    length: value.readDoubleLE(0),
-    droppedBytes: value.readDoubleLE(8),
-    rows: value.readUInt32LE(16),
-    dropLists: value.readUInt32LE(20),
+    number: fileNumberIn(name),
+    length: view.getFloat64(0, true),
+    plainBytes: view.getFloat64(value.length > 24 ? 24 : 0, true),
+    droppedBytes: view.getFloat64(8, true),
+    rows: view.getUint32(16, true),
+    dropLists: view.getUint32(20, true),
   };
 }
 
 /** Visits the rows of a drop list. */
-export function eachRow(list: Buffer, visit: (row: number) => void): void {
-  for (let at = 0; at < list.length; at += 4) visit(list.readUInt32LE(at));
+export function eachRow(list: Bytes, visit: (row: number) => void): void {
+  const { view } = viewed(list);
+  for (let at = 0; at < list.length; at += 4) visit(view.getUint32(at, true));
 }

@@ -1,288 +1,298 @@
 /**
- * The catalog of the value files, in LMDB. It holds the named records and lists the value files. Its transactions are
- * the commits of the whole store: bytes of a value file beyond the length recorded here were never committed.
+ * The catalog holds the named records and lists the value files. Its commits are those of the whole store: bytes of a
+ * value file beyond the length recorded here were never committed.
  *
- *     records    bucket, 0, key             -> key length 4 | key | value
- *     segments   'S' number 8               -> length 8 | dropped bytes 8 | rows 4 | drop lists 4
- *                'I' number 8, chunk 4      -> packed index of 256 blocks
- *                'D' number 8, sequence 4   -> dropped rows, 4 each
- *
- * All values also end with a checksum, and a summary covers them all: see `catalog-sums.ts`. Records that are set but not yet
- * committed are served from memory.
- *
- * LMDB may end the process if its file is damaged, so a file from an earlier run must pass `checkCatalog` first.
- * After that, all reads go through `CatalogReader`.
- *
- * Rule: a transaction does all its reads before LMDB gets its first write. So damage that a read finds leaves no part of
- * a transaction behind, and the catalog can still be closed.
+ * Commits are appended to the manifest. When half of that is outdated, a checkpoint is written into a new file in the
+ * background. It gets the commits that were made meanwhile, and then replaces the old file.
  */
-import { type Database, open, type RootDatabase } from 'lmdb';
-import { type Bytes, equalBytes } from '../../base/bytes.js';
-import { Slab } from '../../base/slab.js';
+
+import { existsSync, rmSync, statSync } from 'node:fs';
+import { type Bytes, utf8 } from '../../base/bytes.js';
+import { isBug } from '../../base/check.js';
+import { faultText } from '../../base/fault.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
-import { makePrivate } from '../platform.js';
+import { checksum } from '../checksum.js';
+import { DatabaseFile } from '../database-file.js';
+import { syncFolder, syncFolderNow } from '../platform.js';
 import type { Room } from '../space/room.js';
-import { eachRow, readStoredFile, type StoredFile } from './catalog-entries.js';
-import { ensureSummary } from './catalog-migration.js';
-import { CatalogFile, CatalogReader, type TreeName } from './catalog-reader.js';
-import { CatalogRoom, type Writes } from './catalog-room.js';
+import { packedEntryBytes } from './block-index.js';
 import {
-  addSum,
-  bufferOf,
-  type CatalogSummary,
-  storedSumOf,
-  sumBytes,
-  summaryKey,
-  withoutSum,
-  withRoom,
-} from './catalog-sums.js';
+  eachRow,
+  fileEntryName,
+  fileNumberIn,
+  indexChunkIn,
+  lmdbCatalogIn,
+  manifestIn,
+  readStoredFile,
+  recordName,
+  type StoredFile,
+  storedFileBytes,
+} from './catalog-entries.js';
 import type { ValueFileMark } from './changes.js';
-import { type NamedRecord, nameOf, readRecord, recordBytes, storedKey } from './named-record.js';
-import { inOrder, RecordsView, visitRecords } from './records-view.js';
+import { type EntryTable, type Page, pageOf, scanPages } from './entry-table.js';
+import { Manifest, type ReadLarge } from './manifest.js';
+import { entryValueOf, headerBytes, readManifest } from './manifest-format.js';
+import { StoppedCatalog } from './stopped-catalog.js';
 import type { ValueFile } from './value-file.js';
 
-export { catalogIn } from './catalog-entries.js';
+const blocksPerChunk = 256;
+/** Fewer outdated bytes are not worth a checkpoint. After a failed one, as many more must be appended. */
+const outdatedBytesMin = 512 << 10;
 
-export const blocksPerChunk = 256;
+/** The records of one commit: what has changed, and all of them. */
+export interface SealedRecords {
+  readonly changes: readonly Page[];
+  readonly all: readonly Page[];
+}
 
-export type SealedRecords = ReadonlyMap<string, NamedRecord>;
+export interface RecordsView {
+  scan(bucket: string, from: Bytes, visit: RecordVisitor): void;
+  close(): void;
+}
 
-/** Without a value, the entry is removed. */
-type Change = readonly [tree: TreeName, name: Buffer, value: Buffer | undefined];
+export interface CatalogParts {
+  readonly room?: Room | undefined;
+  readonly valueFile: (number: number) => ValueFile | undefined;
+  /** Asks for a call of `maintain`. */
+  readonly wake: () => void;
+  /** Called when a checkpoint has failed. */
+  readonly failed: (why: string) => void;
+}
+
+interface Checkpoint {
+  next: Manifest | undefined;
+  isWritten: boolean;
+  readonly commits: (readonly Page[])[];
+}
 
 export class Catalog {
-  /** LMDB has failed to write or sync a transaction. It does not close after that. */
-  hasFailed = false;
-  /** What the next `sync` writes. */
-  readonly #changes: Change[] = [];
-  readonly #root: RootDatabase<Buffer, Buffer>;
-  readonly #trees: Readonly<Record<TreeName, Database<Buffer, Buffer>>>;
-  readonly #file: CatalogFile;
-  readonly #summary: CatalogSummary;
-  /** The checksums of the entries that the open transaction has written, which reads do not see yet. */
-  readonly #writtenSums = new Map<string, number | undefined>();
-  /** Records set since the last `seal`, followed by those of unfinished commits, oldest first. */
-  #open = new Map<string, NamedRecord>();
-  #lastWritten: Promise<boolean> | undefined;
-  readonly #sealed: SealedRecords[] = [];
-  /** As of the last sync. */
-  #reader: CatalogReader;
-  #isSyncing = false;
-  readonly #room: CatalogRoom | undefined;
+  manifest: Manifest;
+  readonly #folder: string;
+  readonly #parts: CatalogParts;
+  readonly #records: EntryTable;
+  /** It changes only right before a commit. */
+  readonly #files: EntryTable;
+  #committedRecords: readonly Page[];
+  #views = 0;
+  #checkpoint: Checkpoint | undefined;
+  #writing: Promise<void> | undefined;
+  #failedAtBytes = 0;
+  /** Set while a checkpoint is wanted because of damage. */
+  #rewriteFailed: (() => void) | undefined;
 
-  constructor(path: string, room?: Room) {
-    this.#room = room && new CatalogRoom(path, room);
-    const encoding = { keyEncoding: 'binary', encoding: 'binary' } as const;
-    this.#root = open<Buffer, Buffer>({ path, noSubdir: true, maxDbs: 2, ...encoding });
-    // LMDB lets everybody read its file, and the records include the hashes of passwords.
-    makePrivate(path);
-    this.#trees = {
-      records: this.#root.openDB('records', encoding),
-      segments: this.#root.openDB('segments', encoding),
-    };
-    let file: CatalogFile | undefined;
+  /** Creates the catalog if there is none, and migrates one of an older format. */
+  constructor(folder: string, parts: CatalogParts) {
+    this.#folder = folder;
+    this.#parts = parts;
+    const path = manifestIn(folder);
+    if (!existsSync(path)) Manifest.createNow(path, parts.room, (add) => copyOldEntries(folder, add));
+    // The last process may have ended right after it had renamed the file.
+    else syncFolderNow(folder);
+    const source = new DatabaseFile(path);
     try {
-      this.#summary = ensureSummary(path, this.#trees.records, this.#trees.segments);
-      this.#file = file = new CatalogFile(path);
-      this.#reader = new CatalogReader(file);
-    } catch (cause) {
-      file?.close();
-      void this.#root.close();
-      throw cause;
+      const content = readManifest(path, source);
+      for (const end of ['-lock', '']) rmSync(lmdbCatalogIn(folder) + end, { force: true });
+      this.#records = content.records;
+      this.#files = content.files;
+      this.manifest = Manifest.open(path, content, parts.room);
+    } finally {
+      source.close();
     }
+    this.#committedRecords = this.#records.snapshot();
   }
 
-  /**
-   * Size of the pages in use. The size of the file would be misleading: LMDB writes each change to a new page and never
-   * shrinks the file, so a few kilobytes occupy many pages. It reuses free pages before the file grows.
-   */
+  /** Without what is outdated. */
   get sizeBytes(): number {
-    return this.#reader.pages.usedBytes;
+    return headerBytes + this.memoryBytes + this.#records.largeBytes + this.#files.largeBytes;
   }
 
-  /** Gets the disk space for a transaction, before its first write. Waits if there is none. */
-  async makeRoom(writes: Writes): Promise<void> {
-    await this.#room?.provide(writes, this.#reader.pages);
+  get memoryBytes(): number {
+    return this.#records.smallBytes + this.#files.smallBytes;
   }
 
-  /** Like `makeRoom`, for a transaction that can be left undone. Throws if there is no space. */
-  makeRoomNow(writes: Writes): void {
-    this.#room?.provideNow(writes, this.#reader.pages);
+  /** While true, the manifest's path may name its successor. */
+  get isSwitching(): boolean {
+    return this.#checkpoint?.isWritten === true;
   }
 
   get(bucket: string, key: Bytes): Bytes | undefined {
-    const name = nameOf(bucket, key);
-    const inMemory = this.#open.get(name) ?? this.#sealed.findLast((records) => records.has(name))?.get(name);
-    if (inMemory !== undefined) return inMemory.value;
-    const stored = this.#reader.get('records', storedKey(bucket, key));
-    if (stored === undefined) return undefined;
-    const record = readRecord(bucket, withoutSum(stored));
-    return equalBytes(record.key, key) ? record.value : undefined;
+    const value = this.#records.get(recordName(bucket, key));
+    return value && this.manifest.bytesOf(value);
   }
 
   set(bucket: string, key: Bytes, value: Bytes | undefined): void {
-    this.#open.set(nameOf(bucket, key), { bucket, key: key.slice(), value: value?.slice() });
+    this.#records.change(recordName(bucket, key), value && entryValueOf(value));
   }
 
-  /**
-   * Visits records in key order, starting at `from`, until the visitor returns false. Changes made by the visitor
-   * itself may or may not be visited.
-   */
-  scan(bucket: string, from: Bytes, visit: RecordVisitor): void {
-    const changed = inOrder(this.#unwritten(), bucket, from);
-    visitRecords(this.#reader, changed, { bucket, from }, visit);
+  /** Visits records in key order, starting at `from`, until the visitor returns false. It does not see its own changes. */
+  scan(bucket: string, from: Bytes, visit: RecordVisitor, pages = this.#records.snapshot()): void {
+    scanPages(pages, recordName(bucket, from), utf8(`${bucket}\x01`), (name, value) =>
+      visit(name.slice(bucket.length + 1), this.manifest.bytesOf(value)),
+    );
   }
 
-  /** All records as they are now. LMDB keeps the pages of this moment until the view is closed. */
+  /** All records as they are now. No checkpoint begins while it is open, because that would lack its large values. */
   view(): RecordsView {
-    if (!this.#isSyncing) this.#reader.checkHead();
-    return new RecordsView(this.#reader, this.#root.useReadTransaction(), this.#unwritten());
+    const pages = this.#records.snapshot();
+    this.#views++;
+    const close = () => {
+      if (--this.#views === 0 && this.#rewriteFailed !== undefined) this.#parts.wake();
+    };
+    return { scan: (bucket, from, visit) => this.scan(bucket, from, visit, pages), close };
   }
 
-  /** Records that are not in the database yet. */
-  #unwritten(): ReadonlyMap<string, NamedRecord> {
-    if (this.#sealed.length === 0) return this.#open;
-    return new Map([...this.#sealed, this.#open].flatMap((records) => [...records]));
-  }
-
-  /** Separates the records of one commit from later ones. They stay readable here until `forget`. */
+  /** Separates the records of one commit from later ones. */
   seal(): SealedRecords {
-    const sealed = this.#open;
-    this.#sealed.push(sealed);
-    this.#open = new Map();
-    return sealed;
+    return { changes: this.#records.takeChanges(), all: this.#records.snapshot() };
   }
 
-  /** Called when the database contains the oldest `count` sealed maps. */
-  forget(count: number): void {
-    this.#sealed.splice(0, count);
-  }
-
-  writeRecords(records: SealedRecords): void {
-    const slab = new Slab();
-    for (const [id, { bucket, key, value }] of records) {
-      this.#write('records', storedKey(bucket, key), value && recordBytes(key, value, slab), id);
-    }
-  }
-
-  /** `value` ends with room for its checksum. Without one, the entry is removed. `id` tells entries of both trees apart. */
-  #write(tree: TreeName, name: Buffer, value: Buffer | undefined, id = name.toString('hex')): void {
-    const written = this.#writtenSums;
-    const stored = this.#reader.getForWrite(tree, name, value === undefined);
-    const before = written.has(id) ? written.get(id) : stored && storedSumOf(stored);
-    if (before !== undefined) this.#summary.remove(before);
-    const sum = value && addSum(name, value);
-    if (sum !== undefined) this.#summary.add(sum);
-    written.set(id, sum);
-    this.#changes.push([tree, name, value]);
-  }
-
-  /** Writes everything that a commit has changed in a value file. */
-  writeMark({ valueFile, fromBlock, blocks, length, rows, droppedBytes, dropped }: ValueFileMark): void {
-    if (blocks > fromBlock) this.#writeIndex(valueFile, fromBlock, blocks);
-    if (dropped.length > 0) this.#writeDropped(valueFile.number, valueFile.dropLists++, Uint32Array.from(dropped));
-    this.#writeValueFile({ number: valueFile.number, length, droppedBytes, rows, dropLists: valueFile.dropLists });
-  }
-
-  #writeValueFile({ number, length, droppedBytes, rows, dropLists }: StoredFile): void {
-    const value = Buffer.alloc(24 + sumBytes);
-    value.writeDoubleLE(length, 0);
-    value.writeDoubleLE(droppedBytes, 8);
-    value.writeUInt32LE(rows, 16);
-    value.writeUInt32LE(dropLists, 20);
-    this.#write('segments', fileKey('S', number), value);
-  }
-
-  /** Writes the index of blocks [from, to), in whole chunks. */
-  #writeIndex({ number, index }: ValueFile, from: number, to: number): void {
-    for (let chunk = Math.floor(from / blocksPerChunk); chunk * blocksPerChunk < to; chunk++) {
-      const packed = index.pack(chunk * blocksPerChunk, Math.min(to, (chunk + 1) * blocksPerChunk));
-      this.#write('segments', fileKey('I', number, chunk), withRoom(packed));
-    }
-  }
-
-  #writeDropped(number: number, sequence: number, rows: Uint32Array): void {
-    this.#write('segments', fileKey('D', number, sequence), withRoom(new Uint8Array(rows.buffer)));
+  /** Records everything that a commit has changed in a value file. `commit` must follow in the same turn. */
+  writeMark(mark: ValueFileMark): void {
+    for (const [name, value] of entriesOfMark(mark, mark.valueFile.dropLists))
+      this.#files.change(name, entryValueOf(value));
+    if (mark.dropped.length > 0) mark.valueFile.dropLists++;
   }
 
   removeValueFile({ number, index, dropLists }: ValueFile): void {
-    this.#write('segments', fileKey('S', number), undefined);
+    this.#files.change(fileEntryName('S', number), undefined);
     for (let chunk = 0; chunk * blocksPerChunk < index.count; chunk++)
-      this.#write('segments', fileKey('I', number, chunk), undefined);
+      this.#files.change(fileEntryName('I', number, chunk), undefined);
     for (let sequence = 0; sequence < dropLists; sequence++)
-      this.#write('segments', fileKey('D', number, sequence), undefined);
+      this.#files.change(fileEntryName('D', number, sequence), undefined);
   }
 
-  valueFiles(): StoredFile[] {
-    const found: StoredFile[] = [];
-    this.#reader.scan('segments', Buffer.from('S'), Buffer.from('T'), (key, value) => {
-      found.push(readStoredFile(bufferOf(key), withoutSum(value)));
-    });
-    return found;
-  }
-
-  readIndex({ number, index }: ValueFile): void {
-    this.#eachPart('I', number, (chunk) => index.unpack(new Uint8Array(chunk)));
-  }
-
-  eachDropped(number: number, visit: (row: number) => void): void {
-    this.#eachPart('D', number, (list) => eachRow(list, visit));
-  }
-
-  #eachPart(kind: 'I' | 'D', number: number, visit: (part: Buffer) => void): void {
-    this.#reader.scan('segments', fileKey(kind, number, 0), fileKey(kind, number, 0xffff_ffff), (_, value) => {
-      visit(withoutSum(value));
+  /** Calls `open` for each value file, and gives the result its blocks and its dropped rows. */
+  loadValueFiles(open: (stored: StoredFile) => ValueFile): void {
+    const pages = this.#files.snapshot();
+    const each = (kind: 'S' | 'I' | 'D', from: number, to: number, visit: (value: Bytes, name: Bytes) => void) =>
+      scanPages(pages, fileEntryName(kind, from), fileEntryName(kind, to), (name, value) =>
+        visit(this.manifest.bytesOf(value), name),
+      );
+    each('S', 0, Number.MAX_SAFE_INTEGER, (value, name) => {
+      const valueFile = open(readStoredFile(name, value));
+      const { number, index } = valueFile;
+      each('I', number, number + 1, (chunk) => index.unpack(chunk));
+      index.trim();
+      each('D', number, number + 1, (list) => eachRow(list, (row) => valueFile.markDropped(row, 0)));
     });
   }
 
-  /** Resolves when everything written since the last call is on the disk. Nothing may be written until then. */
-  async sync(): Promise<void> {
-    this.#reader.getForWrite('segments', summaryKey, false);
-    this.#reader.checkForWrite();
-    this.#isSyncing = true;
-    try {
-      // LMDB puts all writes of one turn into one transaction.
-      for (const [tree, name, value] of this.#changes.splice(0))
-        this.#ignoreFailure(value === undefined ? this.#trees[tree].remove(name) : this.#trees[tree].put(name, value));
-      await this.#trees.segments.put(summaryKey, this.#summary.encode());
-      await this.#root.flushed;
-    } catch (error) {
-      this.hasFailed = true;
-      throw await causeOf(error);
+  /** Makes the marks and these records durable together. One commit runs at a time. */
+  async commit(records: readonly SealedRecords[] = []): Promise<void> {
+    const { room } = this.#parts;
+    const changes = [...records.flatMap((each) => each.changes), ...this.#files.takeChanges()];
+    if (changes.length > 0) await this.manifest.commit(changes, room?.repeat.bind(room));
+    this.#committedRecords = records.at(-1)?.all ?? this.#committedRecords;
+    this.#checkpoint?.commits.push(changes);
+  }
+
+  /** Replaces a damaged file from memory. That fails if the damage is in a large value that is still in use. */
+  rewrite(failed: () => void): void {
+    this.#rewriteFailed = failed;
+    this.#parts.wake();
+  }
+
+  /** Begins or completes a checkpoint if that is due. No commit may run until this has settled. */
+  async maintain(): Promise<void> {
+    const { room, wake } = this.#parts;
+    const repeat = room?.repeatOptional.bind(room);
+    const [old, running] = [this.manifest, this.#checkpoint];
+    if (running?.isWritten && running.next !== undefined) {
+      const { next, commits } = running;
+      await this.#optionally(async () => {
+        await next.append(commits.flat(), repeat, this.#readLarge);
+        await next.replace(old, repeat, () => {
+          this.manifest = next;
+          this.#checkpoint = this.#rewriteFailed = undefined;
+          this.#failedAtBytes = 0;
+        });
+      });
+      if (this.manifest === next) await syncFolder(this.#folder);
+    } else if (running === undefined && this.#isCheckpointDue) {
+      const pages = [...this.#files.snapshot(), ...this.#committedRecords];
+      const checkpoint: Checkpoint = { next: undefined, isWritten: false, commits: [] };
+      this.#checkpoint = checkpoint;
+      this.#writing = this.#optionally(async () => {
+        checkpoint.next = await old.beginNext(room);
+        await checkpoint.next.append(pages, repeat, this.#readLarge);
+        await checkpoint.next.sync();
+        checkpoint.isWritten = true;
+        wake();
+      });
     }
-    this.#isSyncing = false;
-    this.#writtenSums.clear();
-    this.#reader = new CatalogReader(this.#file);
   }
 
-  /** `sync` reports a failure for all writes of its turn, so their own rejections can be ignored. */
-  #ignoreFailure(written: Promise<boolean>): void {
-    if (written === this.#lastWritten) return;
-    this.#lastWritten = written;
-    written.catch(() => {});
+  /** Block indexes come from memory, so damage to them does not stop a checkpoint. */
+  readonly #readLarge: ReadLarge = (large, name) => {
+    const chunk = indexChunkIn(name);
+    const from = (chunk ?? 0) * blocksPerChunk;
+    const index = chunk === undefined ? undefined : this.#parts.valueFile(fileNumberIn(name))?.index;
+    const packed = index?.pack(from, from + large.length / packedEntryBytes);
+    return packed && checksum(packed, 0, packed.length, 0) === large.sum ? packed : this.manifest.bytesOf(large);
+  };
+
+  get #isCheckpointDue(): boolean {
+    const { length } = this.manifest;
+    if (this.#views === 0 && this.#rewriteFailed !== undefined) return true;
+    if (this.#views > 0 || length < Math.max(2 * this.sizeBytes, this.#failedAtBytes) + outdatedBytesMin) return false;
+    return (this.#parts.room?.spareBytes() ?? Infinity) > this.sizeBytes;
   }
 
-  async close(): Promise<void> {
-    this.#file.close();
-    await this.#root.close();
+  async #optionally(work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (cause) {
+      if (isBug(cause)) throw cause;
+      this.#dropCheckpoint();
+      this.#failedAtBytes = this.manifest.length;
+      this.#parts.failed(faultText(cause));
+      this.#rewriteFailed?.();
+      this.#rewriteFailed = undefined;
+    }
+  }
+
+  #dropCheckpoint(): void {
+    this.#checkpoint?.next?.discard();
+    this.#checkpoint = undefined;
+  }
+
+  /** Gives up a checkpoint. After this, the catalog is only read. */
+  async stop(): Promise<void> {
+    await this.#writing;
+    this.#dropCheckpoint();
+  }
+
+  close(): void {
+    this.manifest.close();
   }
 }
 
-/** LMDB reports the cause only in a promise attached to the error. */
-async function causeOf(error: unknown): Promise<unknown> {
-  if (!(error instanceof Error) || !('commitError' in error)) return error;
+/** `dropLists` is the number of lists that the catalog has for the file so far. */
+export function entriesOfMark(mark: ValueFileMark, dropLists: number): [name: Bytes, value: Bytes][] {
+  const { valueFile, fromBlock, blocks, dropped } = mark;
+  const { number, index } = valueFile;
+  const entries: [Bytes, Bytes][] = [];
+  const first = fromBlock < blocks ? fromBlock - (fromBlock % blocksPerChunk) : blocks;
+  for (let from = first; from < blocks; from += blocksPerChunk)
+    entries.push([
+      fileEntryName('I', number, from / blocksPerChunk),
+      index.pack(from, Math.min(blocks, from + blocksPerChunk)),
+    ]);
+  if (dropped.length > 0)
+    entries.push([fileEntryName('D', number, dropLists), new Uint8Array(Uint32Array.from(dropped).buffer)]);
+  entries.push([
+    fileEntryName('S', number),
+    storedFileBytes({ ...mark, dropLists: dropLists + Math.sign(dropped.length) }),
+  ]);
+  return entries;
+}
+
+function copyOldEntries(folder: string, add: (page: Page) => void): void {
+  if (!statSync(lmdbCatalogIn(folder), { throwIfNoEntry: false })?.size) return;
+  const old = new StoppedCatalog(lmdbCatalogIn(folder));
   try {
-    await error.commitError;
-    return error;
-  } catch (cause) {
-    return cause;
+    old.eachEntry((name, value) => add(pageOf(name, value)));
+  } finally {
+    old.close();
   }
-}
-
-function fileKey(kind: 'S' | 'I' | 'D', number: number, part?: number): Buffer {
-  const key = Buffer.alloc(part === undefined ? 9 : 13);
-  key.write(kind);
-  key.writeBigUInt64BE(BigInt(number), 1);
-  if (part !== undefined) key.writeUInt32BE(part, 9);
-  return key;
 }

@@ -14,6 +14,7 @@ export interface ValueFileMark {
   readonly fromBlock: number;
   readonly blocks: number;
   readonly length: number;
+  readonly plainBytes: number;
   readonly rows: number;
   readonly droppedBytes: number;
   readonly dropped: readonly number[];
@@ -131,9 +132,9 @@ export class Changes {
     return this.#byValueFile.get(valueFile)?.dropped ?? [];
   }
 
-  /** The size of a copy of the file. Rows whose drop is not committed yet are copied too. */
+  /** The uncompressed size of a copy of the file. Rows whose drop is not committed yet are copied too. */
   liveBytesOf(valueFile: ValueFile): number {
-    return valueFile.length - valueFile.droppedBytes + (this.#byValueFile.get(valueFile)?.droppedBytes ?? 0);
+    return valueFile.plainBytes - valueFile.droppedBytes + (this.#byValueFile.get(valueFile)?.droppedBytes ?? 0);
   }
 
   /** Called when another file has replaced this one. */
@@ -143,6 +144,6 @@ export class Changes {
 }
 
 export function markOf(valueFile: ValueFile, fromBlock: number, dropped: readonly number[]): ValueFileMark {
-  const { length, rows, droppedBytes, index } = valueFile;
-  return { valueFile, fromBlock, blocks: index.count, length, rows, droppedBytes, dropped };
+  const { length, plainBytes, rows, droppedBytes, index } = valueFile;
+  return { valueFile, fromBlock, blocks: index.count, length, plainBytes, rows, droppedBytes, dropped };
 }

@@ -5,17 +5,14 @@
  * The store continues to work during the copy. Only rows whose drop was committed before the copy began are left out.
  * Rows dropped later are marked in the new file when it replaces the old ones.
  */
-import { read } from 'node:fs';
-import { promisify } from 'node:util';
 import { syncFile, syncFolder } from '../platform.js';
-import { Block, BlockWriter } from './block.js';
-import { corrupt } from './block-cache.js';
-import { hasBit, type ValueFile } from './value-file.js';
-import { type Repeat, type UnwrittenBlock, writeBlocks } from './write-blocks.js';
+import { hasBit } from './block-index.js';
+import type { Piece } from './recode.js';
+import type { ValueFile } from './value-file.js';
+import { type Repeat, writeWithRoom } from './write-blocks.js';
 
-const readAt = promisify(read);
-const slabBytes = 1 << 20;
-const readBytes = 256 << 10;
+/** A larger sync would hold up those of the log. */
+const syncBytes = 1 << 20;
 
 /** A value file that is being copied, and the rows to leave out. */
 export interface Source {
@@ -42,7 +39,7 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
   for (const valueFile of valueFiles) {
     const live = rules.liveBytesOf(valueFile);
     const isSparse =
-      live < Math.max(rules.fileBytes, valueFile.length) / 2 || (rules.eager && valueFile.droppedRows > 0);
+      live < Math.max(rules.fileBytes, valueFile.plainBytes) / 2 || (rules.eager && valueFile.droppedRows > 0);
     if (!isSparse || !rules.takes(valueFile) || liveBytes + live > rules.fileBytes) {
       if (isWorthwhile(run, rules)) return run;
       run = [];
@@ -57,71 +54,39 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
 
 /** The file with the largest share of dropped bytes, if that is at least a tenth. */
 export function pickSparsest(valueFiles: readonly ValueFile[], { takes, liveBytesOf }: RunRules): ValueFile[] {
-  const liveShare = (file: ValueFile) => liveBytesOf(file) / file.length;
+  const liveShare = (file: ValueFile) => liveBytesOf(file) / file.plainBytes;
   const sparse = valueFiles.filter((file) => takes(file) && liveShare(file) <= 0.9);
   return sparse.sort((a, b) => liveShare(a) - liveShare(b)).slice(0, 1);
 }
 
 function isWorthwhile(run: readonly ValueFile[], { eager, liveBytesOf }: RunRules): boolean {
   if (run.length > 1) return true;
-  return run.some((file) => (eager ? file.droppedRows > 0 : liveBytesOf(file) < file.length / 2));
+  return run.some((file) => (eager ? file.droppedRows > 0 : liveBytesOf(file) < file.plainBytes / 2));
 }
 
-/** `checkRoom` is called after each megabyte, and throws to end the copy. */
+/** `goOn` is called after each piece, and throws to end the copy. Resolves to false if there was no piece. */
 export async function collect(
   folder: string,
-  sources: readonly Source[],
+  pieces: AsyncIterable<Piece>,
   into: ValueFile,
-  { checkRoom, repeat }: { readonly checkRoom: () => void; readonly repeat: Repeat | undefined },
-): Promise<void> {
-  const writer = new BlockWriter(slabBytes);
-  const blocks: UnwrittenBlock[] = [];
-  for (const source of sources) {
-    for (let from = 0; from < source.valueFile.index.count; ) {
-      from = await copySome(source, from, writer, into, blocks);
-      if (into.length - (blocks[0]?.offset ?? into.length) < slabBytes) continue;
-      await writeBlocks(blocks.splice(0), repeat);
-      checkRoom();
+  { goOn, repeat }: { readonly goOn: () => void; readonly repeat: Repeat | undefined },
+): Promise<boolean> {
+  for await (const { bytes, index, rows, plainBytes } of pieces) {
+    await writeWithRoom(into.file, bytes, into.length, repeat);
+    into.index.unpack(index);
+    Object.assign(into, { length: into.length + bytes.length, rows, plainBytes, isRecoded: true });
+    if (into.length - into.writtenBytes >= syncBytes) {
+      await syncFile(into.file);
+      into.writtenBytes = into.length;
     }
+    goOn();
   }
-  if (!writer.isEmpty) blocks.push(into.addBlock(writer));
-  await writeBlocks(blocks, repeat);
+  if (!into.isRecoded) return false;
+  into.index.trim();
   await syncFile(into.file);
   await syncFolder(folder);
   into.writtenBytes = into.length;
-}
-
-/** Copies as many blocks as fit into one read, starting with `from`. Returns the number of the next block. */
-async function copySome(
-  { valueFile, leftOut }: Source,
-  from: number,
-  writer: BlockWriter,
-  into: ValueFile,
-  blocks: UnwrittenBlock[],
-): Promise<number> {
-  const start = valueFile.index.offsetOf(from);
-  let to = from + 1;
-  while (to < valueFile.index.count && valueFile.endOf(to) - start <= readBytes) to++;
-  const bytes = new Uint8Array(valueFile.endOf(to - 1) - start);
-  const view = new DataView(bytes.buffer);
-  const { bytesRead } = await readAt(valueFile.file, bytes, 0, bytes.length, start);
-  if (bytesRead !== bytes.length) throw corrupt(valueFile, start, start + bytes.length);
-  const block = new Block();
-  for (let at = from; at < to; at++) {
-    const offset = valueFile.index.offsetOf(at);
-    block.open(bytes, view, offset - start, valueFile.endOf(at) - start);
-    if (!block.isWhole()) throw corrupt(valueFile, offset, valueFile.endOf(at));
-    for (; block.hasRow; block.next()) {
-      if (hasBit(leftOut, valueFile.index.rowsBefore(at) + block.position)) continue;
-      const value = block.value();
-      if (!writer.fits(value.length)) {
-        if (!writer.isEmpty) blocks.push(into.addBlock(writer));
-        writer.begin(value.length);
-      }
-      writer.add(block.main, block.sub, block.isTombstone, value);
-    }
-  }
-  return to;
+  return true;
 }
 
 /**

@@ -1,5 +1,6 @@
 /**
- * Reclaims the space of dropped rows by copying neighbouring value files into one without them.
+ * Reclaims the space of dropped rows by copying neighbouring value files into one without them. A copy is compressed,
+ * so when nothing else is to do, full files are copied for that alone.
  *
  *     begin: chooses the files and starts to copy them in the background
  *     place: replaces them with the copy, in one transaction of the catalog
@@ -9,17 +10,19 @@
  *
  * Rule: a copy is optional. If it fails, or would fill the disk, it is deleted and the store goes on.
  */
+
 import { isBug } from '../../base/check.js';
 import type { DiskCounters } from '../../base/counters.js';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
-import type { Room } from '../space/room.js';
-import { packedEntryBytes } from './block-index.js';
-import { blocksPerChunk, type Catalog } from './catalog.js';
-import type { Writes } from './catalog-room.js';
+import { codeOf } from '../platform.js';
+import { isDiskFull, type Room } from '../space/room.js';
+import type { Catalog } from './catalog.js';
 import { type Changes, markOf } from './changes.js';
 import { collect, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
 import type { HeldFiles } from './held-files.js';
+import type { RecodeSource } from './recode.js';
+import { Recoder } from './recoder.js';
 import type { ValueFile } from './value-file.js';
 import type { ValueFiles } from './value-files.js';
 
@@ -35,6 +38,10 @@ export interface CollectorParts {
   readonly freeBytes: () => number;
   readonly room: Room | undefined;
   readonly nowMs: () => number;
+  readonly compression: Compression;
+  readonly mayUseThread: boolean;
+  /** False near a full disk. */
+  readonly isRoomy: () => boolean;
   /** Whether files are worth copying before half of them is dropped. */
   readonly isCrowded: () => boolean;
   /** Called when a copy has ended, ready to be placed or not. */
@@ -42,6 +49,9 @@ export interface CollectorParts {
   /** Called when a copy has failed that nobody has asked for. */
   readonly failed: (why: string) => void;
 }
+
+/** `all` compresses every full file, `copies` only those that are copied anyway. With `undo`, `collectAll` decompresses. */
+export type Compression = 'all' | 'copies' | 'undo';
 
 /** Gets the reason of a failure, in one line. */
 export type Collected = (failed: string | undefined) => void;
@@ -59,17 +69,17 @@ interface Copy {
   isWhole: boolean;
 }
 
-/** What placing a copy changes in the catalog, at most. */
-function writesOf({ sources, into }: Copy): Writes {
-  const files = [into, ...sources.map(({ valueFile }) => valueFile)];
-  const entries = files.reduce((sum, { index, dropLists }) => sum + 2 + index.count / blocksPerChunk + dropLists, 0);
-  const liveRows = sources.reduce((sum, { valueFile }) => sum + valueFile.rows - valueFile.droppedRows, 0);
-  const dropped = Math.max(0, into.rows - liveRows);
-  return { entries: Math.ceil(entries), bytes: into.index.count * packedEntryBytes + 4 * dropped };
-}
+const recodeSourceOf = ({ valueFile: { path, index, length, rows }, leftOut }: Source): RecodeSource => ({
+  path,
+  index: index.pack(0, index.count),
+  length,
+  rows,
+  leftOut,
+});
 
 export class Collector {
   readonly #parts: CollectorParts;
+  readonly #recoder: Recoder;
   #copy: Copy | undefined;
   #copying: Promise<void> | undefined;
   #isStopped = false;
@@ -81,6 +91,7 @@ export class Collector {
 
   constructor(parts: CollectorParts) {
     this.#parts = parts;
+    this.#recoder = new Recoder(parts.mayUseThread);
   }
 
   get isCopying(): boolean {
@@ -91,14 +102,19 @@ export class Collector {
     return this.#isStopped;
   }
 
-  /** Starts no more copies. The current one is still placed. */
+  /** Starts no more copies, and gives up one that is not complete. */
   stop(): void {
     this.#isStopped = true;
   }
 
   /** Waits for the current copy and deletes it, when there will be no commit to place it. */
-  async discard(): Promise<void> {
+  async close(): Promise<void> {
     await this.#copying;
+    this.#discard();
+    await this.#recoder.close();
+  }
+
+  #discard(): void {
     this.#copy?.into.remove();
     this.#copy = undefined;
   }
@@ -119,15 +135,10 @@ export class Collector {
     const { catalog, valueFiles, held, counters } = this.#parts;
     const copy = this.#copy;
     if (copy === undefined || !copy.isWhole) return;
-    try {
-      catalog.makeRoomNow(writesOf(copy));
-    } catch (cause) {
-      return this.#giveUp(cause);
-    }
     const beganMs = performance.now();
     this.#copy = undefined;
     this.#replace(copy);
-    await catalog.sync();
+    await catalog.commit();
     const replaced = copy.sources.map(({ valueFile }) => valueFile);
     held.add(replaced, (valueFile) => valueFile.remove());
     valueFiles.measure();
@@ -147,33 +158,63 @@ export class Collector {
       takes: (valueFile) => isCommitted(valueFile) && (!eager || valueFile.number < this.#askedUntil),
       liveBytesOf: (valueFile) => changes.liveBytesOf(valueFile),
     };
-    let run = pickRun(valueFiles.all, rules);
-    if (run.length === 0 && !eager && this.#parts.isCrowded()) run = pickSparsest(valueFiles.all, rules);
-    if (run.length === 0) return this.finish();
+    const run = this.#runToReclaim(rules);
+    if (run.length === 0) this.finish();
+    // Whoever was just told may have stopped the collector, or asked for a commit.
+    if (run.length === 0 && eager) return this.#parts.copied();
+    const plain = run.length === 0 ? this.#fileToCompress(rules) : undefined;
     try {
-      this.#start(run);
+      if (plain !== undefined) plain.isRecoded = true;
+      if (plain !== undefined || run.length > 0) this.#start(plain ? [plain] : run, plain !== undefined);
     } catch (cause) {
-      this.#giveUp(cause);
+      this.#giveUp(cause, plain !== undefined);
     }
   }
 
-  #start(run: readonly ValueFile[]): void {
-    const { folder, valueFiles, changes, copied, room } = this.#parts;
-    const liveBytes = Math.round(run.reduce((bytes, valueFile) => bytes + changes.liveBytesOf(valueFile), 0));
-    const reserve = room === undefined ? Math.min(liveBytes, reserveBytes) : 0;
-    this.#checkRoom(liveBytes + reserve);
+  #runToReclaim(rules: RunRules): ValueFile[] {
+    const { valueFiles, compression, isCrowded } = this.#parts;
+    if (compression === 'undo')
+      return valueFiles.all.filter((file) => file.isCompressed && rules.takes(file)).slice(0, 1);
+    const run = pickRun(valueFiles.all, rules);
+    return run.length === 0 && !rules.eager && isCrowded() ? pickSparsest(valueFiles.all, rules) : run;
+  }
+
+  /** Recent values stay as they are, because watchers read them. A view would keep the old file beside the new one. */
+  #fileToCompress({ takes, fileBytes }: RunRules): ValueFile | undefined {
+    const { valueFiles, compression, held, isRoomy } = this.#parts;
+    if (compression !== 'all' || held.anyView) return undefined;
+    const file = valueFiles.all.find((each) => !each.isCompressed && !each.isRecoded && takes(each));
+    const isRecent = file === valueFiles.all.at(-2) && valueFiles.last.length < fileBytes / 4;
+    return file !== undefined && !isRecent && isRoomy() ? file : undefined;
+  }
+
+  #start(run: readonly ValueFile[], onlyCompresses: boolean): void {
+    const { folder, valueFiles, changes, copied, room, isCrowded, isRoomy } = this.#parts;
+    const sum = (bytesOf: (file: ValueFile) => number) =>
+      Math.round(run.reduce((bytes, file) => bytes + bytesOf(file), 0));
+    const liveBytes = sum((file) => changes.liveBytesOf(file));
+    const neededBytes = sum((file) => (changes.liveBytesOf(file) * file.length) / Math.max(1, file.plainBytes));
+    const reserve = room === undefined ? Math.min(neededBytes, reserveBytes) : 0;
+    this.#checkRoom(neededBytes + reserve);
     const sources = run.map((valueFile) => ({
       valueFile,
       leftOut: valueFile.droppedBits(changes.droppedIn(valueFile)),
     }));
     const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isWhole: false };
     this.#copy = copy;
-    const whole = () => {
-      copy.isWhole = true;
+    const compression = this.#parts.compression === 'undo' ? 'none' : onlyCompresses ? 'required' : 'optional';
+    const isUrgent = this.#asked.length > 0 || !isRoomy() || isCrowded();
+    const pieces = this.#recoder.run({ sources: sources.map(recodeSourceOf), liveBytes, compression }, isUrgent);
+    const goOn = () => {
+      if (this.#isStopped) throw new Error('the store is closing');
+      this.#checkRoom(reserve);
     };
-    const space = { checkRoom: () => this.#checkRoom(reserve), repeat: room?.repeatOptional.bind(room) };
-    this.#copying = collect(folder, sources, copy.into, space)
-      .then(whole, (cause: unknown) => this.#giveUp(cause))
+    const ended = (isWhole: boolean) => {
+      copy.isWhole = isWhole;
+      if (!isWhole) this.#discard();
+    };
+    this.#copying = collect(folder, pieces, copy.into, { goOn, repeat: room?.repeatOptional.bind(room) })
+      .then(ended, (cause: unknown) => this.#giveUp(cause, onlyCompresses))
       .finally(copied);
   }
 
@@ -184,12 +225,15 @@ export class Collector {
     throw new Error(`no space left on device: copying the values in ${this.#parts.folder} ${sizes}`);
   }
 
-  #giveUp(cause: unknown): void {
+  #giveUp(cause: unknown, onlyCompresses: boolean): void {
     if (isBug(cause)) throw cause;
-    this.#copy?.into.remove();
-    this.#copy = undefined;
+    // Damage would only be found again.
+    if (onlyCompresses && (isDiskFull(cause) || codeOf(cause) === 'EMFILE'))
+      for (const { valueFile } of this.#copy?.sources ?? []) valueFile.isRecoded = false;
+    this.#discard();
+    if (this.#isStopped) return;
     this.#pausedUntilMs = this.#parts.nowMs() + pauseMs;
-    if (this.#asked.length > 0) this.finish(faultText(cause));
+    if (this.#asked.length > 0 && !onlyCompresses) this.finish(faultText(cause));
     else this.#parts.failed(faultText(cause));
   }
 
@@ -220,7 +264,10 @@ export class Collector {
     const open = new Map(sources.map(({ valueFile }) => [valueFile, new Set(changes.droppedIn(valueFile))]));
     const committed: number[] = [];
     const files = sources.map(({ valueFile }) => valueFile);
-    const bytesSince = files.reduce((left, { length, droppedBytes }) => left - (length - droppedBytes), liveBytes);
+    const bytesSince = files.reduce(
+      (left, { plainBytes, droppedBytes }) => left - (plainBytes - droppedBytes),
+      liveBytes,
+    );
     const rowsSince = files.reduce((left, { rows, droppedRows }) => left - (rows - droppedRows), into.rows);
     const bytes = Math.max(0, bytesSince) / rowsSince;
     eachDroppedSince(sources, (row, valueFile, old) => {

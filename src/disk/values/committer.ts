@@ -10,9 +10,7 @@
 import type { DiskCounters } from '../../base/counters.js';
 import { syncFolder } from '../platform.js';
 import type { Room } from '../space/room.js';
-import { packedEntryBytes } from './block-index.js';
-import { blocksPerChunk, type Catalog, type SealedRecords } from './catalog.js';
-import type { Writes } from './catalog-room.js';
+import type { Catalog, SealedRecords } from './catalog.js';
 import type { Changes, ValueFileMark } from './changes.js';
 import { type UnwrittenBlock, writeBlocks } from './write-blocks.js';
 
@@ -30,31 +28,17 @@ export interface CommitterParts {
   readonly changes: Changes;
   readonly counters: DiskCounters;
   readonly room: Room | undefined;
-  /** Called when a write or sync failed, or a commit has found damage. There will be no more commits. */
+  /** Called when a write or sync failed. There will be no more commits. */
   readonly onFatal: (error: unknown) => void;
   /** Does work that must not overlap with a commit. Called when none is running or requested. */
   readonly between: () => Promise<void>;
-}
-
-/** What the commits change in the catalog, at most. */
-function writesOf(commits: readonly Commit[]): Writes {
-  let entries = 0;
-  let bytes = 0;
-  for (const { records, marks } of commits) {
-    entries += records.size;
-    for (const { key, value } of records.values()) bytes += 2 * key.length + (value?.length ?? 0);
-    for (const { fromBlock, blocks, dropped } of marks) {
-      entries += 3 + Math.ceil((blocks - fromBlock) / blocksPerChunk);
-      bytes += (blocks - fromBlock + blocksPerChunk) * packedEntryBytes + 4 * dropped.length;
-    }
-  }
-  return { entries, bytes };
 }
 
 export class Committer {
   readonly #parts: CommitterParts;
   #asked: Commit[] = [];
   #isRunning = false;
+  #isWoken = false;
   #failed = false;
   #runWaiters: (() => void)[] = [];
 
@@ -82,6 +66,7 @@ export class Committer {
 
   /** Runs `between` at the next opportunity, even if no commit is requested. */
   wake(): void {
+    this.#isWoken = true;
     if (!this.#isRunning && !this.#failed) void this.#run();
   }
 
@@ -105,10 +90,11 @@ export class Committer {
       do {
         const commits = this.#asked;
         this.#asked = [];
+        this.#isWoken = false;
         if (commits.length > 0) await this.#commit(commits);
         for (const { done } of commits) done();
         if (!this.isAsked) await this.#parts.between();
-      } while (this.isAsked);
+      } while (this.#isWoken);
     } catch (error) {
       this.fail(error);
     }
@@ -129,16 +115,11 @@ export class Committer {
       if (blocks.some(({ offset }) => offset === 0)) await syncFolder(folder);
       changes.written(blocks);
     }
-    if (room !== undefined) await catalog.makeRoom(writesOf(commits));
     const spillMs = performance.now();
-    for (const { records, marks } of commits) {
-      catalog.writeRecords(records);
-      for (const mark of marks) catalog.writeMark(mark);
-    }
+    for (const { marks } of commits) for (const mark of marks) catalog.writeMark(mark);
     const spilledMs = performance.now();
-    await catalog.sync();
+    await catalog.commit(commits.map(({ records }) => records));
     counters.commitSpillSeconds.observe((spilledMs - spillMs) / 1000);
     counters.commitWriteSeconds.observe((performance.now() - spilledMs + spillMs - beganMs) / 1000);
-    catalog.forget(commits.length);
   }
 }

@@ -26,7 +26,7 @@ export class HeldFiles {
   /** Oldest first, each with the callback to call when the view is closed early. */
   readonly #views = new Map<StoredView, () => void>();
   #held: readonly Held[] = [];
-  /** Kept up to date because every put checks the quota. */
+  /** Without compression. Kept up to date because every put checks the quota. */
   bytes = 0;
 
   constructor(freeBytes: () => number, nowMs: () => number, counters: DiskCounters) {
@@ -69,7 +69,7 @@ export class HeldFiles {
     if (this.bytes === 0) return;
     for (const view of [...this.#views.keys()])
       if (this.#nowMs() - view.readMs >= unreadMsMax && this.#holdsAny(view)) this.#giveUp(view);
-    while (this.bytes > this.#freeBytes() && this.giveUpOldest());
+    while (this.#counters.heldBytes > this.#freeBytes() && this.giveUpOldest());
   }
 
   /** Returns false when no view holds any space. */
@@ -102,8 +102,8 @@ export class HeldFiles {
     const views = [...this.#views.keys()];
     const isHeld = ({ valueFile }: Held) => views.some((view) => view.holds(valueFile));
     this.#held = all.filter(isHeld);
-    this.bytes = this.#held.reduce((bytes, { valueFile }) => bytes + valueFile.length, 0);
-    this.#counters.heldBytes = this.bytes;
+    this.bytes = this.#held.reduce((bytes, { valueFile }) => bytes + valueFile.plainBytes, 0);
+    this.#counters.heldBytes = this.#held.reduce((bytes, { valueFile }) => bytes + valueFile.length, 0);
     for (const held of all) if (!this.#held.includes(held)) held.end();
   }
 }

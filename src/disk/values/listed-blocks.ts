@@ -1,7 +1,9 @@
 /** Reads the blocks of one value file of a stopped member, whole ones and damaged ones. */
+
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import type { Bytes } from '../../base/bytes.js';
-import { Block } from './block.js';
+import { viewed } from '../../wire/lz.js';
+import { Block, dictionaryIn, isIntact, readHead } from './block.js';
 import type { ListedFile } from './stopped-catalog.js';
 
 /** Reads at least this much at once. */
@@ -17,12 +19,20 @@ export interface ListedBlock {
   readonly block: Block | undefined;
 }
 
-export function* listedBlocks(path: string, { index, length }: ListedFile): Generator<ListedBlock> {
+/** `badCopy` is told of a damaged copy of the dictionary. No row is lost while there is another. */
+export function* listedBlocks(
+  path: string,
+  { index, length }: ListedFile,
+  badCopy?: (offset: number, end: number) => void,
+): Generator<ListedBlock> {
   const descriptor = openSync(path, 'r');
   try {
     const block = new Block();
     const { size } = fstatSync(descriptor);
-    let bytes: Bytes = new Uint8Array(0);
+    let bytes: Bytes = readHead(descriptor, index.dictionaryBytes);
+    const dictionary = dictionaryIn(bytes);
+    for (const { offset, end } of index.dictionaryCopies)
+      if (!isIntact(viewed(bytes), offset, end)) badCopy?.(offset, end);
     let from = 0;
     let to = 0;
     for (let number = 0; number < index.count; number++) {
@@ -33,8 +43,7 @@ export function* listedBlocks(path: string, { index, length }: ListedFile): Gene
         from = offset;
         to = offset + readSync(descriptor, bytes, 0, bytes.length, offset);
       }
-      if (end <= to) block.open(bytes, new DataView(bytes.buffer), offset - from, end - from);
-      const isWhole = end <= to && block.isWhole();
+      const isWhole = end <= to && block.openStored(viewed(bytes), offset - from, end - from, dictionary);
       yield { offset, end, rowsBefore: index.rowsBefore(number), block: isWhole ? block : undefined };
     }
   } finally {

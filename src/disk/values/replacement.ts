@@ -39,16 +39,18 @@ export function folderInUse(folder: string): string {
 }
 
 /**
- * `fill` writes everything to the new store and commits it. Nothing else may use `values` until the promise settles.
+ * `fill` writes everything to the new store and commits it, after `prepare` has put files into its folder. Nothing else may use `values` until the promise settles.
  */
 export async function replaceValues(
   values: StoredValues,
   folder: string,
   options: StoredValuesOptions,
   fill: (next: ValueStore) => Promise<void>,
+  prepare?: (folder: string) => Promise<void>,
 ): Promise<void> {
   const [next, old] = [nextOf(folder), oldOf(folder)];
   rmSync(next, whole);
+  await prepare?.(next);
   const filled = openStoredValues(next, options);
   try {
     await fill(filled);

@@ -1,8 +1,9 @@
 /** Reads the blocks of all value files in order, many of them with one read of the file. */
 import { readSync } from 'node:fs';
-import type { Bytes } from '../../base/bytes.js';
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import { viewed } from '../../wire/lz.js';
+import { damagedBytes } from '../damage.js';
 import { Block, type BlockWriter } from './block.js';
-import { corrupt } from './block-cache.js';
 import { type ValueFile, valueFileOf } from './value-file.js';
 import { type UnwrittenBlock, unwrittenAt } from './write-blocks.js';
 
@@ -22,8 +23,7 @@ export class ScanReader {
   #valueFileAt = 0;
   #blockAt = 0;
   #readBytes = firstReadBytes;
-  #buffer: Bytes = new Uint8Array(0);
-  #view: DataView = new DataView(new ArrayBuffer(0));
+  #buffer = viewed(noBytes);
   /** The part of a value file that is in `#buffer`. */
   #held: ValueFile | undefined;
   #from = 0;
@@ -68,12 +68,11 @@ export class ScanReader {
 
   /** The memory for reads. Before its first read, a reader can take over that of a finished one. */
   get buffer(): Bytes {
-    return this.#buffer;
+    return this.#buffer.bytes;
   }
 
   set buffer(bytes: Bytes) {
-    this.#buffer = bytes;
-    this.#view = new DataView(bytes.buffer);
+    this.#buffer = viewed(bytes);
   }
 
   nextBlock(): void {
@@ -128,18 +127,18 @@ export class ScanReader {
   #openStored(valueFile: ValueFile, offset: number): void {
     const end = valueFile.endOf(this.#blockAt);
     if (this.#held !== valueFile || this.#to < end || this.#from > offset) this.#read(valueFile, offset, end);
-    this.block.open(this.#buffer, this.#view, offset - this.#from, end - this.#from);
-    if (!this.block.isWhole()) throw corrupt(valueFile, offset, end);
+    if (!this.block.openStored(this.#buffer, offset - this.#from, end - this.#from, valueFile.dictionary))
+      throw damagedBytes(valueFile.path, offset, end);
   }
 
   #read(valueFile: ValueFile, offset: number, end: number): void {
     const length = Math.max(end - offset, Math.min(this.#readBytes, valueFile.writtenBytes - offset));
-    if (this.#buffer.length < length) {
+    if (this.buffer.length < length) {
       // Not a `Buffer`: callers copy values with `slice`, and `Buffer.slice` does not copy.
       this.buffer = new Uint8Array(length);
     }
-    const read = readSync(valueFile.file, this.#buffer, 0, length, offset);
-    if (read !== length) throw corrupt(valueFile, offset, offset + length);
+    const read = readSync(valueFile.file, this.buffer, 0, length, offset);
+    if (read !== length) throw damagedBytes(valueFile.path, offset, offset + length);
     this.#held = valueFile;
     this.#from = offset;
     this.#to = offset + length;

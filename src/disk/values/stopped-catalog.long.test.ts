@@ -1,7 +1,6 @@
-// Proves: the check that each start makes never refuses a catalog that a store has written. LMDB's lists of free pages
-// and its large values take many forms, and a false alarm would keep a sound member from starting.
+// Proves: the check that each start makes never refuses a catalog that a store has written.
 import { equal } from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -9,7 +8,6 @@ import { uint64Bytes } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { ValuesView } from '../../mvcc/value-store.js';
-import { catalogIn } from './catalog.js';
 import { checkCatalog } from './stopped-catalog.js';
 import { committed, openStoredValues, type StoredValues } from './stored-values.js';
 
@@ -25,14 +23,6 @@ function change(store: StoredValues, random: Random, keys: number): void {
     if (random.below(10) < deletes) store.deleteRecord('lease', key);
     else store.setRecord('lease', key, new Uint8Array(length));
   }
-}
-
-/** After a restart of the machine, LMDB trusts only the copy of its head that it wrote after a sync. */
-function imitateReboot(folder: string): void {
-  const bytes = readFileSync(catalogIn(folder));
-  const pageBytes = bytes.readUInt32LE(48);
-  for (const head of [0, pageBytes / 2, pageBytes]) bytes.writeUInt32LE(12345, head + 160);
-  writeFileSync(catalogIn(folder), bytes);
 }
 
 for (let seed = 1; seed <= Number(process.env.CATALOG_SEEDS ?? 4); seed++) {
@@ -58,7 +48,6 @@ for (let seed = 1; seed <= Number(process.env.CATALOG_SEEDS ?? 4); seed++) {
       if (random.oneIn(2)) view = store.view(() => {});
       else {
         await store.close();
-        if (random.oneIn(2)) imitateReboot(folder);
         equal(checkCatalog(folder), round);
         store = openStoredValues(folder, { onFatal });
         equal(readRecordedNumber(store, appliedKey), round);

@@ -75,12 +75,14 @@ class Pair {
     public stored: StoredValues,
   ) {}
 
+  valueFor = (length: number) => this.random.bytes(length);
+
   append(): void {
     this.main += this.random.oneIn(100) ? 6_000_000_000 : 1;
     const last = this.random.oneIn(4) ? this.random.below(4) : 0;
     for (let sub = 0; sub <= last; sub++) {
       const length = this.random.oneIn(60) ? 5000 + this.random.below(20_000) : this.random.below(300);
-      const value = this.random.bytes(length);
+      const value = this.valueFor(length);
       const row = { main: this.main, sub, tombstone: this.random.oneIn(5) };
       this.rows.push(row);
       for (const store of [this.plain, this.stored]) store.append(row.main, sub, row.tombstone, value);
@@ -146,6 +148,49 @@ test('both stores give the same answers, and committed changes survive a restart
     }
     await pair.stored.close();
   }
+});
+
+test('compressed files give the same answers and the same size, through drops, restarts and the way back', async () => {
+  for (const fileBytes of [150_000, 700_000]) {
+    const folder = newFolder();
+    const open = (compression: 'all' | 'undo') => openStoredValues(folder, { onFatal, fileBytes, compression });
+    const pair = new Pair(new Random(fileBytes), new MemoryValues(), open('all'));
+    const common = pair.random.bytes(500);
+    pair.valueFor = (length) => new Uint8Array(Buffer.alloc(3 * length, common)).fill(pair.main, 0, 9);
+    const files = () => pair.stored.files?.all ?? [];
+    while (files().length < 4) pair.append();
+    const sizeBytes = pair.stored.sizeBytes();
+    await committed(pair.stored);
+    for (; !files()[1]?.isCompressed; await new Promise((resolve) => setTimeout(resolve, 5))) pair.drop();
+    ok(statSync(files()[0]?.path ?? '').size < fileBytes / 5);
+    ok(pair.stored.sizeBytes() > 0.9 * sizeBytes, 'the quota counts uncompressed bytes');
+    for (const compression of ['all', 'undo', 'all'] as const) {
+      for (let i = 0; i < 50; i++) pair.drop();
+      await committed(pair.stored);
+      await pair.stored.close();
+      pair.stored = open(compression);
+      pair.append();
+      equal(await defragmented(pair.stored), undefined);
+      equal(
+        files().some((file) => file.isCompressed),
+        compression === 'all',
+      );
+      for (const { main, sub } of pair.rows) equal(hex(pair.stored.get(main, sub)), hex(pair.plain.get(main, sub)));
+      deepEqual(contents(pair.stored), contents(pair.plain));
+    }
+    await pair.stored.close();
+  }
+});
+
+test('files that do not compress are not copied', async () => {
+  const store = openStoredValues(newFolder(), { onFatal, fileBytes: 100_000, compression: 'all' });
+  const pair = new Pair(new Random(1), new MemoryValues(), store);
+  while (store.openFiles < 4) pair.append();
+  const [first, second] = store.files?.all ?? [];
+  await committed(store);
+  while (!second?.isRecoded) await new Promise(setImmediate);
+  equal(store.files?.all[0], first);
+  await store.close();
 });
 
 test('defragmentation reclaims the space of dropped revisions and keeps everything else', async () => {
@@ -493,6 +538,7 @@ test('dropped revisions do not count against the quota, and the files stay below
   ok(store.sizeBytes() > quotaBytes);
   equal(store.shrinkBelow(quotaBytes), true);
   for (let commits = 0; commits < 2000 && store.sizeBytes() > 0.9 * quotaBytes; commits++) {
+    store.setRecord('meta', utf8('commits'), utf8(`${commits}`));
     await committed(store);
     await new Promise(setImmediate);
   }

@@ -1,5 +1,5 @@
 /**
- * The value store on disk: revisions in append-only value files, everything else in the catalog, a small LMDB database.
+ * The value store on disk: revisions in append-only value files, everything else in the catalog.
  *
  *     append -> block of 4 KiB in memory -> [commit] -> value file, synced -> transaction of the catalog -> done
  *
@@ -15,18 +15,18 @@ import { check } from '../../base/check.js';
 import { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import { faultText } from '../../base/fault.js';
-import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from '../../mvcc/value-store.js';
+import type { RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { canMoveOpenFiles } from '../platform.js';
 import type { Room } from '../space/room.js';
 import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
 import { BlockCache } from './block-cache.js';
-import { packedEntryBytes } from './block-index.js';
-import { Catalog, catalogIn } from './catalog.js';
+import { Catalog } from './catalog.js';
 import { Changes } from './changes.js';
-import { type Collected, Collector } from './collector.js';
+import { type Collected, Collector, type Compression } from './collector.js';
 import { Committer } from './committer.js';
 import { freeBytesOf, HeldFiles } from './held-files.js';
+import type { Manifest } from './manifest.js';
 import { ScanReader } from './scan-reader.js';
 import { StoredView } from './stored-view.js';
 import { type ValueFile, valueFileOf } from './value-file.js';
@@ -34,10 +34,7 @@ import { ValueFiles } from './value-files.js';
 import { unwrittenAt } from './write-blocks.js';
 
 export interface StoredValuesOptions {
-  /**
-   * Called when a write or sync failed, or a commit has found damage. Nothing more is committed. Unless the store
-   * `canClose`, it must end the process before LMDB's own unhandled rejections do.
-   */
+  /** Called when a write or sync failed. Nothing more is committed. */
   readonly onFatal: (error: unknown) => void;
   /** Called when space could not be reclaimed. The store goes on, and tries again later. */
   readonly onCollectFailed?: (why: string) => void;
@@ -47,6 +44,8 @@ export interface StoredValuesOptions {
   readonly quotaBytes?: number | undefined;
   /** More than this is written to the files without waiting for a commit. */
   readonly unwrittenBytesMax?: number;
+  /** By default, `copies`. */
+  readonly compression?: Compression;
   readonly cacheBytes?: number | undefined;
   /** Without it, a full disk is a failure like any other. */
   readonly room?: Room;
@@ -87,13 +86,15 @@ export class StoredValues implements ValueStore {
   readonly checksum = checksum;
   /** The size of all blocks that were finished since the start. Unlike `sizeBytes`, it never falls. */
   appendedBytes = 0;
+  appendedRows = 0;
   readonly #room: Room | undefined;
+  readonly #compression: Compression;
   readonly #folder: string;
   readonly #onFatal: (error: unknown) => void;
   readonly #onCollectFailed: (why: string) => void;
   readonly #freeBytes: () => number;
   readonly #fileBytes: number;
-  readonly #quotaBytes: number;
+  quotaBytes: number;
   readonly #unwrittenBytesMax: number;
   readonly #cacheBytes: number;
   readonly #counters: DiskCounters;
@@ -112,12 +113,13 @@ export class StoredValues implements ValueStore {
   constructor(folder: string, options: StoredValuesOptions) {
     this.space = options.space;
     this.#room = options.room;
+    this.#compression = options.compression ?? 'copies';
     this.#folder = folder;
     this.#onFatal = options.onFatal;
     this.#counters = options.counters ?? new DiskCounters();
-    this.#quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
+    this.quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
     // The last file is never copied, so it must be a small part of the quota.
-    this.#fileBytes = Math.min(options.fileBytes ?? defaultFileBytes, Math.max(fileBytesMin, this.#quotaBytes / 16));
+    this.#fileBytes = Math.min(options.fileBytes ?? defaultFileBytes, Math.max(fileBytesMin, this.quotaBytes / 16));
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     this.#cacheBytes = options.cacheBytes ?? defaultCacheBytes;
     this.#cache = new BlockCache(this.#cacheBytes);
@@ -130,7 +132,7 @@ export class StoredValues implements ValueStore {
       this.#resume();
     } catch (cause) {
       // The last block is damaged. A repair sets the files aside, and the process goes on.
-      void this.#content.catalog.close();
+      this.#content.catalog.close();
       this.#content.valueFiles.close();
       throw cause;
     }
@@ -140,12 +142,18 @@ export class StoredValues implements ValueStore {
     const folder = this.#folder;
     const counters = this.#counters;
     const room = this.#room;
-    const catalog = new Catalog(catalogIn(folder), room);
+    const catalog: Catalog = new Catalog(folder, {
+      room,
+      valueFile: (number) => valueFiles.all.find((file) => file.number === number),
+      wake: () => committer.wake(),
+      failed: this.#onCollectFailed,
+    });
     const valueFiles = valueFilesOf(folder, catalog, room);
     const changes = new Changes();
     const held = this.#held;
     const between = async () => {
       await collector.place();
+      if (!collector.isStopped) await catalog.maintain();
       held.review();
       // A commit requested meanwhile has sealed its changes without writing them. The collector would take them for
       // committed.
@@ -161,6 +169,10 @@ export class StoredValues implements ValueStore {
       held,
       counters,
       room,
+      compression: this.#compression,
+      // The cache follows the memory limit, and has this size at 1 GiB.
+      mayUseThread: this.#cacheBytes >= defaultCacheBytes / 2,
+      isRoomy: () => (this.space?.headroom ?? Infinity) > 2,
       isCrowded: () => this.#isCrowded(),
       copied: () => committer.wake(),
       failed: this.#onCollectFailed,
@@ -176,8 +188,8 @@ export class StoredValues implements ValueStore {
    */
   #isCrowded(): boolean {
     const size = this.sizeBytes();
-    if (size <= 0.75 * this.#quotaBytes || this.#held.anyView) return false;
-    return size - this.sizeInUseBytes() > Math.max(size, this.#quotaBytes) / 10;
+    if (size <= 0.75 * this.quotaBytes || this.#held.anyView) return false;
+    return size - this.sizeInUseBytes() > Math.max(size, this.quotaBytes) / 10;
   }
 
   append(main: number, sub: number, tombstone: boolean, value: Bytes): void {
@@ -246,7 +258,7 @@ export class StoredValues implements ValueStore {
     this.#content.catalog.scan(bucket, from, visit);
   }
 
-  view(lost: () => void): ValuesView {
+  view(lost: () => void): StoredView {
     this.#finishBlock();
     const { catalog, valueFiles, changes } = this.#content;
     const view: StoredView = new StoredView({
@@ -283,6 +295,17 @@ export class StoredValues implements ValueStore {
     return collector.isStopped ? undefined : valueFiles;
   }
 
+  /** Like `files`, and undefined while a checkpoint replaces it. */
+  get manifest(): Manifest | undefined {
+    const { catalog } = this.#content;
+    return this.files === undefined || catalog.isSwitching ? undefined : catalog.manifest;
+  }
+
+  /** See `Catalog.rewrite`. */
+  rewriteCatalog(failed: () => void): void {
+    this.#content.catalog.rewrite(failed);
+  }
+
   /** One for each value file, including those that only views use. */
   get openFiles(): number {
     return this.#content.valueFiles.all.length + this.#held.count;
@@ -299,13 +322,14 @@ export class StoredValues implements ValueStore {
   }
 
   get memoryBytes(): number {
-    return this.#content.valueFiles.all.reduce((bytes, { index }) => bytes + index.count * packedEntryBytes, 0);
+    const { valueFiles, catalog } = this.#content;
+    return valueFiles.all.reduce((bytes, file) => bytes + file.memoryBytes, catalog.memoryBytes);
   }
 
   sizeInUseBytes(): number {
     // Not from `sizeBytes`, which still counts files that a copy is replacing.
     let total = this.#content.catalog.sizeBytes;
-    for (const valueFile of this.#content.valueFiles.all) total += valueFile.length - valueFile.droppedBytes;
+    for (const valueFile of this.#content.valueFiles.all) total += valueFile.plainBytes - valueFile.droppedBytes;
     return Math.round(total);
   }
 
@@ -328,18 +352,12 @@ export class StoredValues implements ValueStore {
     this.commit(() => {});
   }
 
-  /** False after a failed transaction of LMDB. */
-  get canClose(): boolean {
-    return !this.#content.catalog.hasFailed;
-  }
-
   /** Closes the files once no commit is running. Changes that were not committed are lost. */
   async close(): Promise<void> {
     await this.#untilIdle();
-    const { catalog, valueFiles, committer, collector } = this.#content;
-    if (committer.failed) await collector.discard();
+    const { catalog, valueFiles } = this.#content;
     this.#held.closeViews();
-    if (this.canClose) await catalog.close();
+    catalog.close();
     valueFiles.close();
   }
 
@@ -353,8 +371,8 @@ export class StoredValues implements ValueStore {
     if (!canMoveOpenFiles()) this.#held.giveUpAll();
     this.#held.unnamed();
     this.#held.add(valueFiles.all, (valueFile) => valueFile.close());
-    if (this.#held.anyView) this.#afterViews.push(() => void catalog.close());
-    else await catalog.close();
+    if (this.#held.anyView) this.#afterViews.push(() => catalog.close());
+    else catalog.close();
     swap();
     this.#content = this.#open();
     this.#cache = new BlockCache(this.#cacheBytes);
@@ -365,9 +383,10 @@ export class StoredValues implements ValueStore {
   }
 
   async #untilIdle(): Promise<void> {
-    const { committer, collector } = this.#content;
+    const { committer, collector, catalog } = this.#content;
     collector.stop();
     while (!committer.failed && (committer.isRunning || collector.isCopying)) await committer.runEnded();
+    await Promise.all([collector.close(), catalog.stop()]);
   }
 
   /** Prepares for appends after a start: they go to the last value file and must follow its last revision. */
@@ -385,7 +404,7 @@ export class StoredValues implements ValueStore {
         this.#writer.lastSub = this.#block.sub;
       }
     }
-    if (last === undefined || last.length >= this.#fileBytes) valueFiles.beginIfPossible();
+    if (last === undefined || last.isCompressed || last.length >= this.#fileBytes) valueFiles.beginIfPossible();
   }
 
   #finishBlock(): void {
@@ -393,6 +412,7 @@ export class StoredValues implements ValueStore {
     if (writer.isEmpty) return;
     const { valueFiles, changes } = this.#content;
     this.appendedBytes += writer.end - writer.start;
+    this.appendedRows += writer.rows;
     changes.addBlock(valueFiles.last, writer);
     if (valueFiles.last.length >= this.#fileBytes) valueFiles.beginIfPossible();
   }
@@ -441,7 +461,7 @@ function valueFilesOf(folder: string, catalog: Catalog, room: StoredValuesOption
   try {
     return new ValueFiles(folder, catalog, room);
   } catch (cause) {
-    void catalog.close();
+    catalog.close();
     throw cause;
   }
 }

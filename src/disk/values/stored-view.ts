@@ -6,9 +6,10 @@ import { noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { RecordVisitor, ValuesView, ValueVisitor } from '../../mvcc/value-store.js';
 import type { BlockWriter } from './block.js';
-import type { RecordsView } from './records-view.js';
+import { hasBit } from './block-index.js';
+import type { RecordsView } from './catalog.js';
 import { ScanReader } from './scan-reader.js';
-import { hasBit, type ValueFile } from './value-file.js';
+import type { ValueFile } from './value-file.js';
 import type { UnwrittenBlock } from './write-blocks.js';
 
 export interface StoredViewParts {
@@ -46,6 +47,16 @@ export class StoredView implements ValuesView {
     return this.#rows.has(valueFile);
   }
 
+  droppedIn(valueFile: ValueFile): Uint32Array {
+    return this.#dropped.get(valueFile) as Uint32Array;
+  }
+
+  /** For one who reads its files directly. Returns false if it is closed. */
+  markRead(): boolean {
+    this.readMs = this.#parts.nowMs();
+    return !this.#closed;
+  }
+
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
     check(!this.#closed, 'a closed view is not read');
     this.readMs = this.#parts.nowMs();
@@ -53,7 +64,7 @@ export class StoredView implements ValuesView {
     for (reader.begin(main, sub); reader.hasBlock; reader.nextBlock()) {
       const { block, valueFile, rowsBefore } = reader;
       const rows = this.#rows.get(valueFile) as number;
-      const dropped = this.#dropped.get(valueFile) as Uint32Array;
+      const dropped = this.droppedIn(valueFile);
       for (; block.hasRow; block.next()) {
         const row = rowsBefore + block.position;
         const here = block.main;

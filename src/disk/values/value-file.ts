@@ -2,13 +2,15 @@
  * One file of stored revisions, with the positions of its blocks and the rows that were dropped. Value files are
  * ordered by revision, and only the last one grows.
  */
+
 import { closeSync, constants, fstatSync, ftruncateSync, openSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { DamagedFile, missingFrom } from '../damage.js';
+import type { Viewed } from '../../wire/lz.js';
+import { DamagedFile, damagedBytes, missingFrom } from '../damage.js';
 import { codeOf } from '../platform.js';
 import { withDescriptor } from '../spare-descriptors.js';
-import type { BlockWriter } from './block.js';
-import { BlockIndex } from './block-index.js';
+import { type BlockWriter, dictionaryIn, readHead } from './block.js';
+import { BlockIndex, hasBit, packedEntryBytes } from './block-index.js';
 import type { UnwrittenBlock } from './write-blocks.js';
 
 export class ValueFile {
@@ -19,6 +21,10 @@ export class ValueFile {
   /** Size of all finished blocks, and how much of it is in the file. */
   length = 0;
   writtenBytes = 0;
+  /** What `length` would be without compression. Quotas and `droppedBytes` count such bytes. */
+  plainBytes = 0;
+  /** Set once this process has tried to compress its rows. */
+  isRecoded = false;
   rows = 0;
   droppedRows = 0;
   /** Size of the dropped rows. */
@@ -27,11 +33,29 @@ export class ValueFile {
   dropLists = 0;
   /** One bit per row: 1 when dropped. */
   #dropped = new Uint32Array(0);
+  #dictionary: Viewed | undefined;
 
   constructor(folder: string, number: number) {
     this.number = number;
     this.path = join(folder, valueFileName(number));
     this.file = withDescriptor(() => openForUse(this.path));
+  }
+
+  get isCompressed(): boolean {
+    return this.index.dictionaryBytes > 0;
+  }
+
+  /** It is read when it is first needed. */
+  get dictionary(): Viewed | undefined {
+    if (this.#dictionary !== undefined || !this.isCompressed) return this.#dictionary;
+    const head = readHead(this.file, this.index.dictionaryBytes);
+    this.#dictionary = dictionaryIn(head);
+    if (this.#dictionary === undefined) throw damagedBytes(this.path, 0, head.length);
+    return this.#dictionary;
+  }
+
+  get memoryBytes(): number {
+    return this.index.count * packedEntryBytes + (this.#dictionary?.bytes.length ?? 0);
   }
 
   get firstMain(): number {
@@ -100,6 +124,7 @@ export class ValueFile {
     this.index.add(firstMain, firstSub, this.length, this.rows, isDense);
     this.rows += rows;
     this.length += end - start;
+    this.plainBytes += end - start;
     writer.finish();
     return block;
   }
@@ -145,12 +170,6 @@ function openForUse(path: string): number {
     if (cause instanceof Error && 'code' in cause && cause.code === 'EROFS') return openSync(path, constants.O_RDONLY);
     throw cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFrom(dirname(path), cause) : cause;
   }
-}
-
-/** Whether a row is in a bit set of rows. */
-export function hasBit(bits: Uint32Array, at: number): boolean {
-  const word = at >>> 5;
-  return word < bits.length && ((bits[word] as number) & (1 << (at & 31))) !== 0;
 }
 
 export function valueFileName(number: number): string {

@@ -21,20 +21,17 @@ export class ValueFiles {
   constructor(folder: string, catalog: Catalog, room?: Room) {
     this.#room = room;
     this.#folder = folder;
-    for (const { number, length, droppedBytes, rows, dropLists } of catalog.valueFiles()) {
-      const valueFile = new ValueFile(folder, number);
-      this.#all.push(valueFile);
-      Object.assign(valueFile, { length, rows, dropLists });
-      try {
-        catalog.readIndex(valueFile);
-        if (dropLists > 0) catalog.eachDropped(number, (row) => valueFile.markDropped(row, 0));
-        valueFile.droppedBytes = droppedBytes;
+    try {
+      catalog.loadValueFiles((stored) => {
+        const valueFile = Object.assign(new ValueFile(folder, stored.number), stored);
+        this.#all.push(valueFile);
+        this.#nextNumber = Math.max(this.#nextNumber, stored.number + 1);
         valueFile.settle();
-      } catch (cause) {
-        this.close();
-        throw cause;
-      }
-      this.#nextNumber = Math.max(this.#nextNumber, number + 1);
+        return valueFile;
+      });
+    } catch (cause) {
+      this.close();
+      throw cause;
     }
     this.#all.sort((a, b) => a.firstMain - b.firstMain || a.firstSub - b.firstSub);
     this.#deleteUnknown();
@@ -57,9 +54,9 @@ export class ValueFiles {
     return this.#all.at(-1) as ValueFile;
   }
 
-  /** Total size. Every put checks it against the quota, so it is not summed up here. */
+  /** Total size without compression. Every put checks it against the quota, so it is not summed up here. */
   get bytes(): number {
-    return this.#fullBytes + this.last.length;
+    return this.#fullBytes + this.last.plainBytes;
   }
 
   /** Starts a new file for further appends. */
@@ -94,7 +91,7 @@ export class ValueFiles {
 
   /** Recomputes the size without the files that were replaced. */
   measure(): void {
-    this.#fullBytes = this.#all.slice(0, -1).reduce((bytes, { length }) => bytes + length, 0);
+    this.#fullBytes = this.#all.slice(0, -1).reduce((bytes, { plainBytes }) => bytes + plainBytes, 0);
   }
 
   close(): void {

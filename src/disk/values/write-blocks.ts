@@ -44,15 +44,24 @@ export function writeBlocksNow(blocks: readonly UnwrittenBlock[]): void {
 export async function writeBlocks(blocks: readonly UnwrittenBlock[], repeat?: Repeat): Promise<void> {
   const files = new Set<number>();
   for (const { file, bytes, offset } of writesOf(blocks)) {
-    try {
-      await writeFully(file, bytes, offset);
-    } catch (cause) {
-      if (repeat === undefined) throw cause;
-      await repeat(cause, bytes.length, () => writeFullyNow(file, bytes, offset));
-    }
+    await writeWithRoom(file, bytes, offset, repeat);
     files.add(file);
   }
   for (const file of files) await syncFile(file);
+}
+
+export async function writeWithRoom(
+  file: number,
+  bytes: Bytes,
+  offset: number,
+  repeat: Repeat | undefined,
+): Promise<void> {
+  try {
+    await writeFully(file, bytes, offset);
+  } catch (cause) {
+    if (repeat === undefined) throw cause;
+    await repeat(cause, bytes.length, () => writeFullyNow(file, bytes, offset));
+  }
 }
 
 export async function writeFully(file: number, bytes: Bytes, offset: number): Promise<void> {

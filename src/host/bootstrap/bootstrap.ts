@@ -3,6 +3,7 @@
  * running cluster, which assigns its id, or one that has lost its data. A member with a log does not need this.
  */
 
+import { noQuotaPath } from '../../apply/quota.js';
 import { faultText } from '../../base/fault.js';
 import type { Parsed } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
@@ -56,13 +57,41 @@ export interface Bootstrap {
   readonly founders: readonly Member[];
   /** Members to contact until the log says who the members are. */
   readonly members: readonly Member[];
+  /** A member of the running cluster says that it was founded without a quota. */
+  readonly hasNoQuota?: boolean;
 }
 
 /** Rejects with etcd's text if this member cannot start. */
 export async function bootstrapCluster(options: BootstrapOptions): Promise<Bootstrap> {
   const { discovery } = options;
   const named = discovery === undefined ? options : { ...options, ...(await discover(discovery, options)) };
-  return named.state === 'new' || named.replacement !== undefined ? foundOrJoin(named) : joinCluster(named);
+  const found = await (named.state === 'new' || named.replacement !== undefined
+    ? foundOrJoin(named)
+    : joinCluster(named));
+  if (found.founders.length > 0) return found;
+  return { ...found, hasNoQuota: await hasNoQuota(found, options) };
+}
+
+/**
+ * A member with a lower quota than its cluster would stop all writes, so silence is no answer. Other programs and older
+ * versions respond with 404.
+ */
+async function hasNoQuota(
+  { members, identity }: Bootstrap,
+  { requestTimeoutMs, dialing }: BootstrapOptions,
+): Promise<boolean> {
+  const urls = members.flatMap((member) => (member.id !== identity.memberId && hasRun(member) ? member.peerUrls : []));
+  let isAnswered = urls.length === 0;
+  const saysSo = async (url: string) => {
+    const { status, body } = await get(url, noQuotaPath, { timeoutMs: requestTimeoutMs, dialing });
+    isAnswered ||= status === 200 || status === 404;
+    if (body.trim() !== 'true') throw new Error('it has a quota');
+    return true;
+  };
+  if (await Promise.any(urls.map(saysSo)).catch(() => false)) return true;
+  if (!isAnswered)
+    throw new Error('cannot fetch cluster info from peer urls: no member has said whether the cluster has a quota');
+  return false;
 }
 
 /** Waits until the others have said whether this member is new. */

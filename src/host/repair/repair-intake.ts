@@ -1,9 +1,12 @@
 /** Lets the status of a repair say why the database of a peer could not be stored. */
+
 import type { DiskCounters } from '../../base/counters.js';
+import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { makeDurableFolders } from '../../disk/make-folders.js';
 import { ReceivedDatabase } from '../../disk/received-database.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
+import { type FileIntake, IncomingFiles } from '../../disk/transfer/incoming-files.js';
 import { freeBytesOf } from '../../disk/values/held-files.js';
 import type { RepairDirectory } from '../../member/repair/directory.js';
 import { snapFolderIn } from '../../member/repair/replacement.js';
@@ -40,9 +43,14 @@ export function reportingIntake(intake: DatabaseIntake, directory: RepairDirecto
 }
 
 /** For a member whose server does not run. It takes no database that it has not asked for. */
-export function rebuildIntake(directory: RepairDirectory, index: number, counters: DiskCounters): DatabaseIntake {
+export function rebuildIntake(
+  directory: RepairDirectory,
+  index: number,
+  counters: DiskCounters,
+  transfer?: string,
+): DatabaseIntake {
   if (directory.progress.status?.phase === 'receiving')
-    return reportingIntake(countedIntake(directory, index, counters), directory);
+    return reportingIntake(countedIntake(directory, index, counters, transfer), directory);
   const refusal = 'this member has halted';
   return {
     write: (_piece, written) => setImmediate(written, refusal),
@@ -51,14 +59,21 @@ export function rebuildIntake(directory: RepairDirectory, index: number, counter
   };
 }
 
-function countedIntake({ options, progress }: RepairDirectory, index: number, counters: DiskCounters): DatabaseIntake {
+function countedIntake(
+  { options, progress }: RepairDirectory,
+  index: number,
+  counters: DiskCounters,
+  transfer?: string,
+): DatabaseIntake {
   makeDurableFolders(snapFolderIn(options));
-  const intake = new ReceivedDatabase(snapFolderIn(options), index, counters);
+  const intake = new ReceivedDatabase(snapFolderIn(options), index, counters, undefined, transfer);
+  // An earlier snapshot of this index may be the damaged one.
+  intake.displacesEarlier = true;
   let receivedBytes = 0;
   return {
     write(piece, written) {
       receivedBytes += piece.length;
-      progress.update({ receivedBytes });
+      if (transfer === undefined) progress.update({ receivedBytes });
       intake.write(piece, written);
     },
     finish(kept) {
@@ -71,5 +86,39 @@ function countedIntake({ options, progress }: RepairDirectory, index: number, co
       );
     },
     abort: () => intake.abort(),
+  };
+}
+
+/** Like `rebuildIntake`, for the files that come before the database. */
+export function rebuildFileIntake(directory: RepairDirectory): FileIntake | undefined {
+  if (directory.progress.status?.phase !== 'receiving') return undefined;
+  makeDurableFolders(snapFolderIn(directory.options));
+  return reportingFileIntake(IncomingFiles.in(snapFolderIn(directory.options)), directory);
+}
+
+export function reportingFileIntake(
+  intake: FileIntake | undefined,
+  directory: RepairDirectory | undefined,
+): FileIntake | undefined {
+  if (intake === undefined || directory?.progress.isActive !== true) return intake;
+  const { progress, options } = directory;
+  const note = (cause: unknown) => {
+    if (lackOfSpace.test(faultText(cause))) progress.blocked(noSpaceFailure, freeBytesOf(snapFolderIn(options)));
+    throw cause;
+  };
+  const count = (bytes: number) => progress.update({ receivedBytes: (progress.status?.receivedBytes ?? 0) + bytes });
+  return {
+    async begin(lengths) {
+      const begun = await intake.begin(lengths).catch(note);
+      progress.unblocked();
+      progress.update({ receivedBytes: 0 });
+      return begun;
+    },
+    write: (place, bytes) => intake.write(place, bytes).then(() => count(bytes.length), note),
+    async has(place, length, hash) {
+      const isThere = await intake.has(place, length, hash);
+      if (isThere) count(length);
+      return isThere;
+    },
   };
 }

@@ -66,8 +66,7 @@ test('CVE-2020-15113', { skip: process.platform === 'win32' && 'Windows has no m
   const modeOf = (path: string) => (statSync(path).mode & 0o777).toString(8);
   for (const name of readdirSync(dir, { recursive: true, encoding: 'utf8' })) {
     const path = join(dir, name);
-    // The lock file of LMDB contains no data.
-    if (!name.endsWith('-lock')) equal(modeOf(path), statSync(path).isDirectory() ? '700' : '600', name);
+    equal(modeOf(path), statSync(path).isDirectory() ? '700' : '600', name);
   }
   chmodSync(dir, 0o755);
   const log = new RecordingLogger();

@@ -23,6 +23,7 @@ export function guardedDump(dump: DatabaseDump, boundary: Boundary): DatabaseDum
     get sizeBytes() {
       return dump.sizeBytes;
     },
+    omitRevisions: () => dump.omitRevisions(),
     plan: (bytes) => guarded(() => dump.plan(bytes), false),
     next: (bytes) => guarded(() => dump.next(bytes), noBytes),
     whenLost(listener) {

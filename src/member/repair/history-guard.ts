@@ -12,7 +12,7 @@ import type { Restoring } from '../snapshot/restoring.js';
 import type { World } from '../world.js';
 import type { RepairDirectory } from './directory.js';
 import { contradictionIn, type HistoryMark, markOf, type OwnHistory } from './history.js';
-import { contradictedRevision, sampleOf } from './snapshot-history.js';
+import { contradictedRevision } from './snapshot-history.js';
 import { askPeer } from './survey.js';
 
 const timeoutMs = 2000;
@@ -23,7 +23,7 @@ export interface HistoryGuardParts {
   readonly member: Replica;
   readonly store: Store;
   readonly restoring: Restoring;
-  readonly world: Pick<World, 'peers' | 'inspectReceived'>;
+  readonly world: Pick<World, 'peers' | 'sampleReceived'>;
   readonly boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
   /** Data that a quorum has found to differ says nothing about the history. */
@@ -140,7 +140,7 @@ export class HistoryGuard {
     const { raft } = member.node;
     const index = snapshot?.metadata.index ?? 0;
     if (restoring.active || this.#parts.hasDiffered() || term < raft.term || index <= raft.log.committed) return true;
-    const sample = world.inspectReceived?.(index, (database) => sampleOf(database, store.revision));
+    const sample = world.sampleReceived?.(index, store.revision);
     const revision = sample && contradictedRevision(sample, store);
     if (revision === undefined) return sample !== undefined;
     const error = `the snapshot of leader ${idToHex(from)} contradicts revision ${revision} of this member`;

@@ -35,7 +35,7 @@ const lostTicks = 3;
 
 export interface RepairParts {
   readonly link: LifecycleLink | undefined;
-  readonly world: Pick<World, 'send' | 'peers' | 'inspectReceived'>;
+  readonly world: Pick<World, 'send' | 'peers' | 'sampleReceived'>;
   readonly log: Logger;
   readonly member: Replica;
   readonly store: Store;

@@ -17,6 +17,8 @@ export interface DatabaseDump {
    * known.
    */
   plan(bytes: number): boolean;
+  /** Leaves the revisions out, because they are sent as files. Must be called before `plan`. */
+  omitRevisions(): void;
   /** The size of the file. */
   readonly sizeBytes: number;
   /** Returns the next piece, about `bytes` long, or undefined at the end of the file. */

@@ -76,6 +76,7 @@ class ValuesDump implements DatabaseDump {
   #walk: Walk;
   #layout: BoltLayout | undefined;
   #writer: BoltWriter | undefined;
+  #hasRevisions = true;
   #whole = false;
   #closed = false;
   #lost = () => {};
@@ -94,6 +95,11 @@ class ValuesDump implements DatabaseDump {
   get sizeBytes(): number {
     check(this.#layout !== undefined, 'the size of a dump is known only after it is planned');
     return this.#layout.sizeBytes;
+  }
+
+  omitRevisions(): void {
+    this.#hasRevisions = false;
+    this.#walk = this.#newWalk(planSink(this.#plan));
   }
 
   plan(bytes: number): boolean {
@@ -129,7 +135,7 @@ class ValuesDump implements DatabaseDump {
   }
 
   /**
-   * Copies records, so that the store's read transaction can end. It must not stay open until a slow client has received
+   * Copies records, so that the view of them can be closed. It must not stay open until a slow client has received
    * the whole dump.
    */
   #copy(bucket: keyof Copies, bytes: number): void {
@@ -152,11 +158,20 @@ class ValuesDump implements DatabaseDump {
     // A member that finds more entries in the rest of the database got it from one that does not keep the v2 store.
     const { v2 } = this.#copies;
     if (v2.end > 0) v2.add(v2TakenKey, uint64Bytes(this.index));
-    this.#view.closeRecords();
+    if (this.#hasRevisions) this.#view.closeRecords();
+    else this.#view.close();
   }
 
   #newWalk(sink: Sink): Walk {
-    return new Walk({ view: this.#view, few: this.#few, copies: this.#copies, endMain: this.revision + 1 }, sink);
+    return new Walk(
+      {
+        view: this.#hasRevisions ? this.#view : undefined,
+        few: this.#few,
+        copies: this.#copies,
+        endMain: this.revision + 1,
+      },
+      sink,
+    );
   }
 
   #begin(layout: BoltLayout, bytes: number): BoltWriter {
@@ -192,7 +207,7 @@ function writerSink(writer: BoltWriter): Sink {
 
 /** The data that a walk visits. */
 interface Content {
-  readonly view: ValuesView;
+  readonly view: ValuesView | undefined;
   readonly few: FewRecords;
   readonly copies: Copies;
   readonly endMain: number;
@@ -225,7 +240,7 @@ class Walk {
       if (!this.#begun) this.#sink.begin(utf8(bucket));
       this.#begun = true;
       this.#cut = false;
-      if (bucket === buckets.key) view.scan(this.#main, this.#sub, endMain, this.#visitRevision);
+      if (bucket === buckets.key) view?.scan(this.#main, this.#sub, endMain, this.#visitRevision);
       else if (bucket === buckets.lease || bucket === buckets.v2) this.#visitCopies(copies[bucket]);
       else for (const [key, value] of few.get(bucket) ?? []) this.#sink.record(key, value);
       if (this.#cut) return false;

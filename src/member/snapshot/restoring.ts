@@ -7,6 +7,7 @@
  * Components with such work are notified as followers. Afterwards, the member is in the same state as if it had applied
  * every entry up to the snapshot's index.
  */
+
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import type { AuthStore } from '../../auth/store.js';
 import { check } from '../../base/check.js';
@@ -15,6 +16,7 @@ import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
+import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import type { KeyIndex } from '../../mvcc/key-index.js';
 import { StoreLoader } from '../../mvcc/loader.js';
 import type { Store } from '../../mvcc/store.js';
@@ -38,7 +40,7 @@ export interface RestoringFollower {
 }
 
 export interface RestoringParts {
-  readonly world: Pick<World, 'restore'>;
+  readonly world: Pick<World, 'restore' | 'loadIndex'>;
   readonly log: Logger;
   readonly committer: StateCommitter;
   readonly applier: Applier;
@@ -136,13 +138,16 @@ export class Restoring {
     log.info('applySnapshot: opened snapshot backend');
     const recorded = readRecordedNumber(store.values, appliedKey);
     check(recorded <= metadata.index, 'the database of a snapshot is not newer than the snapshot');
+    // The old index must be free to go before another is loaded.
     store.reset(newIndex());
+    const saved = store.index instanceof PagedKeyIndex ? this.#parts.world.loadIndex?.() : undefined;
+    if (saved !== undefined) store.reset(saved.index);
     log.info('restoring lease store');
     leases.clear();
     this.#leasesLoaded = false;
     v2.clear();
     this.#v2Loaded = false;
-    this.#loader = new StoreLoader(store);
+    this.#loader = new StoreLoader(store, saved?.revision);
   }
 
   #finish(snapshot: Snapshot): void {

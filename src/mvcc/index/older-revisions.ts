@@ -40,6 +40,8 @@ const tombstoneBit = 0x8000_0000;
 const defaultChunkRecordsLog2 = 19;
 
 export class OlderRevisions {
+  /** Told of each existing record before it is changed. */
+  beforeChange: ((record: number) => void) | undefined = undefined;
   readonly #chunks: Uint32Array[] = [];
   readonly #shift: number;
   readonly #mask: number;
@@ -154,6 +156,7 @@ export class OlderRevisions {
     for (;;) {
       let next = this.#back(at);
       if (!this.#isNewer(next, revision)) {
+        this.beforeChange?.(at);
         this.#chunkOf(at)[this.#at(at) + 2] = noRecord;
         next = this.#before(at);
         if (!this.#isNewer(next, revision)) {
@@ -201,6 +204,7 @@ export class OlderRevisions {
   }
 
   setOlder(record: number, older: number): void {
+    this.beforeChange?.(record);
     this.#chunkOf(record)[this.#at(record) + 3] = older;
   }
 
@@ -234,7 +238,7 @@ export class OlderRevisions {
   }
 
   give(record: number): void {
-    this.#chunkOf(record)[this.#at(record) + 3] = this.#freeHead;
+    this.setOlder(record, this.#freeHead);
     this.#freeHead = record;
     this.#freeCount++;
   }
@@ -249,7 +253,7 @@ export class OlderRevisions {
     return { taken: this.#taken, freeHead: this.#freeHead, freeCount: this.#freeCount };
   }
 
-  /** Allocates as many records as another instance had. Their bytes are then written into `parts`. */
+  /** Allocates as many records as another instance had. Their bytes are then written through `bytesOf`. */
   resize({ taken, freeHead, freeCount }: PoolMarks): void {
     this.#taken = taken;
     this.#freeHead = freeHead;
@@ -258,11 +262,14 @@ export class OlderRevisions {
     while (taken > 1 && this.#chunks.length << this.#shift < taken) this.#addChunk();
   }
 
-  /** The memory of all records ever allocated, in order. */
-  parts(): Bytes[] {
-    const end = this.#taken * recordWords * 4;
-    const chunkBytes = (this.#mask + 1) * recordWords * 4;
-    return this.#chunks.map(({ buffer }, at) => new Uint8Array(buffer, 0, Math.min(chunkBytes, end - at * chunkBytes)));
+  /** The memory of the records [from, to). */
+  bytesOf(from: number, to: number): Bytes[] {
+    const parts: Bytes[] = [];
+    for (let first = from, end = from; first < to; first = end) {
+      end = Math.min(to, (first | this.#mask) + 1);
+      parts.push(new Uint8Array(this.#chunkOf(first).buffer, 4 * this.#at(first), 4 * recordWords * (end - first)));
+    }
+    return parts;
   }
 
   #addChunk(): void {
@@ -272,6 +279,7 @@ export class OlderRevisions {
   #take(): number {
     if (this.#freeHead !== noRecord) {
       const record = this.#freeHead;
+      this.beforeChange?.(record);
       this.#freeHead = this.older(record);
       this.#freeCount--;
       return record;

@@ -95,7 +95,7 @@ class Driven {
 
 /** Saves the index and loads it, as in a restart after an orderly stop. */
 function restarted(index: PagedKeyIndex): PagedKeyIndex {
-  const file = Buffer.concat([...writeSavedIndex(index, { revision: 1, compactRevision: 0 })]);
+  const file = Buffer.concat([...writeSavedIndex(index, { revision: 1, compactRevision: 0 })].flat());
   let at = 0;
   const loaded = readSavedIndex((bytes) => {
     bytes.set(file.subarray(at, at + bytes.length));

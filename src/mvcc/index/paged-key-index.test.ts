@@ -374,7 +374,7 @@ test('a saved index can be loaded again, even in the middle of a compaction, and
       twin.plain.compact(twin.main);
       twin.index.compact(twin.main, undefined, 5, () => {});
     }
-    const file = concatBytes([...writeSavedIndex(twin.index, { revision: twin.main, compactRevision: 7 })]);
+    const file = concatBytes([...writeSavedIndex(twin.index, { revision: twin.main, compactRevision: 7 })].flat());
     const loaded = readSavedIndex(reader(file), random.oneIn(5) ? undefined : small);
     if (loaded === undefined) throw new Error('the saved index was refused');
     deepEqual([loaded.revision, loaded.compactRevision], [twin.main, 7]);
@@ -388,5 +388,29 @@ test('a saved index can be loaded again, even in the middle of a compaction, and
     file[at] = (file[at] as number) ^ (1 + random.below(255));
     equal(readSavedIndex(reader(file), small), undefined);
     equal(readSavedIndex(reader(file.subarray(0, at)), small), undefined);
+  });
+});
+
+test('an index that changes while it is saved is loaded as it was at the beginning', () => {
+  forSeeds(12, (random) => {
+    const twin = new Twin(random, random.pick(keyMakers));
+    const change = () => {
+      for (let step = 0; step < 150; step++) {
+        if (random.oneIn(60)) twin.compact();
+        else twin.write();
+      }
+    };
+    const marks = { revision: 1, compactRevision: 0 };
+    const contentOf = (index: PagedKeyIndex) => {
+      index.tree.pool.bytesOf(index.tree.scratchPage).fill(0);
+      return Buffer.concat([...writeSavedIndex(index, marks)].flat());
+    };
+    change();
+    const before = contentOf(twin.index);
+    const writing = writeSavedIndex(twin.index, marks);
+    const header = writing.next().value;
+    change();
+    const loaded = readSavedIndex(reader(concatBytes([header, ...writing].flat())));
+    equal(loaded && contentOf(loaded.index).equals(before), true);
   });
 });

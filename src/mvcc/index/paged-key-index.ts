@@ -43,6 +43,7 @@ export class PagedKeyIndex implements KeyIndex {
   readonly #lastPut = new LeafEntry();
   /** Number of active scans. A visitor may start another scan, so each depth has its own window. */
   #scans = 0;
+  #beforePageChange: ((page: number) => void) | undefined;
   readonly #scanWindows: ScanWindow[] = [];
 
   constructor(options: PagedKeyIndexOptions = {}) {
@@ -74,6 +75,17 @@ export class PagedKeyIndex implements KeyIndex {
     this.#liveKeys = liveKeys;
   }
 
+  /** The watcher is told of each page and record before it changes, and of some pages that are only read. */
+  watchChanges(watcher: { page(page: number): void; record(record: number): void } | undefined): void {
+    this.tree.pool.beforeUse = this.#beforePageChange = watcher?.page;
+    this.history.beforeChange = watcher?.record;
+  }
+
+  #beginChange(): void {
+    check(this.#scans === 0, 'the visitor of a scan does not change the index');
+    this.tree.pool.beforeUse = this.#beforePageChange;
+  }
+
   find(key: Bytes, into: KeyState): boolean {
     if (!this.#locate(key) || this.#entry.isDead) return false;
     this.#entry.fill(into);
@@ -90,7 +102,7 @@ export class PagedKeyIndex implements KeyIndex {
   }
 
   put(key: Bytes, main: number, sub: number, lease: LeaseId, into: KeyState): LeaseId {
-    check(this.#scans === 0, 'the visitor of a scan does not change the index');
+    this.#beginChange();
     const entry = this.#lastPut;
     const tails = (lease === noLease ? 0 : leaseTail) | (sub === 0 ? 0 : subTail);
     let create = main;
@@ -129,7 +141,7 @@ export class PagedKeyIndex implements KeyIndex {
   }
 
   tombstone(key: Bytes, main: number, sub: number): boolean {
-    check(this.#scans === 0, 'the visitor of a scan does not change the index');
+    this.#beginChange();
     if (!this.#locate(key) || this.#entry.isDead) return false;
     const entry = this.#entry;
     this.#widen(key, entry, lifeTail | (sub === 0 ? 0 : subTail));
@@ -214,7 +226,7 @@ export class PagedKeyIndex implements KeyIndex {
   }
 
   compact(revision: number, from: Bytes | undefined, maxKeys: number, dropped: DroppedVisitor): Bytes | undefined {
-    check(this.#scans === 0, 'the visitor of a scan does not change the index');
+    this.#beginChange();
     check(maxKeys > 0, 'a slice of a compaction handles at least one key');
     return this.compaction.slice(revision, from ?? noBytes, maxKeys, dropped);
   }
@@ -332,6 +344,8 @@ class ScanWindow {
   }
 
   begin(tree: PageTree, key: Bytes, end: Bytes | undefined, keysMax = Number.POSITIVE_INFINITY): void {
+    // A scan changes nothing, and may read every page. The next change sets this again.
+    tree.pool.beforeUse = undefined;
     this.#left = keysMax;
     this.#endLeaf = noPage;
     if (end !== undefined) {

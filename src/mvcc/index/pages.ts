@@ -38,6 +38,8 @@ export class Chunk {
 }
 
 export class PagePool {
+  /** Told of each page before it is read or changed. */
+  beforeUse: ((page: number) => void) | undefined = undefined;
   readonly #chunks: Chunk[] = [];
   readonly #chunkShift: number;
   readonly #chunkMask: number;
@@ -53,6 +55,7 @@ export class PagePool {
   }
 
   chunkOf(page: number): Chunk {
+    this.beforeUse?.(page);
     return this.#chunks[page >>> this.#chunkShift] as Chunk;
   }
 
@@ -100,7 +103,7 @@ export class PagePool {
     return { taken: this.#taken, freeHead: this.#freeHead, freeCount: this.#freeCount };
   }
 
-  /** Gives the pool the size of another one, whose bytes are then written into `parts`. */
+  /** Gives the pool the size of another one, whose bytes are then written through `bytesOf`. */
   resize({ taken, freeHead, freeCount }: PoolMarks): void {
     this.#taken = taken;
     this.#freeHead = freeHead;
@@ -108,11 +111,11 @@ export class PagePool {
     while (this.#chunks.length << this.#chunkShift < taken) this.#addChunk();
   }
 
-  /** The memory of all pages ever allocated, in order. */
-  parts(): Bytes[] {
-    const end = this.#taken * pageBytes;
-    const chunkBytes = pageBytes << this.#chunkShift;
-    return this.#chunks.map(({ bytes }, at) => bytes.subarray(0, Math.min(chunkBytes, end - at * chunkBytes)));
+  bytesOf(page: number): Bytes {
+    return (this.#chunks[page >>> this.#chunkShift] as Chunk).bytes.subarray(
+      this.baseOf(page),
+      this.baseOf(page) + pageBytes,
+    );
   }
 
   #addChunk(): void {

@@ -1,28 +1,35 @@
 /**
- * The index as a file, so that a start need not read all values. The file holds pages and records exactly as they are
- * in memory.
+ * The index as a file, so that a start need not read all values. It has pages and records exactly as they are in memory.
  *
  *     header 128   magic, version, then state as doubles in the machine's byte order
- *     pages        4096 each
- *     records      28 each
+ *     batches      count 4 | the numbers of up to 63 units, 4 each | their bytes
  *     checksum 4   CRC-32C of everything before
  *
- * A defective file is ignored, and so is one from a machine with another byte order, because the index can be rebuilt
- * from the values.
+ * A unit is a page or a run of records. The index may change while it is saved: a unit is copied before its first change,
+ * out of its turn. So the file shows the moment at which it began.
+ *
+ * A defective file is ignored, and so is one from a machine with another byte order, because the index can be rebuilt.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
+import type { Checksum } from '../../wire/wal/format.js';
 import { readCompactions } from '../compaction.js';
+import type { Store } from '../store.js';
 import type { ValueStore } from '../value-store.js';
 import { recordWords } from './older-revisions.js';
 import { PagedKeyIndex, type PagedKeyIndexOptions } from './paged-key-index.js';
 import { pageBytes } from './pages.js';
 
 const magic = 0x71_69_64_78;
-/** Version 2 added milestones to long histories. */
-const version = 2;
+const version = 3;
 const headerBytes = 128;
 const recordBytes = recordWords * 4;
+const recordsPerUnit = 128;
+const unitsPerBatch = 63;
+const listBytes = 4 + 4 * unitsPerBatch;
+const batchBytes = listBytes + unitsPerBatch * pageBytes;
+/** Copies that wait to be written may take this much, and a sixteenth of the index. */
+const waitingBytesMin = 8 << 20;
 /** Far more than any index that fits into memory. Protects from allocating memory for a corrupt count. */
 const takenMax = 0x4000_0000;
 
@@ -30,30 +37,138 @@ const takenMax = 0x4000_0000;
 export interface IndexedRevisions {
   readonly revision: number;
   readonly compactRevision: number;
+  /** The checksum of the first value of `revision`. It tells this history from another. */
+  readonly valueSum?: number | undefined;
 }
 
 export interface SavedIndex extends IndexedRevisions {
   readonly index: PagedKeyIndex;
 }
 
+/** Undefined if the index cannot be saved now. During a compaction, it lacks revisions that the values still have. */
+export function indexToSave({
+  index,
+  revision,
+  compactedRevision,
+  compactor,
+  isChanging,
+  values,
+}: Store): SavedIndex | undefined {
+  if (!(index instanceof PagedKeyIndex) || !compactor.idle || isChanging) return undefined;
+  return { index, revision, compactRevision: compactedRevision, valueSum: valueSumAt(revision, values) };
+}
+
+export function valueSumAt(revision: number, values: ValueStore): number | undefined {
+  let sum: number | undefined;
+  values.scan(revision, 0, revision + 1, (_main, _sub, _tombstone, value) => {
+    sum = crc32c(value);
+    return false;
+  });
+  return sum;
+}
+
+/** The units of an index at its present size: first the pages, then the records. */
+class Units {
+  readonly pages: number;
+  readonly records: number;
+  readonly count: number;
+
+  constructor(readonly index: PagedKeyIndex) {
+    this.pages = index.tree.pool.marks.taken;
+    this.records = index.history.marks.taken;
+    this.count = this.pages + Math.ceil(this.records / recordsPerUnit);
+  }
+
+  memoryOf(unit: number): Bytes[] {
+    if (unit < this.pages) return [this.index.tree.pool.bytesOf(unit)];
+    const first = (unit - this.pages) * recordsPerUnit;
+    return this.index.history.bytesOf(Math.max(1, first), Math.min(this.records, first + recordsPerUnit));
+  }
+}
+
+/** Copies each unit once, into batches. */
+class Batches {
+  readonly full: Bytes[] = [];
+  readonly spare: ArrayBufferLike[] = [];
+  hasOverflowed = false;
+  readonly #units: Units;
+  readonly #isCopied: Uint8Array;
+  #list: Uint32Array = new Uint32Array(0);
+  #bytes = noBytes;
+  #count = 0;
+  #end = listBytes;
+
+  constructor(units: Units) {
+    this.#units = units;
+    this.#isCopied = new Uint8Array(units.count);
+  }
+
+  add(unit: number): void {
+    if (this.#isCopied[unit] !== 0 || this.hasOverflowed) return;
+    this.#isCopied[unit] = 1;
+    if (this.#count === 0) {
+      this.#bytes = new Uint8Array(this.spare.pop() ?? new ArrayBuffer(batchBytes));
+      this.#list = new Uint32Array(this.#bytes.buffer);
+    }
+    this.#list[++this.#count] = unit;
+    for (const memory of this.#units.memoryOf(unit)) {
+      this.#bytes.set(memory, this.#end);
+      this.#end += memory.length;
+    }
+    if (this.#count === unitsPerBatch) this.finish();
+  }
+
+  finish(): void {
+    if (this.#count === 0) return;
+    this.#list[0] = this.#count;
+    this.full.push(this.#bytes.subarray(0, this.#end));
+    this.hasOverflowed = this.full.length * batchBytes > waitingBytesMin + this.#units.index.sizeBytes / 16;
+    [this.#count, this.#end] = [0, listBytes];
+  }
+}
+
 /**
- * Yields the file part by part. The parts are the index's own memory, so it must not change until the last one is
- * processed.
+ * Yields the file in groups of parts, for the index as it is at the first step. With `reuses`, a group is valid only
+ * until the next step. Throws if the index changes much faster than the caller steps.
  */
-export function* writeSavedIndex(index: PagedKeyIndex, marks: IndexedRevisions): Generator<Bytes> {
-  const { tree, history, compaction } = index;
-  const pool = tree.pool.marks;
-  const records = history.marks;
+export function* writeSavedIndex(
+  index: PagedKeyIndex,
+  marks: IndexedRevisions,
+  { checksum = crc32c, reuses = false }: { checksum?: Checksum; reuses?: boolean } = {},
+): Generator<Bytes[]> {
+  const units = new Units(index);
+  const batches = new Batches(units);
+  const header = headerOf(index, marks);
+  let sum = crc32c(header);
+  index.watchChanges({
+    page: (page) => page < units.pages && batches.add(page),
+    record: (record) => batches.add(units.pages + Math.floor(record / recordsPerUnit)),
+  });
+  try {
+    yield [header];
+    for (let next = 0; next < units.count; ) {
+      while (next < units.count && batches.full.length < 4) batches.add(next++);
+      if (batches.hasOverflowed) throw new Error('the key index changes faster than it can be written');
+      if (next === units.count) batches.finish();
+      const parts = batches.full.splice(0);
+      for (const part of parts) sum = checksum(part, 0, part.length, sum);
+      yield parts;
+      if (reuses) batches.spare.push(...parts.map(({ buffer }) => buffer));
+    }
+  } finally {
+    index.watchChanges(undefined);
+  }
+  yield [new Uint8Array(Uint32Array.of(sum).buffer)];
+}
+
+function headerOf({ tree, history, compaction, liveKeys }: PagedKeyIndex, marks: IndexedRevisions): Bytes {
+  const [pool, records] = [tree.pool.marks, history.marks];
   const header = new Float64Array(headerBytes / 8);
   header.set([magic, version, marks.revision, marks.compactRevision]);
-  header.set([tree.root, tree.height, tree.scratchPage, index.liveKeys, compaction.cut], 4);
+  header.set([tree.root, tree.height, tree.scratchPage, liveKeys, compaction.cut], 4);
   header.set([pool.taken, pool.freeHead, pool.freeCount, records.taken, records.freeHead, records.freeCount], 9);
-  let sum = 0;
-  for (const part of [new Uint8Array(header.buffer), ...tree.pool.parts(), ...history.parts()]) {
-    sum = crc32c(part, 0, part.length, sum);
-    yield part;
-  }
-  yield new Uint8Array(Uint32Array.of(sum).buffer);
+  header[15] = marks.valueSum ?? -1;
+  return new Uint8Array(header.buffer);
 }
 
 /**
@@ -62,45 +177,76 @@ export function* writeSavedIndex(index: PagedKeyIndex, marks: IndexedRevisions):
  */
 export function readSavedIndex(
   fill: (bytes: Bytes) => boolean,
-  options?: PagedKeyIndexOptions,
+  options?: PagedKeyIndexOptions & { readonly checksum?: Checksum; isWanted?(marks: IndexedRevisions): boolean },
   fileBytes = Number.POSITIVE_INFINITY,
 ): SavedIndex | undefined {
+  let sum = 0;
+  const read = (bytes: Bytes) => {
+    if (!fill(bytes)) return false;
+    sum = (options?.checksum ?? crc32c)(bytes, 0, bytes.length, sum);
+    return true;
+  };
   const header = new Float64Array(headerBytes / 8);
-  const headerRead = new Uint8Array(header.buffer);
-  if (!fill(headerRead) || header[0] !== magic || header[1] !== version) return undefined;
+  if (!read(new Uint8Array(header.buffer)) || header[0] !== magic || header[1] !== version) return undefined;
   const at = (field: number) => header[field] as number;
-  if (!isCount(at(9)) || !isCount(at(12))) return undefined;
-  // Record 0 is never used, and may be left out.
+  const marks = { revision: at(2), compactRevision: at(3), valueSum: at(15) };
+  if (!isCount(at(9)) || !isCount(at(12)) || options?.isWanted?.(marks) === false) return undefined;
+  // Record 0 is never used.
   if (at(9) * pageBytes + (at(12) - 1) * recordBytes > fileBytes) return undefined;
   const index = new PagedKeyIndex(options);
   index.tree.pool.resize({ taken: at(9), freeHead: at(10), freeCount: at(11) });
   index.history.resize({ taken: at(12), freeHead: at(13), freeCount: at(14) });
-  let sum = crc32c(headerRead);
-  for (const part of [...index.tree.pool.parts(), ...index.history.parts()]) {
-    if (!fill(part)) return undefined;
-    sum = crc32c(part, 0, part.length, sum);
-  }
   const stored = new Uint32Array(1);
-  if (!fill(new Uint8Array(stored.buffer)) || stored[0] !== sum) return undefined;
+  if (!readBatches(new Units(index), read) || !fill(new Uint8Array(stored.buffer)) || stored[0] !== sum)
+    return undefined;
   index.tree.adopt(at(4), at(5), at(6));
   index.adoptLiveKeys(at(7));
   index.compaction.adopt(at(8));
   index.tree.locate(noBytes);
-  return { index, revision: at(2), compactRevision: at(3) };
+  return { index, ...marks };
+}
+
+function readBatches(units: Units, read: (bytes: Bytes) => boolean): boolean {
+  const [list, bytes] = [new Uint32Array(1 + unitsPerBatch), new Uint8Array(batchBytes)];
+  for (let left = units.count; left > 0; left -= unitsPerBatch) {
+    if (!read(new Uint8Array(list.buffer)) || list[0] !== Math.min(left, unitsPerBatch)) return false;
+    const numbers = [...list.subarray(1, 1 + list[0])];
+    if (numbers.some((unit) => unit >= units.count)) return false;
+    const targets = numbers.flatMap((unit) => units.memoryOf(unit));
+    if (
+      !read(
+        bytes.subarray(
+          0,
+          targets.reduce((sum, { length }) => sum + length, 0),
+        ),
+      )
+    )
+      return false;
+    let at = 0;
+    for (const target of targets) {
+      target.set(bytes.subarray(at, at + target.length));
+      at += target.length;
+    }
+  }
+  return true;
 }
 
 /**
- * True when the index still matches the values, or they have only grown since: no compaction has run, and its last
- * revision exists.
+ * True if the values have reached the index, and still have every later revision. A compaction beyond the index may have
+ * dropped deletions that it has not seen.
  */
-export function fits({ revision, compactRevision }: IndexedRevisions, values: ValueStore): boolean {
+export function fits({ revision, compactRevision, valueSum = -1 }: IndexedRevisions, values: ValueStore): boolean {
   const { scheduled, finished } = readCompactions({ values });
-  let there = false;
-  values.scan(revision, 0, revision + 1, () => {
-    there = true;
-    return false;
-  });
-  return there && scheduled === finished && finished === compactRevision;
+  const isInRange =
+    Number.isSafeInteger(revision) && Math.max(scheduled, finished) <= revision && finished >= compactRevision;
+  return isInRange && valueSumAt(revision, values) === valueSum;
+}
+
+/** Repeats the compactions that the values have finished since an index that `fits` was saved. */
+export function compactSaved(saved: SavedIndex, values: ValueStore): SavedIndex {
+  const { finished } = readCompactions({ values });
+  if (finished > saved.compactRevision) saved.index.compact(finished, undefined, Number.POSITIVE_INFINITY, () => {});
+  return { ...saved, compactRevision: finished };
 }
 
 const isCount = (taken: number) => Number.isInteger(taken) && taken >= 1 && taken < takenMax;

@@ -1,10 +1,13 @@
 /** Shared by all parts of the peer transport: our identity, the event handlers and the counters. */
+
 import type { PeerCounters } from '../../base/counters.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion, minClusterVersion } from '../../base/version.js';
 import type { DatabaseIntake } from '../../disk/storage.js';
+import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
+import type { FileIntake } from '../../disk/transfer/incoming-files.js';
 import { peerFeatures } from '../../member/peers.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
@@ -18,7 +21,11 @@ export interface PeerEvents {
   /** A peer says that this member was removed from the cluster. */
   removedByPeer(): void;
   /** Stores the database of the snapshot at `index`. */
-  receiveDatabase(index: number): DatabaseIntake;
+  receiveDatabase(index: number, transfer?: string): DatabaseIntake;
+  /** Undefined if this member takes no files now. */
+  receiveFiles?(): FileIntake | undefined;
+  /** The values of this moment, if they are worth sending as files. */
+  exportFiles?(): ExportedFiles | undefined;
   /** Whether the member `id` was removed from the cluster. */
   isRemoved(id: MemberId): boolean;
 }
@@ -31,6 +38,8 @@ export interface PeerSetup {
   /** Timeout for establishing a connection. */
   readonly dialTimeoutMs: number;
   readonly timeouts: StreamTimeouts;
+  /** For each snapshot that is sent. By default, there is no limit. */
+  readonly snapshotBytesPerSecond?: number | undefined;
   readonly log: Logger;
   readonly counters: PeerCounters;
   readonly turn: Turn;

@@ -12,6 +12,8 @@ export class PeerStatus {
   activeSinceMs: number | undefined;
   /** What the peer announced when the newest stream was opened. */
   features: readonly string[] = [];
+  /** The next snapshot is then sent in etcd's format, which has no dropped rows. */
+  lackedRoomForFiles = false;
 
   constructor(
     readonly id: MemberId,

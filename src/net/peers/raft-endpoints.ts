@@ -21,6 +21,7 @@ import type { Peer, StreamKind } from './peer.js';
 import { featuresHeader, ownFeatures, type PeerSetup } from './peer-setup.js';
 import { PostedMessage } from './posted-message.js';
 import { logUnlessRepeated } from './repeats.js';
+import { filePaths, receiveFiles } from './snapshot-files.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 
 /** etcd's name in the metrics for snapshots from an unknown sender. */
@@ -44,7 +45,7 @@ export class RaftEndpoints {
   serve(exchange: Http1Exchange): Receiver | undefined {
     const { path } = exchange.head;
     if (path === '/raft') return this.#serveMessage(exchange);
-    if (path === '/raft/snapshot') return this.#serveSnapshot(exchange);
+    if (path === '/raft/snapshot' || Object.values(filePaths).includes(path)) return this.#serveSnapshot(exchange);
     if (path === '/raft/probing') return probe(exchange);
     return path.startsWith('/raft/stream/') ? this.#serveStream(exchange) : undefined;
   }
@@ -157,6 +158,10 @@ export class RaftEndpoints {
     }
     const sender = parseId(headerOf(exchange, 'x-server-from'));
     if (sender !== undefined) this.#addRemote(sender, exchange);
+    if (exchange.head.path === filePaths.list || exchange.head.path === filePaths.chunk) {
+      const intake = this.#setup.events.receiveFiles?.();
+      return intake ? receiveFiles(exchange, intake) : refuse(exchange, 503, 'this member takes no files now');
+    }
     return new SnapshotReceiver(this.#setup, exchange, (message) => this.process(message));
   }
 

@@ -2,6 +2,7 @@
  * Receives a posted snapshot: a message, then a database that is written to disk as it arrives, no faster than the disk
  * allows.
  */
+
 import { performance } from 'node:perf_hooks';
 import type { Bytes } from '../../base/bytes.js';
 import type { PeerCount } from '../../base/counters.js';
@@ -17,6 +18,7 @@ import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { checksumTrailer, type PeerSetup } from './peer-setup.js';
+import { filePaths, tokenHeader } from './snapshot-files.js';
 
 const cutShort = 'unexpected EOF';
 const faults: Readonly<Record<StreamFault, string>> = {
@@ -78,7 +80,9 @@ export class SnapshotReceiver implements Receiver {
       'incoming-snapshot-message-size': printBytes(this.#reader.messageBytes),
     });
     this.#count.snapshotsReceiving++;
-    this.#intake = events.receiveDatabase(snapshot.metadata.index);
+    const { path, headers } = this.#exchange.head;
+    const transfer = path === filePaths.records ? (headers[tokenHeader] ?? '') : undefined;
+    this.#intake = events.receiveDatabase(snapshot.metadata.index, transfer);
     return true;
   }
 

@@ -1,23 +1,28 @@
 /**
  * Posts a snapshot message to a peer, followed by the database. The database is produced piece by piece, as fast as the
- * peer takes it, while writes continue.
+ * peer takes it, while writes continue. A peer with our data format first gets the revisions as files.
  */
+
 import type { ClientRequest } from 'node:http';
 import { performance } from 'node:perf_hooks';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { text } from '../../base/bytes.js';
+import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
 import { checksum } from '../../disk/checksum.js';
+import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { DatabaseDump } from '../../member/snapshot/database-dump.js';
 import { MessageEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import { dialErrorText } from '../tls/tls-errors.js';
-import { gather, headerOf, type PeerHttp } from './peer-http.js';
+import { gather, type HttpAnswer, headerOf, type PeerHttp } from './peer-http.js';
 import { checksumTrailer, type PeerSetup, requestHeaders } from './peer-setup.js';
 import type { PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
 import { postRefusal } from './refusals.js';
+import { type FileLink, filePaths, sendFiles, tokenHeader } from './snapshot-files.js';
 
 /** Size of one slice of the work and of one write. */
 const pieceBytes = 256 * 1024;
@@ -93,6 +98,10 @@ class Sending {
   readonly #dump: DatabaseDump;
   readonly #over: (failed: string | undefined) => void;
   readonly #head = new Writer(64 * 1024);
+  readonly #files: ExportedFiles | undefined;
+  #fileBytes = 0;
+  /** When the rate limit allows the next bytes. */
+  #dueMs = 0;
   #request: ClientRequest | undefined;
   #planned = false;
   #checksum = 0;
@@ -110,12 +119,16 @@ class Sending {
     this.#message = message;
     this.#dump = dump;
     this.#over = over;
+    // The dump has begun in this call, so both show the same state.
+    this.#files =
+      status.features.includes('format-4') && !status.lackedRoomForFiles ? setup.events.exportFiles?.() : undefined;
+    if (this.#files !== undefined) dump.omitRevisions();
     new MessageEncoder().write(this.#head, message);
   }
 
   /** 0 until the size is known. */
   get totalBytes(): number {
-    return this.#planned ? this.#head.at + this.#dump.sizeBytes : 0;
+    return this.#planned ? this.#head.at + this.#dump.sizeBytes + this.#fileBytes : 0;
   }
 
   fields() {
@@ -133,32 +146,66 @@ class Sending {
     const plan = () => {
       if (this.#ended) return;
       this.#planned = this.#dump.plan(pieceBytes);
-      if (this.#planned) this.#open(http, address);
-      else setImmediate(plan);
+      if (!this.#planned) setImmediate(plan);
+      else if (this.#files === undefined) this.#open(http, address);
+      else this.#sendFiles(this.#files, http, address).catch((cause) => this.end(faultText(cause)));
     };
     setImmediate(plan);
   }
 
-  #open(http: PeerHttp, address: PeerAddress): void {
+  async #sendFiles(files: ExportedFiles, http: PeerHttp, address: PeerAddress): Promise<void> {
+    const bytes = Object.values(files.lengths).reduce((sum, length) => sum + length);
+    this.#setup.log.info('sending value files', { ...this.fields(), bytes, size: printBytes(bytes) });
+    const post: FileLink['post'] = async (path, own, body) => {
+      if (this.#ended) throw new Error('stopped');
+      const ask = {
+        method: 'POST',
+        path,
+        headers: { ...requestHeaders(this.#setup), ...own },
+        body,
+        timeoutMs: 2 * stalledMs,
+      } as const;
+      const answer = await new Promise<HttpAnswer>((resolve) => http.ask(address, ask, resolve));
+      if (!answer.ok || answer.status !== 200) throw new Error(answer.ok ? text(answer.body).trim() : answer.why);
+      this.#fileBytes += body?.length ?? 0;
+      return answer.body;
+    };
+    const token = await sendFiles(files, { post, pace: (bytes) => this.#pace(bytes) });
+    files.close();
+    if (!this.#ended) this.#open(http, address, token);
+  }
+
+  /** Resolves in a later turn, when the rate limit allows these bytes. */
+  #pace(bytes: number): Promise<void> {
+    const rate = this.#setup.snapshotBytesPerSecond;
+    if (rate === undefined) return nextTurn();
+    const nowMs = performance.now();
+    const waitMs = Math.max(0, this.#dueMs - nowMs);
+    this.#dueMs = nowMs + waitMs + (1000 * bytes) / rate;
+    return sleep(waitMs);
+  }
+
+  #open(http: PeerHttp, address: PeerAddress, token?: string): void {
+    const path = token === undefined ? '/raft/snapshot' : filePaths.records;
     this.#setup.log.info('sending database snapshot', this.fields());
     const headers = {
       'Content-Type': 'application/octet-stream',
       Trailer: checksumTrailer,
       ...requestHeaders(this.#setup),
+      ...(token !== undefined && { [tokenHeader]: token }),
     };
-    const request = http.open(address, { method: 'POST', path: '/raft/snapshot', headers }, (message) => {
+    const request = http.open(address, { method: 'POST', path, headers }, (message) => {
       gather(message, answerBytesMax, (answer) => {
         if (!answer.ok) return this.end(answer.why);
         const { status, statusText, body } = answer;
         const clusterId = headerOf(answer.headers, 'x-etcd-cluster-id');
-        const said = { url: `${address.url}/raft/snapshot`, status, statusText, clusterId, body: text(body) };
+        const said = { url: address.url + path, status, statusText, clusterId, body: text(body) };
         this.end(postRefusal(this.#setup, this.#status.id, said));
       });
     });
     this.#request = request;
     request.on('error', (error) => this.end(dialErrorText(error)));
     request.setTimeout(stalledMs, () => this.end('i/o timeout'));
-    request.on('drain', () => this.#pump(request));
     const head = this.#head.bytes.subarray(0, this.#head.at);
     this.#checksum = checksum(head, 0, head.length, 0);
     request.write(head);
@@ -171,7 +218,9 @@ class Sending {
     const piece = this.#dump.next(pieceBytes);
     if (piece === undefined) return this.#endBody(request);
     this.#checksum = checksum(piece, 0, piece.length, this.#checksum);
-    if (request.write(piece)) setImmediate(() => this.#pump(request));
+    const goOn = () => this.#pace(piece.length).then(() => this.#pump(request));
+    if (request.write(piece)) void goOn();
+    else request.once('drain', goOn);
   }
 
   /** Ends the body. The longer timeout applies from here on. */
@@ -186,6 +235,8 @@ class Sending {
     if (this.#ended) return;
     this.#ended = true;
     this.#request?.destroy();
+    this.#files?.close();
+    this.#status.lackedRoomForFiles = this.#files !== undefined && failed?.includes('no space left') === true;
     setImmediate(this.#over, failed);
   }
 }

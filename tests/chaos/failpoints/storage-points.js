@@ -22,14 +22,14 @@ surround(Applier.prototype, 'record', {
   before: new Failpoint('commitBeforePreCommitHook'),
   after: new Failpoint('commitAfterPreCommitHook'),
 });
-surround(Catalog.prototype, 'writeRecords', {
+surround(Catalog.prototype, 'seal', {
   before: new Failpoint('beforeStartDBTxn'),
   after: new Failpoint('afterStartDBTxn'),
 });
 
 const beforeCommit = new Failpoint('beforeCommit');
 const afterCommit = new Failpoint('afterCommit');
-around(Catalog.prototype, 'sync', async (proceed) => {
+around(Catalog.prototype, 'commit', async (proceed) => {
   beforeCommit.hit();
   await proceed();
   await new Promise((resolve) => afterCommit.delay(() => resolve(undefined)));
@@ -101,9 +101,9 @@ around(ValueFiles.prototype, 'create', (proceed) => {
   if (defragmentations === 0 || !isBeginningCopy()) return proceed();
   openFileError.hitOrThrow();
   const copy = proceed();
-  around(copy, 'addBlock', (addBlock) => {
+  around(copy.index, 'unpack', (unpack) => {
     copyError.hitOrThrow();
-    return addBlock();
+    return unpack();
   });
   return copy;
 });

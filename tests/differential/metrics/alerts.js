@@ -178,7 +178,7 @@ async function moveLeader() {
 
 async function damageCatalog() {
   await members[2].stop();
-  truncateSync(join(members[2].dataDir, 'member', 'snap', 'values', 'book.lmdb'), 5000);
+  truncateSync(join(members[2].dataDir, 'member', 'snap', 'values', 'catalog'), 4100);
   await members[2].start().ready();
 }
 

@@ -4,14 +4,15 @@ import { test } from 'node:test';
 import { Member } from '../../harness/member.js';
 import { startWithout } from './without-binary.js';
 
-for (const name of ['bcrypt', 'lmdb']) {
-  test(`without ${name}, a member does not start`, { timeout: 60_000 }, async (t) => {
-    const { process: child } = startWithout(t, await Member.create(t), name);
-    equal(await child.exited, 1);
-    match(
-      child.stderr,
-      new RegExp(`the package \\S*${name}, which .* cannot load its binary .* Install Quorate again`),
-    );
-    ok(!/\n +at /.test(child.stderr), 'there is no stack trace');
-  });
-}
+test('a member does not need lmdb', async (t) => {
+  const member = await Member.create(t);
+  await startWithout(t, member, 'lmdb').ready();
+  equal((await member.connect().put('key', '')).revision, 2);
+});
+
+test('without bcrypt, a member does not start', { timeout: 60_000 }, async (t) => {
+  const { process: child } = startWithout(t, await Member.create(t), 'bcrypt');
+  equal(await child.exited, 1);
+  match(child.stderr, /the package \S*bcrypt, which .* cannot load its binary .* Install Quorate again/);
+  ok(!/\n +at /.test(child.stderr), 'there is no stack trace');
+});

@@ -45,7 +45,7 @@ export const filling: FindingPresenter<'filling'> = ({ seconds, sizeBytes, quota
 const spaceUsed = (sizeBytes: number, quotaBytes: number): Verdict['keyMetric'] => [
   t('Space used'),
   ...sizeParts(sizeBytes),
-  t('of a {quota} quota', { quota: size(quotaBytes) }),
+  quotaBytes > 0 ? t('of a {quota} quota', { quota: size(quotaBytes) }) : '',
 ];
 
 const freeing = (revision: number, ...afterwards: readonly Step[]): Remedy => ({

@@ -19,7 +19,7 @@ replaceLostMembers: true
 compaction:
   mode: periodic
   retention: 1h
-quotaBackendBytes: 0
+quotaBackendBytes: auto
 tls:
   enabled: false
   secretName: ""

@@ -41,8 +41,9 @@ ETCD_AUTO_COMPACTION_MODE: {{ .mode }}
 ETCD_AUTO_COMPACTION_RETENTION: {{ ternary .retention (int64 .retention) (kindIs "string" .retention) | quote }}
 {{- end }}
 {{- end }}
-{{- with int64 .Values.quotaBackendBytes }}
-ETCD_QUOTA_BACKEND_BYTES: {{ . | quote }}
+{{- $isExtra := regexMatch "(?i)quota.backend.bytes" (toJson (list .Values.extraArgs .Values.extraEnv)) }}
+{{- if or (int64 .Values.quotaBackendBytes) (not (or $isExtra (kindIs "string" .Values.quotaBackendBytes))) }}
+ETCD_QUOTA_BACKEND_BYTES: {{ int64 .Values.quotaBackendBytes | quote }}
 {{- end }}
 {{- with .Values.tls }}
 {{- if .enabled }}

@@ -1,4 +1,5 @@
 /** Checks the `.snap` files of a stopped member, and the databases that it has received and not yet taken in. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { faultText } from '../../../base/fault.js';
@@ -9,8 +10,10 @@ import type { Snapshot } from '../../../wire/raftpb/types.js';
 import { decodeSnapFile, parseSnapDbName, snapName } from '../../../wire/wal/snap-file.js';
 import { checksum } from '../../checksum.js';
 import { DatabaseFile } from '../../database-file.js';
+import { databaseOfReceived, isReceivedFolder } from '../../transfer/received-folder.js';
 import { UnchangedDisk } from '../unchanged-disk.js';
 import type { Findings, Part } from './findings.js';
+import { verifyValues } from './verify-values.js';
 
 const disk = new UnchangedDisk();
 const sliceBytes = 4 << 20;
@@ -21,7 +24,8 @@ export function verifySnapshots(folder: string, findings: Findings): Snapshot | 
   for (const name of [...(disk.list(folder) ?? [])].sort()) {
     const path = join(folder, name);
     const index = parseSnapDbName(name);
-    if (index !== undefined) verifyDatabase(path, index, 'snapshots', findings);
+    if (index !== undefined) verifyDatabase(databaseOfReceived(path), index, 'snapshots', findings);
+    if (index !== undefined && isReceivedFolder(path)) verifyValues(path, findings);
     if (!name.endsWith('.snap')) continue;
     const { bytes, length } = disk.read(path);
     findings.read(length);

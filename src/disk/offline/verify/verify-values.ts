@@ -1,13 +1,15 @@
 /** Checks the value store of a stopped member: its catalog, then every block of every value file. */
+
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Bytes, equalBytes, uint64Of } from '../../../base/bytes.js';
+import { equalBytes, uint64Of } from '../../../base/bytes.js';
 import { faultText } from '../../../base/fault.js';
 import { DatabaseChecker } from '../../../member/snapshot/database-checker.js';
-import { appliedKey, buckets, savedIndexKey } from '../../../mvcc/buckets.js';
+import { appliedKey, buckets } from '../../../mvcc/buckets.js';
 import { checksum } from '../../checksum.js';
 import { DamagedFile } from '../../damage.js';
-import { catalogIn } from '../../values/catalog.js';
+import { savedIndexIn } from '../../saved-index.js';
+import { catalogIn } from '../../values/catalog-entries.js';
 import { type ListedBlock, listedBlocks } from '../../values/listed-blocks.js';
 import { type ListedFile, StoppedCatalog } from '../../values/stopped-catalog.js';
 import { valueFileName } from '../../values/value-file.js';
@@ -49,11 +51,9 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
   const path = catalogIn(folder);
   const checker = new DatabaseChecker(anyIndex);
   let applied = 0;
-  let savedSum: Bytes | undefined;
   const files = catalog.verify((bucket, key, value) => {
     if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
     if (bucket !== buckets.local) checker.setRecord(bucket, key, value);
-    else if (equalBytes(key, savedIndexKey)) savedSum = value;
   });
   if (checker.fault !== undefined) findings.damage('values', path, checker.fault);
   const stale = checker.membershipFault;
@@ -66,7 +66,13 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
     revisions += check.rows - file.dropped.length;
     revision = Math.max(revision, check.lastMain);
   }
-  if (savedSum !== undefined) verifySavedIndex(join(folder, '..', 'index'), savedSum, findings);
+  const index = savedIndexIn(folder);
+  if (existsSync(index) && !endsWithChecksum(index))
+    findings.harmless(
+      'values',
+      index,
+      'the saved index is damaged; the next start makes the index anew from the values',
+    );
   return { applied, revisions, revision };
 }
 
@@ -91,7 +97,9 @@ class ValueFileCheck {
     const { index, length, rows, dropLists, dropListsFound, dropped } = this.#file;
     if (!existsSync(this.#path)) return this.#fault(`the file is missing, with ${length} bytes of values`);
     if (index.count === 0 && length > 0) this.#fault('the catalog does not know its blocks');
-    for (const block of listedBlocks(this.#path, this.#file)) this.#check(block);
+    const badCopy = (from: number, to: number) =>
+      this.#fault(`bytes ${from} to ${to}, a copy of its dictionary, are damaged`);
+    for (const block of listedBlocks(this.#path, this.#file, badCopy)) this.#check(block);
     this.#reportDamaged();
     if (dropLists !== dropListsFound)
       this.#fault(`the catalog has ${dropListsFound} of ${dropLists} lists of its dropped revisions`);
@@ -134,18 +142,11 @@ class ValueFileCheck {
   }
 }
 
-/** The saved index ends with its checksum, which the catalog has too. It is only a copy. */
-function verifySavedIndex(path: string, sum: Bytes, findings: Findings): void {
-  const fault = savedIndexFault(path, sum);
-  if (fault !== undefined)
-    findings.harmless('values', path, `${fault}; the next start makes the index anew from the values`);
-}
-
-function savedIndexFault(path: string, sum: Bytes): string | undefined {
-  if (!existsSync(path)) return 'the saved index is missing';
+function endsWithChecksum(path: string): boolean {
+  const stored = new Uint8Array(4);
   const descriptor = openSync(path, 'r');
   try {
-    const end = fstatSync(descriptor).size - sum.length;
+    const end = fstatSync(descriptor).size - stored.length;
     const bytes = new Uint8Array(readBytes);
     let found = 0;
     for (let at = 0; at < end; ) {
@@ -154,10 +155,8 @@ function savedIndexFault(path: string, sum: Bytes): string | undefined {
       found = checksum(bytes, 0, read, found);
       at += read;
     }
-    const stored = new Uint8Array(sum.length);
     readSync(descriptor, stored, 0, stored.length, Math.max(0, end));
-    const isWhole = new Uint32Array(stored.buffer)[0] === found;
-    return isWhole && stored.every((byte, i) => byte === sum[i]) ? undefined : 'the saved index is damaged';
+    return new Uint32Array(stored.buffer)[0] === found;
   } finally {
     closeSync(descriptor);
   }

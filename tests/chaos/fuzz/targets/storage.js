@@ -15,7 +15,6 @@ import {
   utf8,
 } from '../../../../dist/base/bytes.js';
 import { BrokenInvariant } from '../../../../dist/base/check.js';
-import { Slab } from '../../../../dist/base/slab.js';
 import { encodeMember } from '../../../../dist/cluster/member.js';
 import { readOldStore } from '../../../../dist/cluster/old-store.js';
 import { snapshotImage } from '../../../../dist/cluster/snapshot-image.js';
@@ -24,8 +23,8 @@ import { checksum } from '../../../../dist/disk/checksum.js';
 import { DamagedFile } from '../../../../dist/disk/damage.js';
 import { Block, BlockWriter } from '../../../../dist/disk/values/block.js';
 import { BlockIndex } from '../../../../dist/disk/values/block-index.js';
-import { addSum, checkedValue, withRoom } from '../../../../dist/disk/values/catalog-sums.js';
-import { readRecord, recordBytes } from '../../../../dist/disk/values/named-record.js';
+import { pageOf, scanPages } from '../../../../dist/disk/values/entry-table.js';
+import { encodeHeader, headerBytes, readManifest, sealFrame } from '../../../../dist/disk/values/manifest-format.js';
 import { encodeLease, leaseKey } from '../../../../dist/lease/record.js';
 import { encodeConfState } from '../../../../dist/member/conf-state-record.js';
 import { DatabaseChecker } from '../../../../dist/member/snapshot/database-checker.js';
@@ -39,10 +38,9 @@ import { readRows, rowBytesMax, writeRow } from '../../../../dist/v2/page-rows.j
 import { BoltFile } from '../../../../dist/wire/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../../../dist/wire/bolt/bolt-writer.js';
 import { BoltFault } from '../../../../dist/wire/bolt/format.js';
-import { LmdbFault, readTree, treeBytes } from '../../../../dist/wire/lmdb/format.js';
+import { LmdbFault } from '../../../../dist/wire/lmdb/format.js';
 import { LmdbFile } from '../../../../dist/wire/lmdb/lmdb-file.js';
-import { LmdbPage } from '../../../../dist/wire/lmdb/page.js';
-import { checkNewestFreePages, TreeReader } from '../../../../dist/wire/lmdb/tree-reader.js';
+import { Compressor, Decompressor, viewed } from '../../../../dist/wire/lz.js';
 import { WalEncoder } from '../../../../dist/wire/wal/encoder.js';
 import { frameBeginsIn } from '../../../../dist/wire/wal/frame-search.js';
 import { decodeMetadata, metadataBytes } from '../../../../dist/wire/wal/records.js';
@@ -50,7 +48,7 @@ import { WalReplay } from '../../../../dist/wire/wal/replay.js';
 import { SegmentReader } from '../../../../dist/wire/wal/segment-reader.js';
 import { decodeSnapFile, encodeSnapFile } from '../../../../dist/wire/wal/snap-file.js';
 import { jsonTokens } from '../mutate.js';
-import { anyOf, same, some, written } from '../oracles.js';
+import { same, some, written } from '../oracles.js';
 
 /** @import { Bytes } from '../../../../dist/base/bytes.js' */
 /** @import { Random } from '../../../../dist/base/random.js' */
@@ -271,65 +269,65 @@ const lmdb = {
   },
 };
 
-const afterAllKeys = new Uint8Array(600).fill(0xff);
+const bufferOf = (/** @type {Bytes} */ bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
-/** @type {Target} The reader of a running member. A lookup finds every entry that a scan has found. */
-const lmdbLookups = {
-  ...lmdb,
+/** @type {Target} The entries of a frame with a valid checksum. `checkCatalog` reports a `RangeError` as damage. */
+const catalogEntries = {
+  valid: (random) =>
+    concatBytes(
+      some(
+        random,
+        6,
+        () =>
+          pageOf(
+            Uint8Array.of(random.below(2), random.below(4)),
+            random.oneIn(4) ? undefined : random.bytes(random.pick([0, 24, 24, 1032])),
+          ).bytes,
+      ),
+    ),
+  refusal: (error) => error instanceof DamagedFile || error instanceof RangeError,
   parse(input) {
-    const source = sourceOf(input);
-    const file = { source, meta: new LmdbFile(source, 0n).meta };
-    const main = new LmdbPage(file, file.meta.main.root ?? 0, true);
-    if (main.flags(0) !== 2 || main.valueBytes(0) !== treeBytes) return false;
-    const reader = new TreeReader(file, readTree(main.bytes, main.keyEnd(0)), () => {});
-    /** @type {Bytes | undefined} */
-    let last;
-    reader.scan(new Uint8Array(0), afterAllKeys, (key, value) => {
-      ok(last === undefined || compareBytes(last, key) < 0, 'keys ascend');
-      last = key;
-      equal(reader.get(key, true)?.length, value.length);
-    });
-    checkNewestFreePages(file, 4096);
+    const frame = sealFrame(concatBytes([new Uint8Array(8), input]), headerBytes, 1, true);
+    const file = concatBytes([encodeHeader({ salt: 1, syncedBytes: headerBytes + frame.length }), frame]);
+    const { records, files } = readManifest('catalog', sourceOf(file));
+    for (const table of [records, files]) {
+      let last = utf8('');
+      scanPages(table.snapshot(), last, Uint8Array.of(0xff), (name, value) => {
+        ok(compareBytes(last, name) < 0, 'names ascend');
+        last = name;
+        equal(table.get(name)?.length, value.length);
+        if (table === files && !('sum' in value)) new BlockIndex().unpack(value);
+      });
+    }
     return true;
   },
 };
 
-const entryName = Buffer.from('name');
-const bufferOf = (/** @type {Bytes} */ bytes) => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-const summed = (/** @type {Buffer} */ value) => {
-  addSum(entryName, value);
-  return plainBytes(value);
-};
+const dictionary = viewed(utf8('"image":"registry/web@sha256:", "ready":true, "ready":false'));
+const compressor = new Compressor(dictionary.bytes);
 
-/** @type {Target} The values of the catalog. `checkCatalog` reports a `RangeError` as damage. */
-const catalogEntries = {
-  ...anyOf([
-    {
-      valid: (random) => summed(recordBytes(random.bytes(3), random.bytes(9), new Slab())),
-      parse(input) {
-        const stored = checkedValue('catalog', entryName, bufferOf(input));
-        const { key, value = [] } = readRecord('meta', stored);
-        ok(equalBytes(Uint8Array.of(...key, ...value), plainBytes(stored.subarray(4))), 'no byte is lost or added');
-        return true;
-      },
-    },
-    {
-      valid(random) {
-        const index = new BlockIndex();
-        some(random, 3, (i) => index.add(2 + i, 0, 4096 * i, 7 * i, true));
-        return summed(withRoom(index.pack(0, index.count)));
-      },
-      parse(input) {
-        const stored = plainBytes(checkedValue('catalog', entryName, bufferOf(input)));
-        const index = new BlockIndex();
-        index.unpack(stored);
-        equal(index.pack(0, index.count).length, stored.length);
-        return true;
-      },
-    },
-  ]),
-  repair: (input) => void (input.length > 4 && summed(bufferOf(input.subarray(1)))),
-  refusal: (error) => error instanceof DamagedFile || error instanceof RangeError,
+/** @type {Target} Any bytes survive compression. Taken as compressed data, they write only where they may. */
+const compression = {
+  valid: (random) =>
+    concatBytes(
+      some(random, 8, () =>
+        random.pick([
+          dictionary.bytes.subarray(random.below(50)),
+          utf8(bufferOf(random.bytes(20)).toString('hex')),
+          new Uint8Array(random.below(300)),
+          random.bytes(5),
+        ]),
+      ),
+    ),
+  parse(input) {
+    const output = viewed(new Uint8Array(input.length + 2).fill(7));
+    const unpack = (/** @type {Bytes} */ data) =>
+      new Decompressor().open(viewed(data), 0, data.length).fill(output, 1, 1 + input.length, dictionary);
+    unpack(input);
+    ok(unpack(compressor.compress(input)));
+    ok(equalBytes(output.bytes, concatBytes([Uint8Array.of(7), input, Uint8Array.of(7)])));
+    return true;
+  },
 };
 
 const block = new Block();
@@ -348,8 +346,7 @@ const valueBlocks = {
     bufferOf(input).writeUInt32LE(checksum(input, 4, input.length, 0), 0);
   },
   parse(input) {
-    block.open(input, new DataView(input.buffer, input.byteOffset, input.length), 0, input.length);
-    if (!block.isWhole()) return false;
+    if (!block.openStored(viewed(input), 0, input.length, undefined)) return false;
     for (; block.hasRow; block.next()) equal(block.value().length, block.valueLength, 'a value lies within its block');
     equal(block.row, input.length);
     return true;
@@ -373,7 +370,7 @@ const savedIndex = {
       index.put(Uint8Array.of(97 + (main % 2)), main, 0, id, new KeyState());
       index.setStoredBytes(20);
     }
-    savedIndexFile = concatBytes([...writeSavedIndex(index, { revision: 7, compactRevision: -1 })]);
+    savedIndexFile = concatBytes([...writeSavedIndex(index, { revision: 7, compactRevision: -1 })].flat());
     return savedIndexFile;
   },
   inPlace: true,
@@ -419,7 +416,7 @@ export const targets = {
   'snap-old-store': oldStore,
   bolt,
   lmdb,
-  'lmdb-lookups': lmdbLookups,
+  compression,
   'catalog-entries': catalogEntries,
   'value-blocks': valueBlocks,
   'saved-index': savedIndex,

@@ -3,7 +3,7 @@
  * `dir` is a data directory.
  */
 exports.useMember = async ({ startMember }, { connect }, dir) => {
-  // The data needs lmdb, crc32 and a file lock. A password needs bcrypt, in a worker thread.
+  // The data needs crc32 and a file lock. A password needs bcrypt, in a worker thread.
   const first = await startMember({ dir });
   const second = await startMember({ dir }).catch((cause) => cause.message);
   const writer = connect(first.clientUrl);

@@ -169,6 +169,7 @@ func (m *Member) Start(initialCluster, state string, extra ...string) error {
 		"--initial-advertise-peer-urls=" + m.AdvertisedURL(),
 		"--initial-cluster=" + initialCluster,
 		"--initial-cluster-state=" + state,
+		"--quota-backend-bytes=0",
 		"--initial-cluster-token=" + m.fleet.Token,
 	}
 	return m.Run(append(append(flags, m.fleet.Flags...), extra...))

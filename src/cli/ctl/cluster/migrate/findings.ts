@@ -1,4 +1,5 @@
 /** What `migrate check` finds out, and the rules that hold for a running cluster and a stopped member alike. */
+import { quotaAdvice } from '../../../../apply/quota.js';
 import { printBytes } from '../../../../base/go-text.js';
 import { idToHex } from '../../../../base/ids.js';
 import { joinedVersionMin } from '../../../../base/version.js';
@@ -105,6 +106,14 @@ export function v2Findings({ hasV2Data, members }: Cluster, flags: Flags): Findi
 const fullShare = 0.8;
 
 export function quotaFindings(name: string, usedBytes: number, quotaBytes: number): Finding[] {
+  const advice = quotaBytes < 0 || quotaBytes === Infinity ? quotaAdvice(1.5 * usedBytes).trim() : '';
+  if (advice !== '')
+    return [
+      note(
+        `${name} has no quota, and ${printBytes(usedBytes)} in use. A Go etcd has a quota unless told otherwise.`,
+        advice,
+      ),
+    ];
   if (quotaBytes <= 0 || usedBytes < quotaBytes * fullShare) return [];
   const text = `The database of ${name} has ${printBytes(usedBytes)} in use, and its quota is ${printBytes(quotaBytes)}.`;
   const remedy = 'Compact the history, delete keys, or raise --quota-backend-bytes on all members.';

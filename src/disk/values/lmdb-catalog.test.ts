@@ -1,20 +1,20 @@
-// Proves: a catalog with a changed, missing or outdated entry is refused before LMDB opens it, and no catalog that a
-// store has written is. One of format 1 or 2 gets its checksums and its summary.
+// Proves: a catalog of formats 1 to 3 is migrated, unless it has a changed, missing or outdated entry.
 import { equal, ok, throws } from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Database, open } from 'lmdb';
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
-import { catalogIn } from './catalog.js';
-import { sumBytes, summaryKey, summedKey } from './catalog-sums.js';
+import { writeOldCatalog } from '../offline/rollback.js';
+import { catalogIn, lmdbCatalogIn, manifestIn } from './catalog-entries.js';
 import { checkCatalog } from './stopped-catalog.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const onFatal = (error: unknown) => {
   throw error;
 };
+const [summaryKey, summedKey, sumBytes] = [Buffer.from('committed'), Buffer.from('checksums'), 4];
 const lease = utf8('lease-1');
 
 async function write(folder: string, main: number): Promise<void> {
@@ -23,6 +23,8 @@ async function write(folder: string, main: number): Promise<void> {
   store.setRecord('lease', lease, utf8(`granted for ${main} seconds`));
   await committed(store);
   await store.close();
+  await writeOldCatalog(folder, 3);
+  rmSync(manifestIn(folder));
 }
 
 async function read(folder: string): Promise<string> {
@@ -72,14 +74,13 @@ function overwrite(folder: string, found: string, instead: string): void {
 
 const leaseName = Buffer.from('lease\0lease-1');
 
-test('a changed record is refused at the start, and when it is read', async (t) => {
+test('a changed record is refused at the start, and is not migrated', async (t) => {
   const folder = await written(t);
   overwrite(folder, 'granted', 'Granted');
   const refusal = /book.lmdb: the entry lease of the catalog is damaged; keep its files/;
   throws(() => checkCatalog(folder), refusal);
-  const store = openStoredValues(folder, { onFatal });
-  throws(() => store.getRecord('lease', lease), refusal);
-  await store.close();
+  throws(() => openStoredValues(folder, { onFatal }), refusal);
+  equal(catalogIn(folder), lmdbCatalogIn(folder));
 });
 
 test('a changed name is refused in every format', async (t) => {
@@ -104,7 +105,7 @@ test('an entry that is missing, or that is valid but outdated, is refused', asyn
   await edit(folder, (records) => records.putSync(leaseName, old));
   throws(() => checkCatalog(folder), /not those of its last commit/);
   await edit(folder, (records) => records.removeSync(leaseName));
-  throws(() => checkCatalog(folder), /the catalog has 2 of 3 entries/);
+  throws(() => checkCatalog(folder), /the 2 entries of the catalog are not/);
 });
 
 test('a catalog of format 1 or 2 is read, and is protected from then on', async (t) => {
@@ -113,10 +114,11 @@ test('a catalog of format 1 or 2 is read, and is protected from then on', async 
     await lowerFormat(folder, format);
     checkCatalog(folder);
     equal(await read(folder), 'value 1,none,granted for 1 seconds');
-    checkCatalog(folder);
+    equal(existsSync(lmdbCatalogIn(folder)), false);
     await write(folder, 2);
     equal(await read(folder), 'value 1,value 2,granted for 2 seconds');
+    await write(folder, 3);
     await edit(folder, (records) => records.removeSync(leaseName));
-    throws(() => checkCatalog(folder), /the catalog has 2 of 3 entries/);
+    throws(() => checkCatalog(folder), /the 2 entries of the catalog are not/);
   }
 });

@@ -1,0 +1,20 @@
+/** The thread of `values/recoder.ts`. It answers a task with its first piece, and each empty message with the next. */
+import { getPriority, setPriority } from 'node:os';
+import { parentPort, workerData } from 'node:worker_threads';
+import { type Piece, type RecodeTask, recode } from './values/recode.js';
+
+// Only on Linux does a thread have a priority of its own.
+if (!workerData.isUrgent && process.platform === 'linux') {
+  try {
+    setPriority(Math.min(19, getPriority() + 10));
+  } catch {
+    // A sandbox may forbid it.
+  }
+}
+
+let pieces: Iterator<Piece, undefined> | undefined;
+parentPort?.on('message', (task: RecodeTask | undefined) => {
+  if (task !== undefined) pieces = recode(task);
+  const piece = pieces?.next().value;
+  parentPort?.postMessage(piece, piece && [piece.bytes.buffer as ArrayBuffer]);
+});

@@ -1,0 +1,131 @@
+/**
+ * The value files of one moment, in chunks, for a member that catches up. With them go the saved index, and a catalog
+ * that lists the files and has no records. Every block is checked as it is read, so damage does not spread.
+ */
+import { closeSync, fstatSync, openSync, read } from 'node:fs';
+import { basename } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { type Bytes, concatBytes } from '../../base/bytes.js';
+import { viewed } from '../../wire/lz.js';
+import { damagedBytes } from '../damage.js';
+import { isIntact } from '../values/block.js';
+import { hasBit } from '../values/block-index.js';
+import { entriesOfMark } from '../values/catalog.js';
+import { markOf, type ValueFileMark } from '../values/changes.js';
+import { pageOf } from '../values/entry-table.js';
+import { encodeHeader, frameHeaderBytes, headerBytes, sealFrame } from '../values/manifest-format.js';
+import type { StoredValues } from '../values/stored-values.js';
+import type { StoredView } from '../values/stored-view.js';
+
+const readAt = promisify(read);
+const chunkBytes = 512 << 10;
+/** A smaller database is sent in etcd's format, with one request. */
+const plainBytesMin = 32 << 20;
+
+export interface Chunk {
+  readonly name: string;
+  readonly offset: number;
+  readonly bytes: Bytes;
+}
+
+export class ExportedFiles {
+  /** By name. The catalog counts as empty, because it is made as it is sent. */
+  readonly lengths: Record<string, number> = { catalog: 0 };
+  readonly #view: StoredView;
+  readonly #marks: readonly ValueFileMark[];
+  readonly #failed: (cause: unknown) => void;
+  #index: number | undefined;
+  #isClosed = false;
+
+  /** `failed` is told if a value file is damaged or cannot be read. */
+  static of(values: StoredValues, indexPath: string, failed: (cause: unknown) => void): ExportedFiles | undefined {
+    return values.files && values.sizeInUseBytes() >= plainBytesMin
+      ? new ExportedFiles(values, indexPath, failed)
+      : undefined;
+  }
+
+  private constructor(values: StoredValues, indexPath: string, failed: (cause: unknown) => void) {
+    this.#failed = failed;
+    this.#view = values.view(() => this.close());
+    this.#view.closeRecords();
+    this.#marks = (values.files?.all ?? [])
+      .filter((file) => file.rows > file.droppedRows)
+      .map((file) => markOf(file, 0, []));
+    for (const { valueFile, length } of this.#marks) this.lengths[basename(valueFile.path)] = length;
+    try {
+      this.#index = openSync(indexPath, 'r');
+      this.lengths.index = fstatSync(this.#index).size;
+    } catch {
+      // The receiver builds its own.
+    }
+  }
+
+  async *chunks(): AsyncGenerator<Chunk> {
+    let catalogBytes = headerBytes;
+    for (const mark of this.#marks) {
+      yield* this.#chunksOf(mark);
+      const frame = sealFrame(this.#entriesOf(mark), catalogBytes, 0, true);
+      yield { name: 'catalog', offset: catalogBytes, bytes: frame };
+      catalogBytes += frame.length;
+    }
+    yield { name: 'catalog', offset: 0, bytes: encodeHeader({ salt: 0, syncedBytes: catalogBytes }) };
+    const { index: length = 0 } = this.lengths;
+    for (let offset = 0; offset < length; offset += chunkBytes) {
+      const bytes = new Uint8Array(Math.min(chunkBytes, length - offset));
+      this.#checkOpen();
+      // The receiver checks it, and can do without.
+      await readAt(this.#index ?? -1, bytes, 0, bytes.length, offset).catch(() => {});
+      this.#checkOpen();
+      yield { name: 'index', offset, bytes };
+    }
+  }
+
+  async *#chunksOf({ valueFile, blocks, length }: ValueFileMark): AsyncGenerator<Chunk> {
+    const { index, path } = valueFile;
+    for (this.#checkOpen(); valueFile.writtenBytes < length; this.#checkOpen()) await sleep(20);
+    for (let number = 0, offset = 0; number < blocks; ) {
+      const ranges = offset === 0 ? index.dictionaryCopies : [];
+      do ranges.push({ offset: index.offsetOf(number), end: valueFile.endOf(number++) });
+      while (number < blocks && valueFile.endOf(number) - offset <= chunkBytes);
+      const chunk = viewed(new Uint8Array(valueFile.endOf(number - 1) - offset));
+      try {
+        this.#checkOpen();
+        await readAt(valueFile.file, chunk.bytes, 0, chunk.bytes.length, offset);
+        this.#checkOpen();
+        const bad = ranges.find((range) => !isIntact(chunk, range.offset - offset, range.end - offset));
+        if (bad !== undefined) throw damagedBytes(path, bad.offset, bad.end);
+      } catch (cause) {
+        if (this.#isOpen) this.#failed(cause);
+        throw cause;
+      }
+      yield { name: basename(path), offset, bytes: chunk.bytes };
+      offset += chunk.bytes.length;
+    }
+  }
+
+  /** With room for a frame's header. */
+  #entriesOf(mark: ValueFileMark): Bytes {
+    const bits = this.#view.droppedIn(mark.valueFile);
+    const dropped: number[] = [];
+    for (let row = 0; row < 32 * bits.length; row++) if (hasBit(bits, row)) dropped.push(row);
+    const entries = entriesOfMark({ ...mark, dropped }, 0).map(([name, value]) => pageOf(name, value).bytes);
+    return concatBytes([new Uint8Array(frameHeaderBytes), ...entries]);
+  }
+
+  get #isOpen(): boolean {
+    return !this.#isClosed && this.#view.markRead();
+  }
+
+  /** The descriptor of a closed file may belong to another one by now. */
+  #checkOpen(): void {
+    if (!this.#isOpen) throw new Error('the snapshot was given up for the disk space that it held back');
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#view.close();
+    if (this.#index !== undefined) closeSync(this.#index);
+    this.#index = undefined;
+  }
+}

@@ -1,0 +1,173 @@
+// Proves: the catalog agrees with a plain map through checkpoints. Any damage to its file is refused, and a torn commit
+// leaves the one before.
+import { deepEqual, equal, ok, throws } from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { text, utf8 } from '../../base/bytes.js';
+import { Random } from '../../base/random.js';
+import type { ValuesView } from '../../mvcc/value-store.js';
+import { DamagedFile } from '../damage.js';
+import { catalogIn } from './catalog-entries.js';
+import { checkCatalog, readCatalog } from './stopped-catalog.js';
+import { openStoredValues } from './stored-values.js';
+
+function newFolder(t: TestContext): string {
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-catalog-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
+function openStore(folder: string) {
+  let failed = (_: unknown) => {};
+  const store = openStoredValues(folder, { onFatal: (cause) => failed(cause) });
+  const commit = () =>
+    new Promise<void>((resolve, reject) => {
+      failed = reject;
+      store.commit(resolve);
+    });
+  return { store, commit };
+}
+
+function recordsOf(view: Pick<ValuesView, 'scanRecords'>, from = ''): Map<string, string> {
+  const found = new Map<string, string>();
+  view.scanRecords('lease', (key, value) => found.set(text(key), text(value)), utf8(from));
+  return found;
+}
+
+test('lookups, scans and views agree with a map while the catalog grows and shrinks', async (t) => {
+  const folder = newFolder(t);
+  const { store, commit } = openStore(folder);
+  const random = new Random(1);
+  const expected = new Map<string, string>();
+  const views: { view: ValuesView; expected: Map<string, string> }[] = [];
+  const manifests = new Set<unknown>();
+  const someKey = (n = random.below(3000)) => `${n}`.padEnd(n % 3 === 0 ? 300 + (n % 701) : 5, '.');
+  for (let round = 0; round < 120; round++) {
+    const isGrowing = round % 80 < 30;
+    for (let left = random.below(random.oneIn(4) ? 1500 : 30); left > 0; left--) {
+      const key = someKey();
+      const value = `${round}`.repeat(random.below(random.oneIn(30) ? 5000 : 20));
+      if (isGrowing === random.oneIn(20)) {
+        store.deleteRecord('lease', utf8(key));
+        expected.delete(key);
+      } else {
+        store.setRecord('lease', utf8(key), utf8(value));
+        expected.set(key, value);
+      }
+    }
+    const committing = commit();
+    if (round % 14 === 7) {
+      await new Promise(setImmediate);
+      views.push({ view: store.view(() => {}), expected: new Map(expected) });
+    }
+    await committing;
+    manifests.add(store.manifest);
+    const key = someKey();
+    const found = store.getRecord('lease', utf8(key));
+    equal(found && text(found), expected.get(key));
+    if (round % 4 === 0) deepEqual(recordsOf(store, key), new Map([...expected].filter(([each]) => each >= key)));
+    for (const old of round % 14 === 12 ? views.splice(0) : []) {
+      deepEqual(recordsOf(old.view), old.expected);
+      old.view.close();
+    }
+  }
+  await store.close();
+  ok(manifests.size > 3, `${manifests.size} files`);
+  deepEqual(await storedIn(folder), expected);
+});
+
+async function storedIn(folder: string): Promise<Map<string, string>> {
+  const { store } = openStore(folder);
+  const records = recordsOf(store);
+  await store.close();
+  return records;
+}
+
+/** Returns the file after each commit. */
+async function commits(folder: string, ...values: string[]): Promise<Buffer[]> {
+  const { store, commit } = openStore(folder);
+  const files: Buffer[] = [];
+  for (const value of values) {
+    for (const key of ['a', 'b']) store.setRecord('lease', utf8(key), utf8(value));
+    await commit();
+    files.push(readFileSync(catalogIn(folder)));
+  }
+  await store.close();
+  return files;
+}
+
+test('every changed byte and every cut is refused', async (t) => {
+  const folder = newFolder(t);
+  const [, file = Buffer.of()] = await commits(folder, 'old', 'new');
+  for (let at = 0; at < file.length; at += at < 24 || at > 4000 ? 1 : 83) {
+    for (const damaged of [file.subarray(0, at), file.map((byte, i) => (i === at ? byte ^ (1 << (at % 8)) : byte))]) {
+      writeFileSync(catalogIn(folder), damaged);
+      throws(() => checkCatalog(folder), DamagedFile, `byte ${at}`);
+    }
+  }
+});
+
+test('a commit that was not synced counts whole or not at all, and others can follow it', async (t) => {
+  const folder = newFolder(t);
+  const large = 'n'.repeat(140_000);
+  const [before = Buffer.of(), after = Buffer.of()] = await commits(folder, 'old', large);
+  const unsynced = () => Buffer.concat([before, after.subarray(before.length)]);
+  const torn = [before.length + 3, 100_000, 200_000, after.length - 1].flatMap((at) => [
+    unsynced().subarray(0, at),
+    unsynced().fill(0, at, Math.min(after.length, at + 512)),
+  ]);
+  for (const file of [...torn, unsynced()]) {
+    writeFileSync(catalogIn(folder), file);
+    deepEqual([...(await storedIn(folder)).values()], Array(2).fill(torn.includes(file) ? 'old' : large));
+    await commits(folder, 'next');
+    deepEqual([...(await storedIn(folder)).values()], ['next', 'next']);
+  }
+});
+
+test('a salvage skips a damaged commit, and says so', async (t) => {
+  const folder = newFolder(t);
+  const [first, file = Buffer.of()] = await commits(folder, 'old', 'new');
+  writeFileSync(catalogIn(folder), file.fill(0xff, 4096, 4110));
+  const seen: unknown[] = [];
+  readCatalog(
+    folder,
+    (_bucket, _key, value) => seen.push(text(value)),
+    (...range) => seen.push(range),
+  );
+  deepEqual(seen, [[4096, first?.length], 'new', 'new']);
+});
+
+test('a damaged file is rewritten from memory, unless a large value is lost or the disk fails', async (t) => {
+  const folder = newFolder(t);
+  const [file = Buffer.of()] = await commits(folder, 'v'.repeat(2000));
+  const { store, commit } = openStore(folder);
+  const fails = () => new Promise<void>((resolve) => store.rewriteCatalog(resolve));
+  mkdirSync(`${catalogIn(folder)}.tmp`);
+  await fails();
+  rmdirSync(`${catalogIn(folder)}.tmp`);
+  writeFileSync(catalogIn(folder), file.fill(0, 0, 4200));
+  throws(() => store.getRecord('lease', utf8('a')), DamagedFile);
+  await fails();
+  store.deleteRecord('lease', utf8('a'));
+  await commit();
+  const damaged = store.manifest;
+  store.rewriteCatalog(() => ok(false));
+  while ((store.manifest ?? damaged) === damaged) await new Promise(setImmediate);
+  await store.close();
+  deepEqual([...(await storedIn(folder)).keys()], ['b']);
+});
+
+test('a damaged block index is rewritten from memory', async (t) => {
+  const folder = newFolder(t);
+  const { store, commit } = openStore(folder);
+  for (let main = 1; main <= 300; main++) store.append(main, 0, false, new Uint8Array(4000));
+  await commit();
+  const damaged = store.manifest;
+  writeFileSync(catalogIn(folder), readFileSync(catalogIn(folder)).fill(1));
+  store.rewriteCatalog(() => ok(false));
+  while ((store.manifest ?? damaged) === damaged) await new Promise(setImmediate);
+  await store.close();
+  equal(readCatalog(folder)[0]?.index.count, 300);
+});

@@ -1,0 +1,132 @@
+/**
+ * The catalog of formats 1 to 3, an LMDB database with two trees. It is read without LMDB, which trusts its pages.
+ *
+ *     records    the record's name               -> key length 4 | key | value | checksum 4
+ *     segments   the entry's name without its 0  -> value | checksum 4
+ *                "checksums"                     -> empty. Format 1 lacks it, and all checksums
+ *                "committed"                     -> entries 8 | sum of their checksums 4 | checksum 4. Empty before format 3
+ *
+ * A checksum is the CRC-32C of the name and the value.
+ */
+import { createHash } from 'node:crypto';
+import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
+import type { DatabaseSource } from '../../wire/database-source.js';
+import { LmdbFile } from '../../wire/lmdb/lmdb-file.js';
+import { checksum } from '../checksum.js';
+import { DamagedFile } from '../damage.js';
+import { bootId } from '../platform.js';
+
+export type EntryVisitor = (name: Bytes, value: Bytes) => void;
+export type TreeName = 'records' | 'segments';
+
+const sumBytes = 4;
+const summedKey = Buffer.from('checksums');
+const summaryKey = Buffer.from('committed');
+/** LMDB keys are limited to 1978 bytes. A longer key is stored as its beginning and its hash. */
+const wholeKeyBytesMax = 1024;
+
+const bufferOf = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+const sumOf = (name: Uint8Array, value: Uint8Array): number =>
+  checksum(value, 0, value.length, checksum(name, 0, name.length, 0));
+
+function uint32Bytes(number: number): Buffer {
+  const bytes = Buffer.alloc(4);
+  bytes.writeUInt32LE(number);
+  return bytes;
+}
+
+const withSum = (name: Uint8Array, value: Uint8Array): Buffer =>
+  Buffer.concat([value, uint32Bytes(sumOf(name, value))]);
+
+function storedName(name: Bytes): Buffer {
+  const keyStart = name.indexOf(0) + 1;
+  if (name.length <= keyStart + wholeKeyBytesMax) return bufferOf(name);
+  const hash = createHash('sha256').update(name.subarray(keyStart)).digest();
+  return Buffer.concat([name.subarray(0, keyStart + wholeKeyBytesMax), hash]);
+}
+
+class Summary {
+  entries = 0;
+  #total = 0;
+
+  add(sum: number): void {
+    this.entries++;
+    this.#total = (this.#total + sum) >>> 0;
+  }
+
+  encode(): Buffer {
+    const value = Buffer.alloc(12);
+    value.writeDoubleLE(this.entries, 0);
+    value.writeUInt32LE(this.#total, 8);
+    return withSum(summaryKey, value);
+  }
+}
+
+/** Visits all entries, under today's names. Throws unless they are exactly what the last commit has left. A salvage checks only each entry. */
+export function readLmdbCatalog(path: string, source: DatabaseSource, visit: EntryVisitor, isSalvage = false): void {
+  const damaged = (what: string) => new DamagedFile(path, what);
+  const damagedEntry = (name: Bytes) =>
+    damaged(`the entry ${/^\w*/.exec(bufferOf(name).toString('latin1'))?.[0]} of the catalog is damaged`);
+  const file = new LmdbFile(source, currentBoot());
+  const found: { hasSums?: true; summary?: Buffer } = {};
+  file.scan('segments', (name, stored) => {
+    if (summedKey.equals(name)) found.hasSums = true;
+    if (summaryKey.equals(name)) found.summary = Buffer.from(stored);
+  });
+  const { hasSums, summary } = found;
+  const seen = new Summary();
+  const checked = (name: Bytes, stored: Bytes) => {
+    const value = hasSums ? stored.subarray(0, -sumBytes) : stored;
+    const sum = sumOf(name, value);
+    if (hasSums && (stored.length < sumBytes || bufferOf(stored).readUInt32LE(value.length) !== sum))
+      throw damagedEntry(name);
+    seen.add(sum);
+    return plainBytes(value);
+  };
+  file.scan('records', (name, stored) => {
+    const value = checked(name, stored);
+    const keyEnd = 4 + bufferOf(value).readUInt32LE(0);
+    const whole = concatBytes([name.subarray(0, name.indexOf(0) + 1), value.subarray(4, keyEnd)]);
+    // Without checksums, only the copy of the key in the value shows a damaged name.
+    if (name.indexOf(0) < 1 || !storedName(whole).equals(name)) throw damagedEntry(name);
+    visit(whole, value.slice(keyEnd));
+  });
+  file.scan('segments', (name, stored) => {
+    if (!summedKey.equals(name) && !summaryKey.equals(name))
+      visit(concatBytes([Uint8Array.of(0), name]), checked(name, stored));
+  });
+  if (isSalvage) return;
+  // A crash during the first start may leave a catalog that lacks a tree.
+  const allowed = summary === undefined ? ['', 'records', 'records,segments'] : ['records,segments'];
+  if (!allowed.includes(file.treeNames().join())) throw damaged('the catalog does not have its two trees');
+  if (summary === undefined && seen.entries > 0) throw damaged('the catalog has entries, but no commit');
+  if (summary?.length && !(hasSums && summary.equals(seen.encode())))
+    throw damaged(`the ${seen.entries} entries of the catalog are not those of its last commit`);
+  file.checkFreePages();
+}
+
+/** Encodes all entries for a rollback. */
+export function writeLmdbCatalog(
+  entries: { eachEntry(visit: EntryVisitor): void },
+  format: 2 | 3,
+  put: (tree: TreeName, name: Buffer, value: Buffer) => void,
+): void {
+  const summary = new Summary();
+  const add = (tree: TreeName, name: Buffer, value: Uint8Array) => {
+    summary.add(sumOf(name, value));
+    put(tree, name, withSum(name, value));
+  };
+  entries.eachEntry((name, value) => {
+    const key = name.subarray(name.indexOf(0) + 1);
+    if (name[0] === 0) add('segments', bufferOf(key), value);
+    else add('records', storedName(name), Buffer.concat([uint32Bytes(key.length), key, value]));
+  });
+  put('segments', summedKey, Buffer.alloc(0));
+  put('segments', summaryKey, format === 3 ? summary.encode() : Buffer.alloc(0));
+}
+
+/** The number by which LMDB recognizes a restart of the system: the beginning of the boot's id. 0 if there is none. */
+function currentBoot(): bigint {
+  const [digits = '0'] = /^[\da-f]+/i.exec(bootId()) ?? [];
+  return BigInt(`0x${digits}`);
+}

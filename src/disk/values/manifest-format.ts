@@ -1,0 +1,157 @@
+/**
+ * The catalog's file: a checkpoint of all entries, followed by the commits since.
+ *
+ *     header 4096   checksum 4 | magic 4 | salt 4 | synced length 8 | zeroes
+ *     frame         checksum 4 | length 31 bits, and the top bit if a commit ends here | entries
+ *
+ * Numbers are little-endian. A frame's checksum begins with the salt and the frame's offset, so it is valid nowhere else.
+ *
+ * Rule: the header's length is raised only after a sync. Anything wrong before it is damage. After it, whole commits
+ * count, and the rest is a torn write.
+ */
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import type { DatabaseSource } from '../../wire/database-source.js';
+import { viewed } from '../../wire/lz.js';
+import { checksum } from '../checksum.js';
+import { DamagedFile } from '../damage.js';
+import {
+  EntryTable,
+  entryHeaderBytes,
+  int32At,
+  isLarge,
+  type LargeValue,
+  smallValueBytesMax,
+  type Value,
+} from './entry-table.js';
+
+export const headerBytes = 4096;
+export const frameHeaderBytes = 8;
+const magic = 0x3474_6163;
+const endsCommitBit = 1 << 31;
+
+export interface Header {
+  readonly salt: number;
+  readonly syncedBytes: number;
+}
+
+export function encodeHeader({ salt, syncedBytes }: Header): Bytes {
+  const { bytes, view } = viewed(new Uint8Array(headerBytes));
+  view.setUint32(4, magic, true);
+  view.setUint32(8, salt, true);
+  view.setFloat64(12, syncedBytes, true);
+  view.setUint32(0, checksum(bytes, 4, headerBytes, 0), true);
+  return bytes;
+}
+
+export function decodeHeader(bytes: Bytes): Header | undefined {
+  const { view } = viewed(bytes);
+  if (bytes.length !== headerBytes || view.getUint32(4, true) !== magic) return undefined;
+  if (view.getUint32(0, true) !== checksum(bytes, 4, headerBytes, 0)) return undefined;
+  return { salt: view.getUint32(8, true), syncedBytes: view.getFloat64(12, true) };
+}
+
+/** The length of the frame that `bytes` begin with. */
+export const frameBytesOf = (bytes: Bytes): number => frameHeaderBytes + (int32At(bytes, 4) & ~endsCommitBit);
+
+const sumOf = (frame: Bytes, offset: number, salt: number): number =>
+  checksum(frame, 4, frame.length, (salt + offset) >>> 0) | 0;
+
+export const isWholeFrame = (frame: Bytes, offset: number, salt: number): boolean =>
+  frame.length === frameBytesOf(frame) && int32At(frame, 0) === sumOf(frame, offset, salt);
+
+export function sealFrame(frame: Bytes, offset: number, salt: number, endsCommit: boolean): Bytes {
+  const { view } = viewed(frame);
+  view.setInt32(4, (frame.length - frameHeaderBytes) | (endsCommit ? endsCommitBit : 0), true);
+  view.setInt32(0, sumOf(frame, offset, salt), true);
+  return frame;
+}
+
+export const damagedAt = (offset: number): string => `the catalog is damaged at byte ${offset}`;
+
+/** Without an offset, a large value is kept in memory until it is written. */
+export function entryValueOf(bytes: Bytes, offset?: number): Value {
+  const { length } = bytes;
+  if (length <= smallValueBytesMax) return bytes;
+  const sum = checksum(bytes, 0, length, 0);
+  return { bytes: offset === undefined ? new Uint8Array(bytes) : undefined, offset: offset ?? 0, length, sum };
+}
+
+/** Returns bytes that belong to the caller. */
+export function bytesOf(value: Value, path: string, read: (large: LargeValue) => Bytes): Bytes {
+  if (!isLarge(value)) return value;
+  if (value.bytes !== undefined) return value.bytes.slice();
+  const bytes = read(value);
+  if (checksum(bytes, 0, bytes.length, 0) !== value.sum) throw new DamagedFile(path, damagedAt(value.offset));
+  return bytes;
+}
+
+export interface ManifestContent extends Header {
+  /** Where the last whole commit ends. */
+  readonly length: number;
+  readonly records: EntryTable;
+  /** The entries about value files, whose names begin with 0. */
+  readonly files: EntryTable;
+}
+
+/** Told of bytes that a salvage skips. */
+export type Skipped = (from: number, to: number) => void;
+
+/** Throws `DamagedFile`. With `skipped`, it reads on after a damaged frame, which later ones have usually outdated. */
+export function readManifest(path: string, source: DatabaseSource, skipped?: Skipped): ManifestContent {
+  const { sizeBytes } = source;
+  const head = sizeBytes < headerBytes ? noBytes : source.read(0, headerBytes);
+  const header = decodeHeader(head);
+  const { salt, syncedBytes } = header ?? { salt: int32At(head, 8) >>> 0, syncedBytes: sizeBytes };
+  const frameAt = (offset: number) => {
+    const length =
+      offset + frameHeaderBytes > sizeBytes ? Infinity : frameBytesOf(source.read(offset, frameHeaderBytes));
+    const frame = offset + length > sizeBytes ? undefined : source.read(offset, length);
+    return frame && isWholeFrame(frame, offset, salt) ? frame : undefined;
+  };
+  if (header === undefined && !(skipped && frameAt(headerBytes))) throw new DamagedFile(path, damagedAt(0));
+  if (sizeBytes < syncedBytes && !skipped)
+    throw new DamagedFile(path, `bytes ${sizeBytes} to ${syncedBytes} are missing`);
+  if (header === undefined) skipped?.(0, headerBytes);
+  let length = syncedBytes;
+  for (let at = length, frame = frameAt(at); frame !== undefined; frame = frameAt(at)) {
+    at += frame.length;
+    if (int32At(frame, 4) < 0) length = at;
+  }
+  const content = { salt, syncedBytes, length, records: new EntryTable(), files: new EntryTable() };
+  for (let at = headerBytes; at < length; ) {
+    const frame = frameAt(at);
+    if (frame !== undefined && applyFrame(frame, at, content)) at += frame.length;
+    else if (skipped === undefined) throw new DamagedFile(path, damagedAt(at));
+    else {
+      const from = at++;
+      while (at < length && !(mayBeginFrame(source, at) && frameAt(at))) at++;
+      skipped(from, at);
+    }
+  }
+  return content;
+}
+
+/** Looks at the name of the first entry, which is much cheaper than a checksum. */
+function mayBeginFrame(source: DatabaseSource, offset: number): boolean {
+  const nameAt = frameHeaderBytes + entryHeaderBytes;
+  if (offset + nameAt + 2 > source.sizeBytes) return false;
+  const bytes = source.read(offset, nameAt + 2);
+  const [first = 0, second = 0] = bytes.subarray(nameAt);
+  const nameBytes = int32At(bytes, frameHeaderBytes);
+  return first === 0
+    ? nameBytes === 10 || nameBytes === 14
+    : nameBytes > 0 && /[a-z]\w/.test(String.fromCharCode(first, second));
+}
+
+function applyFrame(frame: Bytes, offset: number, { records, files }: ManifestContent): boolean {
+  for (let at = frameHeaderBytes; at < frame.length; ) {
+    const start = at + entryHeaderBytes;
+    const nameEnd = start + int32At(frame, at);
+    const length = int32At(frame, at + 4);
+    at = nameEnd + Math.max(0, length);
+    if (nameEnd <= start || at > frame.length) return false;
+    const value = length < 0 ? undefined : entryValueOf(frame.subarray(nameEnd, at), offset + nameEnd);
+    (frame[start] === 0 ? files : records).apply(frame.subarray(start, nameEnd), value);
+  }
+  return true;
+}

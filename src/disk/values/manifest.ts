@@ -1,0 +1,215 @@
+/** An open file in the format of `manifest-format.ts`. One that is being created has a temporary name. */
+import { randomInt } from 'node:crypto';
+import { closeSync, fstatSync, ftruncateSync, open, openSync, readSync, rmSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { promisify } from 'node:util';
+import { type Bytes, concatBytes } from '../../base/bytes.js';
+import { check } from '../../base/check.js';
+import { canMoveOpenFiles, rename, renameNow, syncFile, syncFileNow, syncFolderNow } from '../platform.js';
+import { isDiskFull, type Room, writeFullyNow } from '../space/room.js';
+import { withDescriptor } from '../spare-descriptors.js';
+import { entryHeaderBytes, type LargeValue, type Page, type Value } from './entry-table.js';
+import {
+  bytesOf,
+  encodeHeader,
+  frameHeaderBytes,
+  headerBytes,
+  type ManifestContent,
+  sealFrame,
+} from './manifest-format.js';
+import { type Repeat, writeFully, writeWithRoom } from './write-blocks.js';
+
+/** A frame ends with the entry that reaches this size. */
+const frameBytes = 128 << 10;
+
+const unfinishedOf = (path: string): string => `${path}.tmp`;
+const openForUse = (path: string): number => withDescriptor(() => openSync(path, 'r+'));
+
+function createUnfinished(path: string, room: Room | undefined): number {
+  const create = () => withDescriptor(() => openSync(unfinishedOf(path), 'w+', 0o600));
+  return room ? room.creating(create) : create();
+}
+
+export type ReadLarge = (large: LargeValue, name: Bytes) => Bytes;
+
+export class Manifest {
+  /** The end of what was appended, and of what was synced. */
+  length: number;
+  syncedBytes: number;
+  #file: number | undefined;
+  /** Large values that were appended, with their offsets here. */
+  readonly #placed: [LargeValue, number][] = [];
+
+  private constructor(
+    readonly path: string,
+    file: number,
+    readonly salt = randomInt(2 ** 32),
+    length = headerBytes,
+  ) {
+    this.#file = file;
+    this.length = this.syncedBytes = length;
+  }
+
+  /** Cuts off a torn write. */
+  static open(path: string, { salt, syncedBytes, length }: ManifestContent, room?: Room): Manifest {
+    rmSync(unfinishedOf(path), { force: true });
+    const file = openForUse(path);
+    const manifest = new Manifest(path, file, salt, length);
+    try {
+      if (fstatSync(file).size === syncedBytes) return manifest;
+      // After a failed sync, the cache has bytes that it will never write by itself.
+      manifest.#writeNow(manifest.#read({ offset: syncedBytes, length: length - syncedBytes }), syncedBytes, room);
+      ftruncateSync(file, length);
+      syncFileNow(file);
+      return manifest;
+    } catch (cause) {
+      manifest.close();
+      throw cause;
+    }
+  }
+
+  /** Creates the file, whole or not at all. `fill` passes it its entries. */
+  static createNow(path: string, room: Room | undefined, fill: (add: (page: Page) => void) => void): void {
+    const manifest = new Manifest(path, createUnfinished(path, room));
+    const pages: Page[] = [];
+    let bytes = 0;
+    const flush = () => {
+      for (const frame of manifest.#framesOf(pages.splice(0))) manifest.#writeNow(frame, manifest.length, room);
+      bytes = 0;
+    };
+    try {
+      fill((page) => {
+        pages.push(page);
+        bytes += page.end;
+        if (bytes >= frameBytes) flush();
+      });
+      flush();
+      manifest.#writeNow(manifest.#header, 0, room);
+      syncFileNow(manifest.#descriptor);
+      renameNow(unfinishedOf(path), path);
+      syncFolderNow(dirname(path));
+    } finally {
+      manifest.discard();
+    }
+  }
+
+  /** Begins the file that is to `replace` this one. */
+  async beginNext(room: Room | undefined): Promise<Manifest> {
+    const opening = promisify(open)(unfinishedOf(this.path), 'w+', 0o600);
+    return new Manifest(this.path, await opening.catch(() => createUnfinished(this.path, room)));
+  }
+
+  /** If this fails, `old` is still in use. Otherwise the caller must sync the folder. */
+  async replace(old: Manifest, repeat: Repeat | undefined, replaced: () => void): Promise<void> {
+    await writeWithRoom(this.#descriptor, this.#header, 0, repeat);
+    await this.sync();
+    if (canMoveOpenFiles()) await rename(unfinishedOf(this.path), this.path);
+    else {
+      old.close();
+      try {
+        renameNow(unfinishedOf(this.path), this.path);
+      } catch (cause) {
+        old.#file = openForUse(this.path);
+        throw cause;
+      }
+    }
+    this.#adoptValues();
+    replaced();
+    old.close();
+  }
+
+  get #descriptor(): number {
+    check(this.#file !== undefined, 'a closed catalog is not used');
+    return this.#file;
+  }
+
+  get #header(): Bytes {
+    return encodeHeader({ salt: this.salt, syncedBytes: this.length });
+  }
+
+  bytesOf(value: Value): Bytes {
+    return bytesOf(value, this.path, this.#read);
+  }
+
+  readonly #read = ({ offset, length }: Pick<LargeValue, 'offset' | 'length'>): Bytes => {
+    const bytes = new Uint8Array(length);
+    return length === 0 ? bytes : bytes.subarray(0, readSync(this.#descriptor, bytes, 0, length, offset));
+  };
+
+  #writeNow(bytes: Bytes, offset: number, room: Room | undefined): void {
+    const write = () => writeFullyNow(this.#descriptor, bytes, offset);
+    try {
+      write();
+    } catch (cause) {
+      if (room === undefined) throw cause;
+      room.repeatOptional(cause, bytes.length, write);
+    }
+  }
+
+  /** Resolves when the changes are durable. */
+  async commit(changes: readonly Page[], repeat: Repeat | undefined): Promise<void> {
+    await this.append(changes, repeat);
+    await this.sync();
+    this.#adoptValues();
+    // The header may lag. The next commit syncs it.
+    await writeFully(this.#descriptor, this.#header, 0).catch((cause: unknown) => {
+      if (!isDiskFull(cause)) throw cause;
+    });
+  }
+
+  /** `read` supplies the large values that are no longer in memory. */
+  async append(pages: readonly Page[], repeat: Repeat | undefined, read?: ReadLarge): Promise<void> {
+    for (const frame of this.#framesOf(pages, read)) await writeWithRoom(this.#descriptor, frame, this.length, repeat);
+  }
+
+  async sync(): Promise<void> {
+    await syncFile(this.#descriptor);
+    this.syncedBytes = this.length;
+  }
+
+  /** Each frame must be written at `length` before the next one is taken. */
+  *#framesOf(pages: readonly Page[], read: ReadLarge = (large) => this.bytesOf(large)): Generator<Bytes> {
+    const parts: Bytes[] = [];
+    let size = frameHeaderBytes;
+    for (const [number, { bytes, end, large }] of pages.entries()) {
+      parts.push(bytes.subarray(0, end));
+      if (large !== undefined) {
+        parts.push(large.bytes ?? read(large, bytes.subarray(entryHeaderBytes, end)));
+        this.#placed.push([large, this.length + size + end]);
+      }
+      size += end + (large?.length ?? 0);
+      const isLast = number === pages.length - 1;
+      if (size < frameBytes && !isLast) continue;
+      yield sealFrame(
+        concatBytes([new Uint8Array(frameHeaderBytes), ...parts.splice(0)]),
+        this.length,
+        this.salt,
+        isLast,
+      );
+      this.length += size;
+      size = frameHeaderBytes;
+    }
+  }
+
+  #adoptValues(): void {
+    for (const [large, offset] of this.#placed.splice(0)) {
+      large.bytes = undefined;
+      large.offset = offset;
+    }
+  }
+
+  /** Closes a file that was being created, and deletes it unless it has got its name. */
+  discard(): void {
+    this.close();
+    try {
+      rmSync(unfinishedOf(this.path), { force: true });
+    } catch {
+      // The next start deletes it.
+    }
+  }
+
+  close(): void {
+    if (this.#file !== undefined) closeSync(this.#file);
+    this.#file = undefined;
+  }
+}

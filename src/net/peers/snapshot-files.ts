@@ -1,0 +1,77 @@
+/**
+ * Both sides of a snapshot that is sent as files. All requests are posts below `/raft/snapshot/`:
+ *
+ *     files      the lengths of the files, as JSON  ->  a token, and how much of each file the receiver has
+ *     chunk      a chunk with its CRC-32C; or only its length and SHA-256  ->  whether the receiver has it now
+ *     records    like `/raft/snapshot`, with a database that lacks the revisions
+ */
+import { type Bytes, text, utf8 } from '../../base/bytes.js';
+import { faultText } from '../../base/fault.js';
+import { checksum } from '../../disk/checksum.js';
+import type { Chunk, ExportedFiles } from '../../disk/transfer/exported-files.js';
+import { type FileIntake, type FileLengths, hashOfChunk } from '../../disk/transfer/incoming-files.js';
+import type { Exchange, Receiver } from '../../http/exchange.js';
+import { errorResponse, jsonResponse } from '../../http/message.js';
+import { PostedMessage } from './posted-message.js';
+
+export const filePaths = {
+  list: '/raft/snapshot/files',
+  chunk: '/raft/snapshot/chunk',
+  records: '/raft/snapshot/records',
+};
+export const tokenHeader = 'x-quorate-transfer';
+const chunkHeader = 'x-quorate-chunk';
+const inFlightMax = 4;
+
+export function receiveFiles(exchange: Exchange, intake: FileIntake): Receiver {
+  const { path, headers } = exchange.head;
+  const handle = async (body: Bytes) => {
+    if (path === filePaths.list) return intake.begin(JSON.parse(text(body)));
+    const [name = '', offset, length, sum = ''] = (headers[chunkHeader] ?? '').split(' ');
+    const place = { token: headers[tokenHeader] ?? '', name, offset: Number(offset) };
+    if (body.length === 0) return intake.has(place, Number(length), sum);
+    if (sum !== sumOf(body)) throw new Error('a chunk does not match its checksum');
+    await intake.write(place, body);
+    return true;
+  };
+  const refuse = (why: string) => exchange.answer(errorResponse(500, why, { Connection: 'close' }));
+  return new PostedMessage({
+    read: (body) =>
+      handle(body).then(
+        (result) => exchange.answer(jsonResponse(JSON.stringify(result))),
+        (cause) => refuse(faultText(cause)),
+      ),
+    failed: refuse,
+  });
+}
+
+const sumOf = (bytes: Bytes): string => checksum(bytes, 0, bytes.length, 0).toString(16);
+
+export interface FileLink {
+  /** Resolves to the body of a successful response. */
+  post(path: string, headers: Record<string, string>, body: Bytes | undefined): Promise<Bytes>;
+  /** Resolves when so many more bytes may be sent. */
+  pace(bytes: number): Promise<void>;
+}
+
+/** Resolves to the transfer's token when the receiver has all files on its disk. */
+export async function sendFiles(files: ExportedFiles, { post, pace }: FileLink): Promise<string> {
+  const begun = await post(filePaths.list, {}, utf8(JSON.stringify(files.lengths)));
+  const { token, present }: { token: string; present: FileLengths } = JSON.parse(text(begun));
+  const send = async ({ name, offset, bytes }: Chunk) => {
+    const offer = async (sum: string, body?: Bytes) => {
+      const headers = { [tokenHeader]: token, [chunkHeader]: [name, offset, bytes.length, sum].join(' ') };
+      return text(await post(filePaths.chunk, headers, body)).trim() === 'true';
+    };
+    if (offset + bytes.length <= (present[name] ?? 0) && (await offer(hashOfChunk(bytes)))) return;
+    await pace(bytes.length);
+    if (!(await offer(sumOf(bytes), bytes))) throw new Error('the peer did not confirm a chunk');
+  };
+  // The lanes share one generator. A lane that fails ends it for all.
+  const chunks = files.chunks();
+  const lane = async () => {
+    for await (const chunk of chunks) await send(chunk);
+  };
+  await Promise.all(Array.from({ length: inFlightMax }, lane));
+  return token;
+}

@@ -1,0 +1,248 @@
+/**
+ * LZ77 with a preset dictionary, for the blocks of value files. See docs/internals/decisions/value-segments.md.
+ *
+ *     sequence   token 1 | [more literals | pairs 1] | literals | [more length] | [distance]
+ *     token      literals 4 bits | same distance as before 1 bit | match length less four 3 bits
+ *
+ * A count that fills its bits continues in a varint. Long literals may begin with pairs of hexadecimal digits, packed into
+ * a byte each, because digests are most of what is unique in a pod. A distance is a varint. It reaches back through the
+ * output into the dictionary, and no match spans both. The data ends as soon as the output is full.
+ *
+ * Rule: the output depends only on the dictionary and the input, so a repair can make a block again, byte for byte.
+ */
+import type { Bytes } from '../base/bytes.js';
+
+const matchMin = 4;
+const literalsMask = 15;
+const sameDistance = 8;
+const lengthMask = 7;
+const hashedBytes = 6;
+const dictionaryHashBits = 17;
+const candidatesMax = 16;
+const goodLength = 32;
+const inputHashBits = 13;
+/** Up to here, a loop is faster than a call that copies. */
+const loopBytesMax = 96;
+
+const hexDigits = '0123456789abcdef';
+/** -1 for a byte that is no digit. */
+const hexValues = Int8Array.from({ length: 256 }, (_, byte) => hexDigits.indexOf(String.fromCharCode(byte)));
+const hexPairs = Uint16Array.from(
+  hexValues,
+  (_, pair) => (hexDigits.charCodeAt(pair >>> 4) << 8) | hexDigits.charCodeAt(pair & 15),
+);
+
+/** Bytes with a view of the same range. */
+export interface Viewed {
+  readonly bytes: Bytes;
+  readonly view: DataView;
+}
+
+export const viewed = (bytes: Bytes): Viewed => ({
+  bytes,
+  view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length),
+});
+
+const hashAt = (view: DataView, at: number): number =>
+  Math.imul(view.getInt32(at, true) ^ Math.imul(view.getUint16(at + 4, true), 0x2c1b_3c6d), 0x9e37_79b1);
+
+export class Compressor {
+  /** The dictionary, followed by the input. */
+  #window = viewed(new Uint8Array(0));
+  #start = 0;
+  /** For each hash, a position in the window. Those of the input are offset by `#base`, which outdates earlier inputs. */
+  readonly #inDictionary = new Int32Array(1 << dictionaryHashBits).fill(-1);
+  readonly #inInput = new Int32Array(1 << inputHashBits);
+  /** For each position of the dictionary, the previous one with its hash. */
+  readonly #earlier: Int32Array;
+  #base = 1;
+  #output = viewed(new Uint8Array(0));
+  #at = 0;
+
+  constructor(dictionary: Bytes) {
+    this.#start = this.#place(dictionary);
+    this.#earlier = new Int32Array(this.#start);
+    for (let at = 0; at + hashedBytes <= this.#start; at++) {
+      const hash = hashAt(this.#window.view, at) >>> (32 - dictionaryHashBits);
+      this.#earlier[at] = this.#inDictionary[hash] as number;
+      this.#inDictionary[hash] = at;
+    }
+  }
+
+  #place(input: Bytes): number {
+    const end = this.#start + input.length;
+    if (end > this.#window.bytes.length) {
+      const dictionary = this.#window.bytes.subarray(0, this.#start);
+      this.#window = viewed(new Uint8Array(2 * end));
+      this.#window.bytes.set(dictionary);
+      this.#output = viewed(new Uint8Array(3 * end + 16));
+    }
+    this.#window.bytes.set(input, this.#start);
+    return end;
+  }
+
+  /** The result is valid until the next call. */
+  compress(input: Bytes): Bytes {
+    const end = this.#place(input);
+    if (this.#base > 2 ** 29) {
+      this.#inInput.fill(0);
+      this.#base = 1;
+    }
+    this.#at = 0;
+    const rest = this.#writeMatches(this.#start, end);
+    if (rest < end) this.#writeLiterals(rest, end, 0);
+    this.#base += input.length;
+    return this.#output.bytes.subarray(0, this.#at);
+  }
+
+  /** Returns where the last match ends. */
+  #writeMatches(start: number, end: number): number {
+    const { bytes, view } = this.#window;
+    const offset = this.#base - start;
+    let written = start;
+    let distance = 0;
+    for (let at = start; at + hashedBytes <= end; ) {
+      const hash = hashAt(view, at);
+      const own = (this.#inInput[hash >>> (32 - inputHashBits)] as number) - offset;
+      const preset = this.#inDictionary[hash >>> (32 - dictionaryHashBits)] as number;
+      this.#inInput[hash >>> (32 - inputHashBits)] = at + offset;
+      let from = at - distance;
+      let length = distance > 0 ? this.#lengthOf(from, at, end) : 0;
+      // A new distance takes up to three bytes.
+      let beaten = Math.max(length, 2) + 3;
+      let other = own >= start ? own : preset;
+      for (let tries = length < goodLength ? candidatesMax : 0; tries > 0 && other >= 0 && at + beaten < end; tries--) {
+        const mayBeLonger = view.getInt32(other + beaten - 3) === view.getInt32(at + beaten - 3);
+        const found = mayBeLonger ? this.#lengthOf(other, at, end) : 0;
+        if (found > beaten) {
+          from = other;
+          length = beaten = found;
+        }
+        other = other >= start ? preset : (this.#earlier[other] as number);
+      }
+      if (length < matchMin) {
+        // Steps grow in data that does not compress.
+        at += 1 + Math.min(12, (at - written) >>> 4);
+        continue;
+      }
+      const next = at + length;
+      for (; at > written && from > 0 && from !== start && bytes[from - 1] === bytes[at - 1]; at--) from--;
+      const more = next - at - matchMin;
+      this.#writeLiterals(written, at, (at - from === distance ? sameDistance : 0) | Math.min(more, lengthMask));
+      if (more >= lengthMask) this.#writeVarint(more - lengthMask);
+      if (at - from !== distance) this.#writeVarint(at - from);
+      distance = at - from;
+      written = at = next;
+    }
+    return written;
+  }
+
+  #lengthOf(from: number, at: number, end: number): number {
+    const { view } = this.#window;
+    const max = from < this.#start ? Math.min(this.#start - from, end - at) : end - at;
+    let length = 0;
+    for (; length + 4 <= max; length += 4) {
+      const difference = view.getInt32(from + length) ^ view.getInt32(at + length);
+      if (difference !== 0) return length + (Math.clz32(difference) >>> 3);
+    }
+    return length;
+  }
+
+  #writeLiterals(from: number, to: number, matchBits: number): void {
+    const [{ bytes }, output] = [this.#window, this.#output.bytes];
+    let at = from;
+    output[this.#at++] = (Math.min(to - from, literalsMask) << 4) | matchBits;
+    if (to - from >= literalsMask) {
+      this.#writeVarint(to - from - literalsMask);
+      const pairsAt = this.#at++;
+      for (; at + 1 < to && at - from < 2 * 0xff; at += 2) {
+        const pair = ((hexValues[bytes[at] as number] as number) << 4) | (hexValues[bytes[at + 1] as number] as number);
+        if (pair < 0) break;
+        output[this.#at++] = pair;
+      }
+      output[pairsAt] = (at - from) >>> 1;
+    }
+    copy(this.#window, at, this.#output, this.#at, to - at);
+    this.#at += to - at;
+  }
+
+  #writeVarint(value: number): void {
+    let rest = value;
+    for (; rest > 0x7f; rest >>>= 7) this.#output.bytes[this.#at++] = rest | 0x80;
+    this.#output.bytes[this.#at++] = rest;
+  }
+}
+
+/** The ranges must not overlap. */
+function copy(source: Viewed, from: number, target: Viewed, to: number, length: number): void {
+  if (length > loopBytesMax) target.bytes.set(source.bytes.subarray(from, from + length), to);
+  else if (length < 4) for (let i = 0; i < length; i++) target.bytes[to + i] = source.bytes[from + i] as number;
+  else {
+    const { view } = source;
+    const last = length - 4;
+    for (let i = 0; i < last; i += 4) target.view.setInt32(to + i, view.getInt32(from + i, true), true);
+    target.view.setInt32(to + last, view.getInt32(from + last, true), true);
+  }
+}
+
+export class Decompressor {
+  #input = viewed(new Uint8Array(0));
+  #at = 0;
+  #end = 0;
+
+  open(input: Viewed, start: number, end: number): this {
+    this.#input = input;
+    this.#at = start;
+    this.#end = end;
+    return this;
+  }
+
+  /** Fills `output[start, end)`. Returns false if the input is invalid. */
+  fill(output: Viewed, start: number, end: number, dictionary: Viewed): boolean {
+    const input = this.#input;
+    for (let to = start, distance = 0; to < end; ) {
+      const token = input.bytes[this.#at++] ?? 0;
+      let literals = token >>> 4;
+      if (literals === literalsMask) {
+        literals += this.#varint();
+        const pairs = input.bytes[this.#at++] ?? 0;
+        if (2 * pairs > literals || to + literals > end) return false;
+        literals -= 2 * pairs;
+        for (let i = 0; i < pairs; i++, to += 2)
+          output.view.setUint16(to, hexPairs[input.bytes[this.#at++] ?? 0] as number);
+      }
+      if (this.#at + literals > this.#end || to + literals > end) return false;
+      copy(input, this.#at, output, to, literals);
+      this.#at += literals;
+      to += literals;
+      if (to === end) break;
+      const length = matchMin + (token & lengthMask) + ((token & lengthMask) === lengthMask ? this.#varint() : 0);
+      if ((token & sameDistance) === 0) distance = this.#varint();
+      const before = start - (to - distance);
+      if (this.#at > this.#end || distance === 0 || to + length > end) return false;
+      if (before <= 0) repeat(output, to - distance, to, to + length);
+      else if (before > dictionary.bytes.length || length > before) return false;
+      else copy(dictionary, dictionary.bytes.length - before, output, to, length);
+      to += length;
+    }
+    return true;
+  }
+
+  #varint(): number {
+    let value = 0;
+    for (let shift = 0, byte = 0x80; byte > 0x7f && shift < 28; shift += 7) {
+      byte = this.#input.bytes[this.#at++] ?? 0;
+      value |= (byte & 0x7f) << shift;
+    }
+    return value;
+  }
+}
+
+/** Fills [to, end) with repetitions of [from, to). */
+function repeat(output: Viewed, from: number, to: number, end: number): void {
+  for (let at = to; at < end; at += at - from) {
+    const length = Math.min(at - from, end - at);
+    if (length > loopBytesMax) output.bytes.copyWithin(at, from, from + length);
+    else copy(output, from, output, at, length);
+  }
+}

@@ -89,7 +89,9 @@ test('every file that is cut or missing is found', () => {
     }
     renameSync(path, join(home, 'away'));
     const { findings } = verdictOf(dir);
-    if (!old.includes(path)) ok(findings.length > 0, `${path} is missing`);
+    // A start without the index builds it from the values.
+    if (path.endsWith('index')) deepEqual(findings, []);
+    else if (!old.includes(path)) ok(findings.length > 0, `${path} is missing`);
     renameSync(join(home, 'away'), path);
   }
   deepEqual(verdictOf(dir).findings, []);

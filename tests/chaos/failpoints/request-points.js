@@ -64,6 +64,7 @@ around(RangeStreamMethod.prototype, 'message', (proceed, [call]) => {
 
 const beforeForwardedRenewal = new Failpoint('beforeServeHTTPLeaseRenew');
 around(Lessor.prototype, 'renewHere', (proceed) => beforeForwardedRenewal.delay(proceed));
+around(Lessor.prototype, 'renewAllHere', (proceed) => beforeForwardedRenewal.delay(proceed));
 
 const beforeLookup = new Failpoint('beforeLookupWhenLeaseTimeToLive');
 const beforeForwardedLookup = new Failpoint('beforeLookupWhenForwardLeaseTimeToLive');

@@ -33,6 +33,7 @@ test('member/snap/db cannot be copied, also if the last release converted the di
   await outputOf(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir));
   for (const program of ['etcd-3.5', 'etcd'])
     equal(await Object.assign(member, { program }).start().process.ended(), 2);
+  await outputOf(commandOf('quorateutl', 'rollback', '--to-format=3', '--data-dir', member.dataDir));
   await switchTo('quorate-2b833e84');
   equal((await member.connect().list({ prefix: 'a' })).pairs.length, 1);
 });

@@ -13,6 +13,8 @@ const own = new Set([
   'discoveryProxy',
   'diskReserveBytes',
   'memoryLimitBytes',
+  'snapshotSendRateMegabytes',
+  'auditLogPath',
   'enableV2',
   'ui',
 ]);

@@ -1,9 +1,9 @@
 /** `quorateutl verify`: checks all files of a stopped member, and says what can be done about damage. */
 import { dirname } from 'node:path';
-import { catalogIn } from '../../disk/values/catalog-entries.js';
 import { visibleJson, visibleText } from '../../base/visible-text.js';
 import type { Finding } from '../../disk/offline/verify/findings.js';
 import { type VerifyReport, verify } from '../../disk/offline/verify/verify.js';
+import { catalogIn } from '../../disk/values/catalog-entries.js';
 import type { Command } from '../command-tree.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';

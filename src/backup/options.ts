@@ -5,6 +5,7 @@ import { endpointFault, parsePlace } from './store/place.js';
 export const addressingStyles = ['auto', 'path', 'virtual'] as const;
 export const sseAlgorithms = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const;
 export const defaultPartBytes = 8 << 20;
+export const defaultCompressAboveBytes = 64 << 20;
 
 /** Each setting that is missing or empty comes from AWS's variables and files. */
 export interface S3Options {
@@ -40,6 +41,8 @@ export interface BackupOptions {
   readonly encryptionKeyFile?: string | undefined;
   /** Continue without a key although the backup was encrypted. */
   readonly allowUnencrypted?: boolean | undefined;
+  /** Snapshots of more bytes than this are compressed with gzip. 0 means never. Default: 64 MiB. */
+  readonly compressAboveBytes?: number | undefined;
   readonly s3?: S3Options | undefined;
 }
 

@@ -1,10 +1,13 @@
 // Proves: files read back as they were written, and no changed, cut, moved or foreign file is accepted.
-import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+
+import { deepEqual, equal, fail, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { Damage } from './errors.js';
+import { gunzipSync } from 'node:zlib';
+import { Damage, Missing, onlyDamage } from './errors.js';
 import { chainFiles, MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
 import { EncryptionKey } from './format/encryption.js';
+import { databaseBytesOf } from './format/names.js';
 import { Repository } from './repository.js';
 import { wholeOf } from './store/object-store.js';
 
@@ -51,3 +54,29 @@ test('encryption keeps any length, and notices a cut between two chunks', async 
     await rejects(wholeOf(new EncryptionKey('cd'.repeat(32)).decrypt('a', [stored])), /encrypted with another key/);
   }
 });
+
+for (const used of [undefined, key]) {
+  test(`a large snapshot is compressed ${used ? 'and encrypted' : 'for gunzip'}, and never reads back wrong`, async () => {
+    const store = new MemoryStore();
+    const repository = new Repository(store, used, 10_000);
+    const pieces = [Buffer.alloc(50_000, 'pod'), randomBytes(300), Buffer.alloc(300, 'node')];
+    const database = Buffer.concat(pieces);
+    await repository.putSnapshot('chain', { index: 1, revision: 1, timeMs: 0 }, pieces, database.length);
+    const [file] = await repository.snapshots('chain', fail);
+    ok(file !== undefined && file.sizeBytes < 2000);
+    equal(databaseBytesOf(file), database.length);
+    const read = () => wholeOf(repository.readSnapshot(file));
+    const [plain, good] = [await read(), await wholeOf(store.get(file.path))];
+    deepEqual(plain.subarray(0, -32), database);
+    if (used === undefined) deepEqual(gunzipSync(good), plain);
+    for (let at = 0; at < good.length; at += 7) {
+      store.files.set(file.path, good.subarray(0, at));
+      await rejects(read, Damage);
+      // A gzip header has fields that mean nothing.
+      store.files.set(file.path, Buffer.from(good.map((byte, i) => (i === at ? byte ^ 1 : byte))));
+      await read().then((content) => deepEqual(content, plain), onlyDamage);
+    }
+    store.files.delete(file.path);
+    await rejects(read, Missing);
+  });
+}

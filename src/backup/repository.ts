@@ -1,4 +1,5 @@
 /** The backups in one place: reads and writes the files of chains, with or without encryption. */
+
 import { createHash } from 'node:crypto';
 import { basename, resolve } from 'node:path';
 import type { Span } from './coverage.js';
@@ -6,14 +7,17 @@ import { BackupError, Damage, Missing, Unreadable } from './errors.js';
 import { type Changes, decodeChanges, encodeChanges, isFormat1 } from './format/change-file.js';
 import { coverageTrailer, splitTrailer } from './format/coverage-trailer.js';
 import { EncryptionKey } from './format/encryption.js';
+import { gunzip, gzip } from './format/gzip.js';
 import {
   type ChangeSpan,
   changesFolder,
   changesName,
   checksumPath,
   clusterOf,
+  databaseBytesOf,
   encryptedSuffix,
   infoPath,
+  isCompressed,
   type Mark,
   padded,
   parseChangesName,
@@ -27,7 +31,7 @@ import {
   timeText,
   verifiedPath,
 } from './format/names.js';
-import type { S3Options } from './options.js';
+import { defaultCompressAboveBytes, type S3Options } from './options.js';
 import { FolderStore } from './store/folder-store.js';
 import { type ObjectStore, type Pieces, wholeOf } from './store/object-store.js';
 import { parsePlace } from './store/place.js';
@@ -66,7 +70,7 @@ export type ForeignListener = (path: string) => void;
 
 const smallFileBytesMax = 64 << 10;
 
-export function openRepository({ place, s3, secret }: Access): Repository {
+export function openRepository({ place, s3, secret }: Access, compressAboveBytes?: number): Repository {
   const found = parsePlace(place);
   if (!found.ok) throw new BackupError(`the place of the backup is invalid: ${found.why}`);
   const { value } = found;
@@ -74,13 +78,15 @@ export function openRepository({ place, s3, secret }: Access): Repository {
     value.kind === 'folder'
       ? new FolderStore(resolve(value.path))
       : new S3Store(new S3Client(value.bucket, s3), value, s3);
-  return new Repository(store, secret === undefined ? undefined : new EncryptionKey(secret));
+  return new Repository(store, secret === undefined ? undefined : new EncryptionKey(secret), compressAboveBytes);
 }
 
 export class Repository {
   constructor(
     readonly store: ObjectStore,
     readonly key: EncryptionKey | undefined,
+    /** Larger snapshots are compressed. */
+    readonly plainBytesMax = defaultCompressAboveBytes,
   ) {}
 
   /** Oldest first. */
@@ -200,6 +206,7 @@ export class Repository {
 
   /** Stores a database as `etcdctl snapshot save` would: followed by its SHA-256. Returns the path. */
   async putSnapshot(chain: string, mark: Mark, database: Pieces, sizeBytes: number): Promise<string> {
+    const compresses = sizeBytes > this.plainBytesMax;
     const sum = createHash('sha256');
     async function* withDigest() {
       for await (const piece of database) {
@@ -210,10 +217,12 @@ export class Repository {
       sum.update(digest);
       yield digest;
     }
-    const path = this.#storedPath(snapshotsFolder(chain) + snapshotName(mark));
-    await this.store.put(path, this.key?.encrypt(path, withDigest()) ?? withDigest(), sizeBytes);
+    const path = this.#storedPath(snapshotsFolder(chain) + snapshotName(mark, compresses ? sizeBytes : undefined));
+    const content = compresses ? gzip(withDigest()) : withDigest();
+    await this.store.put(path, this.key?.encrypt(path, content) ?? content, sizeBytes);
     // The digest inside does not tell this file from another valid snapshot. Encryption does.
-    if (this.key === undefined) await this.#putText(checksumPath(path), `${sum.digest('hex')}  ${basename(path)}\n`);
+    if (this.key === undefined)
+      await this.#putText(checksumPath(path), `${sum.digest('hex')}  ${basename(path, '.gz')}\n`);
     return path;
   }
 
@@ -223,11 +232,15 @@ export class Repository {
   }
 
   /** Yields a plain snapshot file. It is intact only if this ends without an error. */
-  async *readSnapshot({ path }: StoredFile): AsyncIterable<Uint8Array> {
+  async *readSnapshot(file: StoredFile): AsyncIterable<Uint8Array> {
+    const { path } = file;
     const digestBytes = 32;
     const sum = createHash('sha256');
     let tail = Buffer.alloc(0);
-    for await (const piece of this.#decrypted(path, this.store.get(path))) {
+    const content = this.#decrypted(path, this.store.get(path));
+    for await (const piece of isCompressed(file)
+      ? gunzip(path, content, databaseBytesOf(file) + digestBytes)
+      : content) {
       const joined = Buffer.concat([tail, piece]);
       sum.update(joined.subarray(0, -digestBytes));
       tail = joined.subarray(-digestBytes);

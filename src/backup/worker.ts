@@ -43,7 +43,7 @@ const member: MemberSource = {
 lowerThreadPriority();
 // A member that was killed during a verification has left this behind.
 rmSync(settings.scratch, { recursive: true, force: true });
-const repository = openRepository(settings.access);
+const repository = openRepository(settings.access, settings.compressAboveBytes);
 const stopping = new AbortController();
 const pacer = new Pacer();
 const uploader = new Uploader(settings);

@@ -29,6 +29,7 @@ export function backupFault(value: unknown, { text, flag, number, settings }: Ch
     verifyIntervalMs: number,
     encryptionKeyFile: text,
     allowUnencrypted: flag,
+    compressAboveBytes: number,
     s3: (given) => settings(given, s3),
   };
   const fault = settings(value, all);

@@ -9,6 +9,7 @@
  *       changes/0000000000001234-0000000000001201-r594-20261226T130014.345Z-1234.694d9b5a3c01e207-t7.changes
  *               last index, first index, revision, time, anchor, sequence
  *
+ * A compressed snapshot ends with `-BYTES.db.gz`, where BYTES is the size of the database.
  * The name of an encrypted file ends with `.enc`.
  */
 
@@ -59,7 +60,7 @@ export const checksumPath = (snapshotPath: string): string => `${snapshotPath}.s
 
 const time = String.raw`(\d{8}T\d{6}\.\d{3}Z)`;
 const chainPattern = new RegExp(`^${time}-([0-9a-f]{1,16})-[0-9a-f]{4}$`);
-const snapshotPattern = new RegExp(String.raw`^([0-8]\d{15})-r(\d{1,16})-${time}\.db(?:\.enc)?$`);
+const snapshotPattern = new RegExp(String.raw`^([0-8]\d{15})-r(\d{1,16})-${time}(?:\.db|-\d{1,15}\.db\.gz)(?:\.enc)?$`);
 const changesPattern = new RegExp(
   String.raw`^([0-8]\d{15})-(\d{1,16})-r(\d{1,16})-${time}-(\d{1,16})\.([0-9a-f]+)(?:-t(\d{1,15}))?\.changes(?:\.enc)?$`,
 );
@@ -72,8 +73,17 @@ export const clusterOf = (chain: string): string | undefined => chainPattern.exe
 
 export const beganMsOf = (chain: string): number => timeOf(chainPattern.exec(chain)?.[1] ?? '');
 
-export const snapshotName = ({ index, revision, timeMs }: Mark): string =>
-  `${padded(index)}-r${revision}-${stamp(timeMs)}.db`;
+/** With `unpackedBytes`, it is the name of a compressed snapshot. */
+export const snapshotName = ({ index, revision, timeMs }: Mark, unpackedBytes?: number): string =>
+  `${padded(index)}-r${revision}-${stamp(timeMs)}${unpackedBytes === undefined ? '.db' : `-${unpackedBytes}.db.gz`}`;
+
+const compressedPattern = /-(\d+)\.db\.gz(?:\.enc)?$/;
+
+export const isCompressed = ({ path }: StoredFile): boolean => compressedPattern.test(path);
+
+/** The size of a snapshot without compression. */
+export const databaseBytesOf = ({ path, sizeBytes }: StoredFile): number =>
+  Number(compressedPattern.exec(path)?.[1] ?? sizeBytes);
 
 export function parseSnapshotName(name: string): Mark | undefined {
   const [, index, revision, at = ''] = snapshotPattern.exec(name) ?? [];

@@ -59,6 +59,7 @@ function settingsOf(backup: MemberBackup, access: Access, { options, store }: As
   const recorded = store.values.getRecord(buckets.local, skippedEntriesKey);
   return {
     access,
+    compressAboveBytes: backup.compressAboveBytes === 0 ? Number.POSITIVE_INFINITY : backup.compressAboveBytes,
     place: backup.to,
     keyId: access.secret === undefined ? '' : new EncryptionKey(access.secret).id,
     allowUnencrypted: backup.allowUnencrypted === true,

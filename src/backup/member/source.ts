@@ -30,6 +30,7 @@ export interface UploaderSettings {
 /** What the worker gets at its start. */
 export interface WorkerSettings extends UploaderSettings {
   readonly access: Access;
+  readonly compressAboveBytes: number | undefined;
   readonly clusterId: string;
   readonly logFolder: string;
   readonly scratch: string;

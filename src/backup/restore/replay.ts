@@ -14,7 +14,7 @@ import { importDatabase } from '../../disk/restore-values.js';
 import { committed, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
 import { Damage, onlyDamage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
-import type { StoredChanges, StoredFile } from '../format/names.js';
+import { databaseBytesOf, type StoredChanges, type StoredFile } from '../format/names.js';
 import type { Repository } from '../repository.js';
 import { applyChanges, distanceTo, type FileSet, type LogTarget, withFileSets } from './file-set.js';
 import { type RestorePoint, requireReadable } from './restore-point.js';
@@ -83,7 +83,7 @@ class Replay {
 
   async run({ snapshot, changes: files }: FileSet): Promise<RestoredState> {
     // The snapshot is handled twice.
-    this.#totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 2 * snapshot.sizeBytes);
+    this.#totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 2 * databaseBytesOf(snapshot));
     await this.#import(snapshot);
     let state: RestoredState | undefined;
     for await (const [file, changes] of readAhead(this.#repository, files)) {

@@ -1,4 +1,5 @@
 /** Restores a chain for a verification. It gives up before it takes the disk space that the member needs. */
+
 import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { faultText } from '../../base/fault.js';
@@ -6,6 +7,7 @@ import { printBytes } from '../../base/go-text.js';
 import { readChain } from '../chain.js';
 import { BackupError, Damage } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
+import { databaseBytesOf } from '../format/names.js';
 import { openRepository } from '../repository.js';
 import type { VerifyRequest, VerifyResult } from '../upload/verification.js';
 import { withRestored } from './replay.js';
@@ -25,7 +27,7 @@ async function verify(request: VerifyRequest): Promise<VerifyResult> {
   const point = await pointAt(repository, await readChain(repository, chain), { kind: 'index', index });
   if (point === undefined) throw new BackupError(`log entry ${index} is not in the backup`);
   // The snapshot is on disk twice for a moment: as a file, and as values.
-  requireRoom(request, 2 * point.files.snapshot.sizeBytes);
+  requireRoom(request, 2 * databaseBytesOf(point.files.snapshot));
   let checkedMs = 0;
   const progress = () => {
     if (performance.now() - checkedMs < checkEveryMs) return;

@@ -6,11 +6,13 @@
  * Retention comes first, because it may make room in a store that is full. For the same reason, it also runs while
  * uploads fail.
  */
+
 import { check } from '../../base/check.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
 import { type Chain, differsText, gapText } from '../chain.js';
 import { clockStepMsMax } from '../coverage.js';
 import { differenceOf } from '../fingerprint.js';
+import { databaseBytesOf } from '../format/names.js';
 import type { Now } from '../member/source.js';
 import { clockStepMs } from '../member/timeline.js';
 import type { Schedule } from '../options.js';
@@ -287,13 +289,15 @@ function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotInterval
   const { tail } = found.chain;
   const { suspectIndex, wantedIndex } = found.demands;
   if (tail === undefined || tail.snapshot.index < wantedIndex) return true;
-  const { index, sizeBytes, timeMs } = tail.snapshot;
+  const { index, timeMs } = tail.snapshot;
   // An idle cluster renews its snapshot before a lifecycle rule can reach it.
   if (savedIndex <= index)
     return found.demands.clock.earliestMs - timeMs >= Math.max(retentionMs || Infinity, snapshotIntervalMs);
   if (index < suspectIndex && suspectIndex <= savedIndex) return true;
   const replayBytes = tail.sizeBytes + entryBytes * (savedIndex - index);
-  return replayBytes > Math.max(replayBytesMin, sizeBytes) || ageOf(timeMs, found) >= snapshotIntervalMs;
+  return (
+    replayBytes > Math.max(replayBytesMin, databaseBytesOf(tail.snapshot)) || ageOf(timeMs, found) >= snapshotIntervalMs
+  );
 }
 
 /** A time far in the future comes from a wrong clock, and must not put off the work until then. */

@@ -16,6 +16,7 @@ export function backupOf(config: Config): HostBackup | undefined {
     retentionMs: config.backupRetentionMs,
     verifyIntervalMs: config.backupVerifyIntervalMs,
     encryptionKeyFile: config.backupEncryptionKeyFile,
+    compressAboveBytes: config.backupCompressAboveBytes,
     allowUnencrypted: config.backupAllowUnencrypted,
     s3: {
       endpoint: config.backupS3Endpoint,

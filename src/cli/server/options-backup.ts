@@ -1,5 +1,10 @@
 /** The options of continuous backups. See docs/how-to/backups.md. etcd has none of them. */
-import { addressingStyles, defaultPartBytes, defaultSchedule } from '../../backup/options.js';
+import {
+  addressingStyles,
+  defaultCompressAboveBytes,
+  defaultPartBytes,
+  defaultSchedule,
+} from '../../backup/options.js';
 import { option } from './option.js';
 import { boolean, ownDuration, text, uint, wordOf } from './value-types.js';
 
@@ -35,6 +40,12 @@ export const backup = {
     false,
     boolean,
     'Continue without a key although the backup was encrypted so far.',
+  ),
+  backupCompressAboveBytes: option(
+    'backup-compress-above',
+    defaultCompressAboveBytes,
+    uint,
+    'Compress snapshots of more bytes than this with gzip. 0 means never.',
   ),
   backupS3Endpoint: option(
     'backup-s3-endpoint',

@@ -1,0 +1,36 @@
+/** Compresses snapshots as a series of gzip members, which `gunzip` reads as one file. */
+import { pipeline, Readable } from 'node:stream';
+import { createGunzip, gzipSync } from 'node:zlib';
+import { faultText } from '../../base/fault.js';
+import { Damage } from '../errors.js';
+import type { Pieces } from '../store/object-store.js';
+
+const chunkSize = 256 << 10;
+/** After a piece that did not shrink, this many are stored as they are, because such data is the slowest to compress. */
+const storedPieces = 15;
+
+/** Runs on the calling thread, because the thread pool writes the WAL. */
+export async function* gzip(pieces: Pieces): AsyncIterable<Uint8Array> {
+  let toStore = 0;
+  for await (const piece of pieces) {
+    const member = gzipSync(piece, { level: toStore > 0 ? 0 : 2 });
+    if (toStore > 0) toStore--;
+    else if (member.length > 0.9 * piece.length) toStore = storedPieces;
+    yield member;
+  }
+}
+
+/** Throws `Damage` if the data is invalid or unpacks to more than `bytesMax`. Errors of `stored` pass through. */
+export async function* gunzip(path: string, stored: Pieces, bytesMax: number): AsyncIterable<Uint8Array> {
+  let bytes = 0;
+  try {
+    for await (const piece of pipeline(Readable.from(stored), createGunzip({ chunkSize }), () => {})) {
+      bytes += piece.length;
+      if (bytes > bytesMax) throw new Damage(path, 'is damaged: it is larger than its name says');
+      yield piece;
+    }
+  } catch (cause) {
+    const isInvalid = cause instanceof Error && 'code' in cause && /^Z_(DATA|BUF)_ERROR$/.test(String(cause.code));
+    throw isInvalid ? new Damage(path, `is damaged: ${faultText(cause)}`) : cause;
+  }
+}

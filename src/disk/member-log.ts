@@ -18,7 +18,7 @@ import { checksum } from './checksum.js';
 import { DamagedFile } from './damage.js';
 import { LogTrimmer } from './space/log-trimmer.js';
 import type { MemberSpace } from './space/member-space.js';
-import { startWal, type WalOptions } from './wal.js';
+import { purge, startWal, type WalOptions } from './wal.js';
 
 export type MemberLogOptions = Omit<WalOptions, 'persisted' | 'observe' | 'mayBlock' | 'fatal'> & {
   /** Where each write that reached the disk is measured. */
@@ -95,6 +95,8 @@ export class MemberLog {
       wal.entries.length = 0;
       writer.release(index);
       this.trimmer.released();
+      // A bulk load writes gigabytes between two periodic purges. Only a backup has a use for them.
+      if (this.trimmer.hold === undefined) purge(writer, options);
     };
     this.#directory = options.directory;
     this.#stop = stop;

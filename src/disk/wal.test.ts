@@ -1,9 +1,11 @@
 // Proves: on a real disk, everything reported durable is read back, across segments, torn ends, restarts and purges.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { after, test } from 'node:test';
+import { after, mock, test } from 'node:test';
+import { Counters } from '../base/counters.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import type { Checksum } from '../wire/wal/format.js';
@@ -11,6 +13,7 @@ import { openWal } from '../wire/wal/open.js';
 import { metadataBytes } from '../wire/wal/records.js';
 import { checksum } from './checksum.js';
 import { NodeDisk } from './disk.js';
+import { MemberLog } from './member-log.js';
 import { logExists, startWal, type WalOptions } from './wal.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-wal-'));
@@ -154,4 +157,17 @@ test('a torn tail is cut off and copied, and other damage is refused and left un
     ),
   );
   deepEqual(readFileSync(path), flipped);
+});
+
+test('released segments are purged at once, unless a backup may want them', async () => {
+  for (const hold of [undefined, () => false]) {
+    const directory = join(home, `released-${typeof hold}`);
+    const options = { directory, metadata, log, unsafeNoFsync: true, walsMax: 1, counters: new Counters().disk };
+    const memberLog = new MemberLog(options);
+    const purge = mock.method(memberLog.writer, 'purge');
+    memberLog.trimmer.hold = hold;
+    memberLog.release(1);
+    equal(purge.mock.callCount(), hold === undefined ? 1 : 0);
+    await memberLog.close(undefined);
+  }
 });

@@ -103,7 +103,10 @@ function logOpened(wal: OpenWal, log: LogEvents): void {
   if (wal.repaired !== undefined) log.info('repaired', { ...wal.repaired, error: 'unexpected EOF' });
 }
 
-function purge(writer: WalWriter, { walsMax, log, directory }: WalOptions): void {
+export function purge(
+  writer: WalWriter,
+  { walsMax, log, directory }: Pick<WalOptions, 'walsMax' | 'log' | 'directory'>,
+): void {
   writer.purge(walsMax, (name, failure) => {
     const path = `${directory}/${name}`;
     if (failure === undefined) log.info('purged', { path });

@@ -31,7 +31,7 @@ export interface LogTrimmerOptions {
 }
 
 export class LogTrimmer {
-  hold: LogHold = () => false;
+  hold: LogHold | undefined;
   readonly #writer: SegmentedLog;
   readonly #options: LogTrimmerOptions;
   readonly #nowMs: () => number;
@@ -77,7 +77,7 @@ export class LogTrimmer {
   #isHeld(): boolean {
     const { segments, neededSequence } = this.#writer;
     const kept = segments.find(({ sequence }) => sequence >= neededSequence);
-    if (kept === undefined || kept === segments[0] || !this.hold(kept.firstIndex - 1)) return false;
+    if (kept === undefined || kept === segments[0] || !this.hold?.(kept.firstIndex - 1)) return false;
     this.#held ??= { untilMs: this.#nowMs() + holdMsMax, headroomBytesMin: this.#headroomBytes / 2 };
     return this.#nowMs() < this.#held.untilMs && this.#headroomBytes >= this.#held.headroomBytesMin;
   }

@@ -33,8 +33,8 @@ import type { ValueStore, ValueVisitor } from './value-store.js';
 
 /** How long a compaction waits for readers that are in its way. */
 export const waitMsMax = 30_000;
-/** A slice ends after this many bytes of values, even if they are only a few: about 2 ms of hashing. */
-const sliceBytesMax = 2 * 1024 * 1024;
+/** A slice ends after this many bytes of values, even if they are only a few: half a millisecond of unpacking. */
+const sliceBytesMax = 224 << 10;
 
 export interface CompactionWaiter {
   /** Called when the compaction is finished. */

@@ -1,7 +1,7 @@
 // @ts-check
 /** Measures a large database of Kubernetes objects. It needs root and Linux. See docs/reference/size.md. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -71,6 +71,13 @@ async function untilServes({ url, process }) {
 async function untilIdle({ process }) {
   for (let before = -1; cpuSeconds(`${process?.pid}`) - before > 0.1; await sleep(1000))
     before = cpuSeconds(`${process?.pid}`);
+}
+
+/** @type {(member: Member, ...more: string[]) => Promise<void>} */
+async function restartWith(member, ...more) {
+  await member.stop();
+  member.flags = [...flags, ...more];
+  await untilServes(member.start());
 }
 
 /** @type {Record<string, (member: Member, scope: Scope) => Promise<object>>} */
@@ -148,6 +155,23 @@ const steps = {
     await ctl(member, 'defrag');
     return { seconds, putsPerSecondBefore, putsPerSecond, ...probe };
   },
+  async backup(member) {
+    const [location, restored] = [`${member.dataDir}.backup`, `${member.dataDir}.restored`];
+    mkdirSync(location);
+    await restartWith(member, `--backup-to=${location}`, '--backup-verify-interval=0');
+    const seconds = await secondsFor(async () => {
+      while (member.process?.isRunning && member.process.logLines('saved a full snapshot').length === 0)
+        await sleep(200);
+    });
+    const saved = { seconds, backupGB: gigabytesIn(location), backupPeakMiB: peakMiB(member) };
+    await restartWith(member);
+    const peakFile = `${restored}.peak`;
+    const restore = commandOf('quorateutl', 'backup', 'restore', location, '--data-dir', restored);
+    const restoreSeconds = await secondsFor(() => outputOf(['time', '-f%M', `-o${peakFile}`, ...restore], patience));
+    const figures = { ...saved, restoreSeconds, restorePeakMiB: Number(readFileSync(peakFile, 'utf8')) / 1024 };
+    for (const path of [location, restored]) rmSync(path, { recursive: true });
+    return figures;
+  },
   async rollback(member) {
     await member.stop();
     const seconds = await secondsFor(() =>
@@ -174,6 +198,7 @@ for (const program of programs.length > 0 ? programs : ['quorate', 'etcd']) {
       new ControlGroup(t, 'memory', member).limitMemory(Number(options['memory-mib']) * 2 ** 20);
     await member.start().ready();
     for (const name of ['fill', ...options.steps.split(',')]) {
+      if (program === 'etcd' && ['backup', 'rollback'].includes(name)) continue;
       const step = steps[name];
       if (step === undefined) throw new Error(`the steps are ${Object.keys(steps).join(', ')}`);
       const figures = { ...(await step(member, t)), diskGB: gigabytesIn(member.dataDir), peakMiB: peakMiB(member) };

@@ -32,8 +32,8 @@ export type RecordVisitor = (key: Bytes, value: Bytes) => unknown;
  * replacements do not affect it. An open view keeps disk space from being freed, so close it as soon as possible.
  */
 export interface ValuesView {
-  /** Like `ValueStore.scan`. */
-  scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void;
+  /** Like `ValueStore.scan`. With `lengthsOnly`, the values may have any content, which saves unpacking them. */
+  scan(main: number, sub: number, endMain: number, visit: ValueVisitor, lengthsOnly?: boolean): void;
   /** Like `ValueStore.scanRecords`. */
   scanRecords(bucket: string, visit: RecordVisitor, from?: Bytes): void;
   /** Ends the use of records. Values can still be read. */

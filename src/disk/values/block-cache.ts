@@ -88,8 +88,8 @@ export class BlockCache {
     const isRead =
       (isNear && this.#windows.copy(source, offset, end, bytes, 0)) ||
       readSync(source.file, bytes, 0, length, offset) === length;
-    if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary))
-      throw damagedBytes(source.path, offset, end);
+    const damage = () => damagedBytes(source.path, offset, end);
+    if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary, damage)) throw damage();
   }
 
   #arena(number: number): Arena {

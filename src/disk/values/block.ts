@@ -8,6 +8,10 @@
  *
  *     packed  checksum 4 | bytes after this field, with the top bit set 4 | uncompressed bytes 4 | see `wire/lz.ts`
  *
+ * In a block above `blockBytesMax`, each value is compressed by itself, so that a read unpacks only what it needs:
+ *
+ *     packed row  the row's header 16 | compressed bytes 4 | see `wire/lz.ts`
+ *
  * Numbers are little-endian. The checksum (CRC-32C) covers everything after it. Revisions ascend within a block.
  */
 
@@ -15,17 +19,19 @@ import { readSync } from 'node:fs';
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { Compressor, Decompressor, type Viewed, viewed } from '../../wire/lz.js';
+import { Writer } from '../../wire/proto/writer.js';
 import { checksum } from '../checksum.js';
 
 export const blockHeaderBytes = 8;
 export const rowHeaderBytes = 16;
 /** Maximum size of a block. Only a block with a single row may be larger. */
 export const blockBytesMax = 4096;
-/** A block of a compressed file may be this large if it has few rows. Each block takes memory, and each read unpacks one. */
+/** A block of a compressed file may be this large if it has few rows. Each block takes memory in the index. */
 const packedBlock = { bytesMax: 12 << 10, rowsMax: 4 };
 /** No request is that large, so a longer block has a damaged header. */
 const blockBytesLimit = 1 << 30;
 const packedHeaderBytes = 12;
+const packedRowHeaderBytes = rowHeaderBytes + 4;
 const sectorBytes = 4096;
 const packedBit = 0x8000_0000;
 const tombstoneBit = 0x8000_0000;
@@ -52,28 +58,45 @@ const unpackedBytesAt = ({ view }: Viewed, start: number): number =>
 let packBuffer = nothing;
 
 /** The result is valid until the next call. */
-function pack(content: Bytes, compressor: Compressor, lengthMin = 0): Bytes {
-  const data = compressor.compress(content);
+function pack(data: Bytes, unpackedBytes: number, lengthMin = 0): Bytes {
   const length = Math.max(lengthMin, packedHeaderBytes + data.length);
   if (packBuffer.bytes.length < length) packBuffer = viewed(new Uint8Array(2 * length));
   const [bytes, { view }] = [packBuffer.bytes.subarray(0, length).fill(0, data.length), packBuffer];
   bytes.set(data, packedHeaderBytes);
   view.setUint32(4, packedBit + bytes.length - blockHeaderBytes, true);
-  view.setUint32(8, content.length, true);
+  view.setUint32(8, unpackedBytes, true);
   view.setUint32(0, checksum(bytes, 4, bytes.length, 0), true);
   return bytes;
 }
 
+const packedRows = new Writer(blockBytesMax);
+
+/** The result is valid until the next call. */
+function compressEachRow(rows: Bytes, compressor: Compressor): Bytes {
+  const { view } = viewed(rows);
+  packedRows.reset();
+  for (let row = 0, end = 0; row < rows.length; row = end) {
+    end = row + rowHeaderBytes + view.getUint32(row + 12, true);
+    const data = compressor.compress(rows.subarray(row + rowHeaderBytes, end));
+    packedRows.raw(rows, row, row + rowHeaderBytes);
+    for (let shift = 0; shift < 32; shift += 8) packedRows.byte((data.length >>> shift) & 0xff);
+    packedRows.raw(data, 0, data.length);
+  }
+  return packedRows.bytes.subarray(0, packedRows.at);
+}
+
 /** Returns a finished block as a compressed file stores it, valid until the next call. A repair may have it padded to `lengthMin`. */
 export function packBlock(plain: Bytes, compressor: Compressor, lengthMin = 0): Bytes {
-  const packed = pack(plain.subarray(blockHeaderBytes), compressor, lengthMin);
+  const rows = plain.subarray(blockHeaderBytes);
+  const data = plain.length > blockBytesMax ? compressEachRow(rows, compressor) : compressor.compress(rows);
+  const packed = pack(data, rows.length, lengthMin);
   return packed.length < plain.length || packed.length === lengthMin ? packed : plain;
 }
 
 /** No sector has parts of both copies. */
 export function encodeDictionary(dictionary: Bytes): Bytes {
-  const compressor = new Compressor(noBytes);
-  const copy = pack(dictionary, compressor, sectorBytes * Math.ceil(pack(dictionary, compressor).length / sectorBytes));
+  const data = new Compressor(noBytes).compress(dictionary);
+  const copy = pack(data, dictionary.length, sectorBytes * Math.ceil((packedHeaderBytes + data.length) / sectorBytes));
   return concatBytes([copy, copy]);
 }
 
@@ -103,6 +126,15 @@ export function dictionaryIn(head: Bytes): Viewed | undefined {
     : undefined;
 }
 
+/** The values of a block that have not been unpacked yet. */
+interface PackedValues {
+  readonly stored: Viewed;
+  readonly dictionary: Viewed;
+  /** For each row, where its compressed value begins in `stored`, or 0 once it is unpacked. */
+  readonly starts: number[];
+  readonly damage: (() => Error) | undefined;
+}
+
 /** A cursor over the rows of one block. */
 export class Block {
   bytes: Bytes = new Uint8Array(0);
@@ -113,6 +145,7 @@ export class Block {
   position = 0;
   #view = nothing.view;
   #unpacked = nothing;
+  #packed: PackedValues | undefined;
 
   get view(): DataView {
     return this.#view;
@@ -158,13 +191,19 @@ export class Block {
   }
 
   value(): Bytes {
+    if (!this.#unpackValue()) throw this.#packed?.damage?.();
+    return this.placeholder();
+  }
+
+  /** Bytes as long as the value, with any content. */
+  placeholder(): Bytes {
     const from = this.row + rowHeaderBytes;
     return this.bytes.subarray(from, from + this.valueLength);
   }
 
   /** With its header. */
   rowBytes(): Bytes {
-    return this.bytes.subarray(this.row, this.row + rowHeaderBytes + this.valueLength);
+    return this.bytes.subarray(this.row, this.row + rowHeaderBytes + this.value().length);
   }
 
   next(): void {
@@ -193,8 +232,18 @@ export class Block {
     return this.hasRow && this.main === main && this.sub === sub;
   }
 
-  /** Opens a block as a file has it. Returns false if it is damaged, or needs a dictionary that is missing. */
-  openStored(stored: Viewed, start: number, end: number, dictionary: Viewed | undefined): boolean {
+  /**
+   * Opens a block as a file has it. Returns false if it is damaged, or needs a dictionary that is missing. With `damage`,
+   * large values are unpacked when they are read, so `stored` must not change. An invalid one then throws that error.
+   */
+  openStored(
+    stored: Viewed,
+    start: number,
+    end: number,
+    dictionary: Viewed | undefined,
+    damage?: () => Error,
+  ): boolean {
+    this.#packed = undefined;
     if (!isIntact(stored, start, end)) return false;
     const length = blockHeaderBytes + unpackedBytesAt(stored, start);
     if (length < blockHeaderBytes) this.open(stored.bytes, stored.view, start, end);
@@ -203,6 +252,8 @@ export class Block {
       if (this.#unpacked.bytes.length < length)
         this.#unpacked = viewed(new Uint8Array(Math.max(length, packedBlock.bytesMax)));
       this.open(this.#unpacked.bytes, this.#unpacked.view, 0, length);
+      if (length > blockBytesMax)
+        return this.#openRows({ stored, dictionary, starts: [], damage }, start + packedHeaderBytes, end);
       if (
         !decompressor
           .open(stored, start + packedHeaderBytes, end)
@@ -213,6 +264,34 @@ export class Block {
     let { row } = this;
     while (row + rowHeaderBytes <= this.end) row += rowHeaderBytes + this.#view.getUint32(row + 12, true);
     return row === this.end;
+  }
+
+  #openRows(packed: PackedValues, start: number, end: number): boolean {
+    const { view } = packed.stored;
+    this.#packed = packed;
+    for (let at = start; this.hasRow; this.next()) {
+      if (at + packedRowHeaderBytes > end || this.row + rowHeaderBytes > this.end) return false;
+      for (let i = 0; i < rowHeaderBytes; i += 4) this.#view.setInt32(this.row + i, view.getInt32(at + i));
+      packed.starts.push(at + packedRowHeaderBytes);
+      at += packedRowHeaderBytes + view.getUint32(at + rowHeaderBytes, true);
+      if (at > end || this.row + rowHeaderBytes + this.valueLength > this.end) return false;
+      if (packed.damage === undefined && !this.#unpackValue()) return false;
+    }
+    this.#rewind();
+    return true;
+  }
+
+  /** Unpacks the current row's value if that is still to do. Returns false if it is invalid. */
+  #unpackValue(): boolean {
+    if (this.#packed === undefined || this.bytes !== this.#unpacked.bytes) return true;
+    const { stored, dictionary, starts } = this.#packed;
+    const start = starts[this.position] ?? 0;
+    if (start === 0) return true;
+    const from = this.row + rowHeaderBytes;
+    decompressor.open(stored, start, start + stored.view.getUint32(start - 4, true));
+    if (!decompressor.fill(this.#unpacked, from, from + this.valueLength, dictionary)) return false;
+    starts[this.position] = 0;
+    return true;
   }
 }
 

@@ -127,8 +127,9 @@ export class ScanReader {
   #openStored(valueFile: ValueFile, offset: number): void {
     const end = valueFile.endOf(this.#blockAt);
     if (this.#held !== valueFile || this.#to < end || this.#from > offset) this.#read(valueFile, offset, end);
-    if (!this.block.openStored(this.#buffer, offset - this.#from, end - this.#from, valueFile.dictionary))
-      throw damagedBytes(valueFile.path, offset, end);
+    const damage = () => damagedBytes(valueFile.path, offset, end);
+    if (!this.block.openStored(this.#buffer, offset - this.#from, end - this.#from, valueFile.dictionary, damage))
+      throw damage();
   }
 
   #read(valueFile: ValueFile, offset: number, end: number): void {

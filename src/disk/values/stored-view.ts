@@ -57,7 +57,7 @@ export class StoredView implements ValuesView {
     return !this.#closed;
   }
 
-  scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
+  scan(main: number, sub: number, endMain: number, visit: ValueVisitor, lengthsOnly = false): void {
     check(!this.#closed, 'a closed view is not read');
     this.readMs = this.#parts.nowMs();
     const reader = this.#reader;
@@ -70,7 +70,7 @@ export class StoredView implements ValuesView {
         const here = block.main;
         if (row >= rows || here >= endMain) return;
         if (hasBit(dropped, row)) continue;
-        if (!visit(here, block.sub, block.isTombstone, block.value())) return;
+        if (!visit(here, block.sub, block.isTombstone, lengthsOnly ? block.placeholder() : block.value())) return;
       }
     }
   }

@@ -56,6 +56,7 @@ type NamedRecord = readonly [Bytes, Bytes];
 type FewRecords = ReadonlyMap<EtcdBucket, readonly NamedRecord[]>;
 
 interface Sink {
+  readonly lengthsOnly?: boolean;
   begin(bucket: Bytes): void;
   revision(main: number, sub: number, tombstone: boolean, value: Bytes): void;
   record(key: Bytes, value: Bytes): void;
@@ -184,6 +185,7 @@ class ValuesDump implements DatabaseDump {
 
 function planSink(plan: BoltPlan): Sink {
   return {
+    lengthsOnly: true,
     begin: (bucket) => plan.begin(bucket),
     revision: (_main, _sub, tombstone, value) =>
       plan.count(tombstone ? revisionBytes + 1 : revisionBytes, value.length),
@@ -240,7 +242,8 @@ class Walk {
       if (!this.#begun) this.#sink.begin(utf8(bucket));
       this.#begun = true;
       this.#cut = false;
-      if (bucket === buckets.key) view?.scan(this.#main, this.#sub, endMain, this.#visitRevision);
+      if (bucket === buckets.key)
+        view?.scan(this.#main, this.#sub, endMain, this.#visitRevision, this.#sink.lengthsOnly);
       else if (bucket === buckets.lease || bucket === buckets.v2) this.#visitCopies(copies[bucket]);
       else for (const [key, value] of few.get(bucket) ?? []) this.#sink.record(key, value);
       if (this.#cut) return false;

@@ -21,7 +21,7 @@ import { snapshotImage } from '../../../../dist/cluster/snapshot-image.js';
 import { MembershipStore } from '../../../../dist/cluster/store.js';
 import { checksum } from '../../../../dist/disk/checksum.js';
 import { DamagedFile } from '../../../../dist/disk/damage.js';
-import { Block, BlockWriter } from '../../../../dist/disk/values/block.js';
+import { Block, BlockWriter, packBlock } from '../../../../dist/disk/values/block.js';
 import { BlockIndex } from '../../../../dist/disk/values/block-index.js';
 import { pageOf, scanPages } from '../../../../dist/disk/values/entry-table.js';
 import { encodeHeader, headerBytes, readManifest, sealFrame } from '../../../../dist/disk/values/manifest-format.js';
@@ -353,6 +353,34 @@ const valueBlocks = {
   },
 };
 
+const packing = viewed(utf8('apiVersion: v1, kind: Pod'));
+const blockCompressor = new Compressor(packing.bytes);
+
+/** @type {Target} Values that are unpacked on demand, in any order, equal those that are unpacked at once. */
+const packedBlocks = {
+  valid(random) {
+    const writer = new BlockWriter(16 << 10, true);
+    for (let main = 1; main <= 3; main++)
+      writer.add(main, 0, false, Buffer.alloc(random.below(4000), `kind: Pod ${main}`));
+    writer.finish();
+    return packBlock(writer.slab.slice(0, writer.start), blockCompressor).slice();
+  },
+  repair(input) {
+    if (input.length < 12) return;
+    bufferOf(input).writeUInt32LE(2 ** 31 + input.length - 8, 4);
+    bufferOf(input).writeUInt16LE(0, 10);
+    bufferOf(input).writeUInt32LE(checksum(input, 4, input.length, 0), 0);
+  },
+  parse(input) {
+    if (!block.openStored(viewed(input), 0, input.length, packing)) return false;
+    const lazy = new Block();
+    ok(lazy.openStored(viewed(input), 0, input.length, packing, () => new Error('invalid')));
+    for (; block.hasRow; block.next(), lazy.next())
+      if (block.position > 0) equal(Buffer.compare(lazy.rowBytes(), block.rowBytes()), 0);
+    return true;
+  },
+};
+
 const smallIndex = { chunkPagesLog2: 0, chunkRecordsLog2: 2 };
 /** @type {Bytes} */
 let savedIndexFile = new Uint8Array(0);
@@ -419,6 +447,7 @@ export const targets = {
   compression,
   'catalog-entries': catalogEntries,
   'value-blocks': valueBlocks,
+  'packed-blocks': packedBlocks,
   'saved-index': savedIndex,
   'v2-pages': v2Pages,
 };

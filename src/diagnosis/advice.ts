@@ -127,7 +127,7 @@ export const advice = {
   diverged: {
     title: 'The history of {name} conflicts with that of another member.',
     text: 'It has stopped at revision {own}, and raises CORRUPT, so the cluster rejects writes. The others are at revision {others}. Each side may have acknowledged writes that the other lacks.',
-    steps: [{ text: 'Keep the files of all members, and choose which history to keep: see docs/how-to/repair.md.' }],
+    steps: [{ text: 'Keep the files of all members, and choose which history to keep: see docs/how-to/recovery.md.' }],
   },
   repairWaiting: { ...repairing, text: 'It is waiting for another member to provide a copy.' },
   repairReceiving: { ...repairing, text: 'It has received {receivedBytes} of about {totalBytes} from another member.' },

@@ -1,5 +1,5 @@
 /**
- * The limits from which `doctor`, `top` and the dashboard report a problem. `docs/how-to/diagnosis.md` lists them, and the alerts
+ * The limits from which `doctor`, `top` and the dashboard report a problem. `docs/how-to/monitoring.md` lists them, and the alerts
  * in `deploy/prometheus/` use the same numbers.
  */
 const hour = 3600;

@@ -17,7 +17,7 @@ import { diskFailedExitCode } from './wal.js';
 const damagedExitCode = 1;
 const failedAdvice = 'check the disk, then start this member again; see docs/how-to/recovery.md';
 const deletedAdvice =
-  'the data directory was deleted or moved; put it back, or replace this member: see docs/how-to/replacing.md';
+  'the data directory was deleted or moved; put it back, or replace this member: see docs/how-to/recovery.md';
 
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if there is none. */

@@ -599,8 +599,8 @@ export const chinese = {
   'The history of {name} conflicts with that of another member.': '{name} 的历史与其他成员冲突。',
   'It has stopped at revision {own}, and raises CORRUPT, so the cluster rejects writes. The others are at revision {others}. Each side may have acknowledged writes that the other lacks.':
     '它已停在修订版本 {own} 并触发 CORRUPT，因此集群拒绝写入。其他成员位于修订版本 {others}。双方都可能有对方缺少的已确认写入。',
-  'Keep the files of all members, and choose which history to keep: see docs/how-to/repair.md.':
-    '请保留所有成员的文件，并选择要保留的历史：参见 docs/how-to/repair.md。',
+  'Keep the files of all members, and choose which history to keep: see docs/how-to/recovery.md.':
+    '请保留所有成员的文件，并选择要保留的历史：参见 docs/how-to/recovery.md。',
   'conflicting histories': '历史冲突',
   'Choose which history to keep': '选择要保留的历史',
   '{name} does not have enough disk space to repair its data.': '{name} 的磁盘空间不足，无法修复数据。',

@@ -16,7 +16,7 @@ const reminderMs = 30_000;
 
 export const conflictAdvice =
   'keep the files of all members, because either history may have acknowledged writes that the other lacks; ' +
-  'see "Conflicting histories" in docs/how-to/repair.md';
+  'see "Conflicting histories" in docs/how-to/recovery.md';
 
 export class ConflictAlarm {
   readonly #conflict: Conflict;

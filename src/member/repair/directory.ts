@@ -300,7 +300,7 @@ export function refuseIncomplete(disk: Disk, memberFolder: string): void {
   if (marker === undefined || !marker.abstains || marker.aside === 'none') return;
   throw new Unservable(
     `${memberFolder} is in the middle of a repair, and lacks data that the member had`,
-    `start the member among the others, or use another member; the files from before the repair are in ${asideFolderIn(memberFolder)}, see docs/how-to/repair.md`,
+    `start the member among the others, or use another member; the files from before the repair are in ${asideFolderIn(memberFolder)}, see docs/how-to/recovery.md`,
   );
 }
 

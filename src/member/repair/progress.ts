@@ -17,7 +17,7 @@ const undelayedRepeats = 3;
 const reminderMs = 30_000;
 const delayMsMax = 600_000;
 const spaceAdvice =
-  'make room on the disk, or delete keys and compact through the other members; the repair then goes on; see docs/how-to/repair.md';
+  'make room on the disk, or delete keys and compact through the other members; the repair then goes on; see docs/how-to/recovery.md';
 
 export interface Clocks {
   nowMs(): number;

@@ -121,7 +121,7 @@ function linesOf(found: Detailed): Lines {
         `${found.member?.name ?? found.id} has different data from the rest of the cluster, so writes are rejected.`,
         'quoratectl endpoint hashkv --cluster',
         'Save a snapshot of each member first. The one that differs may be the only one with some writes.',
-        'Then replace the members with incorrect data: see docs/how-to/members.md',
+        'Then replace the members with incorrect data: see docs/how-to/recovery.md',
         'quoratectl alarm disarm',
       ];
     case 'noSpace':

@@ -8,7 +8,7 @@ const built = join(import.meta.dirname, '..', '..');
 const page = readFileSync(join(built, '..', 'docs', 'reference', 'logs.md'), 'utf8');
 
 test('the lines that matter exist', () => {
-  const section = page.slice(page.indexOf('## Lines that matter'), page.indexOf('## Different from etcd'));
+  const section = page.slice(page.indexOf('## Lines that matter'));
   const messages = [...section.matchAll(/^\| `(.+?)`/gm)].map(([, message = '']) => message);
   ok(messages.length >= 20, 'the table is found');
   const names = readdirSync(built, { recursive: true, encoding: 'utf8' });

@@ -89,7 +89,7 @@ test("a member's counters are reported under etcd's names", () => {
 
 /**
  * All metrics of a Go etcd 3.7.1, except those of its health checks (see client-port.test.ts), its proxy and its Go
- * version: see docs/reference/metrics.md.
+ * version: see docs/reference/compatibility.md.
  */
 const ofEtcd = {
   gauge: `

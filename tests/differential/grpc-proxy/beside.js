@@ -27,7 +27,7 @@ export async function twin(t, { seed, sequences = 20 }) {
 
 /**
  * The same requests go through etcd's proxy to a Go etcd, and through ours to Quorate. The responses may differ only where
- * `docs/how-to/grpc-proxy.md` says so.
+ * `docs/reference/compatibility.md` says so.
  */
 export async function beside(t, { seed, sequences = 20 }) {
   const [go, ours] = [await startProxied(t, 'etcd', fastFlags), await startProxied(t, 'quorate', fastFlags)];

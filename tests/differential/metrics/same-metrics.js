@@ -1,6 +1,6 @@
 /** Compares the metrics of two clusters: names, types, labels and buckets, but not values. */
 
-/** Metrics that only one program has. Both lists are explained in `docs/reference/metrics.md`. */
+/** Metrics that only one program has. See `docs/reference/compatibility.md`. */
 const onlyEtcd = /^(go_|etcd_grpc_proxy_|etcd_server_go_version$)/;
 const onlyQuorate = /^quorate_/;
 /** Etcd measures this one for the first time after half a minute. */

@@ -27,7 +27,7 @@ var (
 	keepGoing = flag.Bool("keep-going", false, "print every difference instead of stopping at the first")
 	clusters  = flag.Bool("clusters", false, "send every request as every kind of caller to two clusters, whose members are given as lists")
 	proxied   = flag.String("proxied", "", "the member behind the server to test, if that is a proxy; a proxy may still have events that were compacted, so no watch asks for them")
-	judged    = flag.String("judged", "", "the member behind the etcd, if that is a proxy, too: then the proxies may differ where docs/how-to/grpc-proxy.md says so")
+	judged    = flag.String("judged", "", "the member behind the etcd, if that is a proxy, too: then the proxies may differ where docs/reference/compatibility.md says so")
 	withAuth  = flag.Bool("auth", false, "make the requests as many users, while users, roles and permissions change")
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// exceptions are the differences between the gRPC proxies of etcd and Quorate. Users find them in docs/how-to/grpc-proxy.md.
+// exceptions are the differences between the gRPC proxies of etcd and Quorate. Users find them in docs/reference/compatibility.md.
 var exceptions = []struct {
 	what  string
 	holds func(method string, etcd, quorate answer) bool

@@ -90,7 +90,8 @@ export class LeaseKeeper {
     const thirdMs = Math.min((lease.ttlSeconds * 1000) / 3, intervalMsMax);
     const actMs = askedMs + (isAnswered ? thirdMs : Math.min(thirdMs, answerMsMax));
     clearTimeout(renewal.timer);
-    renewal.timer = setTimeout(() => this.#act(renewal), Math.min(actMs, lease.endMs) - performance.now());
+    const delayMs = Math.max(0, Math.min(actMs, lease.endMs) - performance.now());
+    renewal.timer = setTimeout(() => this.#act(renewal), delayMs);
   }
 
   #act(renewal: Renewal): void {

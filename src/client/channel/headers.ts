@@ -9,7 +9,10 @@ export type CallHeaders = Readonly<Record<string, string | undefined>>;
 const reserved =
   /^(token|hasleader|te|host|content-(type|length)|grpc-(timeout|encoding|accept-encoding)|(proxy-)?connection|keep-alive|transfer-encoding|upgrade)$/;
 
-/** Of headers with the same name, the last one counts. Throws a `TypeError` if gRPC does not allow a name or a value. */
+/** A member drops the connection if a call's headers exceed 64 KiB. This leaves 1 KiB for the client's own. */
+const headersBytesMax = 63 << 10;
+
+/** Merges headers; the last one of each name wins. Throws a `TypeError` if they are invalid or too large. */
 export function headersOf(...all: readonly (CallHeaders | undefined)[]): readonly Header[] {
   const headers = new Map<string, Header>();
   for (const given of all) {
@@ -27,7 +30,12 @@ export function headersOf(...all: readonly (CallHeaders | undefined)[]): readonl
       headers.set(name, { name, value: value.trim(), index: 'passing' });
     }
   }
-  return [...headers.values()];
+  const merged = [...headers.values()];
+  // RFC 9113, 6.5.2: each field counts 32 extra bytes.
+  const bytes = merged.reduce((sum, { name, value }) => sum + name.length + value.length + 32, 0);
+  if (bytes > headersBytesMax)
+    throw new TypeError(`the headers are too large: ${bytes} bytes, but the limit is ${headersBytesMax}`);
+  return merged;
 }
 
 /** If the callback fails, the error is `unavailable`, so that watches and leases try again. */

@@ -127,3 +127,7 @@ function messageOf(code: GrpcCode, text: string, context: ErrorContext): string 
   const before = purpose === undefined ? '' : `${purpose}: `;
   return `${before}${text || codeNames[code]}${facts.length === 0 ? '' : ` (${facts.join(', ')})`}${why}`;
 }
+
+/** Whether a request or response exceeded a size limit of the server or of gRPC. */
+export const isTooLarge = (cause: unknown): boolean =>
+  cause instanceof EtcdError && (cause.is('requestTooLarge') || cause.text.includes('larger than max'));

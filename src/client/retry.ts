@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { grpcCode } from '../wire/grpc/service.js';
 import { abortable } from './abortable.js';
 import { backoffMs } from './channel/backoff.js';
-import { EtcdError } from './errors.js';
+import { EtcdError, isTooLarge } from './errors.js';
 import { listenForAbort } from './listen-for-abort.js';
 import { explainTimeout, type Limits, limitsOf, signalOf } from './time-limit.js';
 
@@ -37,7 +37,7 @@ const lasting = ['noPasswordUser', 'passwordTooLong'] as const;
 export function isTransient(cause: unknown): boolean {
   if (!(cause instanceof EtcdError) || cause.is(...lasting)) return false;
   // A message that is too large has the code of a server that is too busy.
-  return passing.has(cause.code) && !cause.text.includes('larger than max');
+  return passing.has(cause.code) && !isTooLarge(cause);
 }
 
 /**

@@ -4,6 +4,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
 import { type KeyValue, kvService, type RangeRequest, type RangeResponse } from '../../gen/api.js';
 import type { Caller, CallOptions } from '../caller.js';
+import { isTooLarge } from '../errors.js';
 
 /** What one page should hold. A page of a few large values is short, one of many small values long. */
 const pageBytes = 1 << 20;
@@ -19,7 +20,15 @@ export async function* pagesOf(
   let { key, revision = 0 } = request;
   let limit = firstLimit;
   for (;;) {
-    const page = await caller.call(kvService.range, { ...request, key, revision, limit }, options);
+    let page: RangeResponse;
+    try {
+      page = await caller.call(kvService.range, { ...request, key, revision, limit }, options);
+    } catch (cause) {
+      if (limit === 1 || !isTooLarge(cause)) throw cause;
+      // These values are much larger than the previous page's.
+      limit = Math.ceil(limit / 64);
+      continue;
+    }
     revision ||= page.header?.revision ?? 0;
     yield { ...page, revision };
     const last = page.kvs.at(-1);

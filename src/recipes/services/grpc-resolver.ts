@@ -37,9 +37,14 @@ interface GrpcEndpoint {
   readonly addresses: { readonly host: string; readonly port: number }[];
 }
 
+/** Declared as a method, whose parameters TypeScript checks bivariantly, so that gRPC's narrower types are accepted. */
+type GrpcCallback = {
+  call(endpoints: object, attributes: object, serviceConfig: object | null, note: string): boolean;
+}['call'];
+
 /** A function since version 1.14, and an object before. */
 type GrpcListener =
-  | ((endpoints: object, attributes: object, serviceConfig: object | null, note: string) => boolean)
+  | GrpcCallback
   | {
       onSuccessfulResolution(endpoints: GrpcEndpoint[], config: object | null, ...others: readonly unknown[]): void;
       onError(failure: object): void;

@@ -28,6 +28,7 @@ function run(command, args, cwd) {
 }
 
 if (!existsSync(join(here, 'node_modules'))) run('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], here);
+run('npx', ['tsc', '-p', here], join(here, '..', '..', '..'));
 const { naming } = await import('./naming.js');
 
 const verdict = new Verdict();

@@ -1,6 +1,8 @@
 /** The certificates of `quorate dev --tls`, made anew at each start: one for all members and one for their clients. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { ShellFlags } from '../../base/shell-word.js';
 import { selfSigned } from '../../net/tls/certificate.js';
 import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import { loopback } from './ports.js';
@@ -11,7 +13,7 @@ export interface DevCertificates {
   /** Flags for each member. */
   readonly serverFlags: readonly string[];
   /** Flags for `etcdctl`. */
-  readonly clientFlags: readonly string[];
+  readonly clientFlags: ShellFlags;
   /** The same for our own requests. */
   readonly client: TlsSettings;
 }
@@ -39,7 +41,7 @@ export function makeCertificates(dir: string): DevCertificates {
       `--${side}trusted-ca-file=${ca}`,
       `--${side}client-cert-auth`,
     ]),
-    clientFlags: [`--cacert=${ca}`, `--cert=${clientCert}`, `--key=${clientKey}`],
+    clientFlags: { cacert: ca, cert: clientCert, key: clientKey },
     client: { ca: rootCa.cert, cert: client.cert, key: client.key },
   };
 }

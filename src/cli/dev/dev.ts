@@ -2,12 +2,14 @@
  * `quorate dev`: a whole cluster on this machine, for demos and experiments. Each member is a separate process. Their
  * logs are merged into one view, and typed commands kill and restart members.
  */
+
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import { faultText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
+import { shellCommand } from '../../base/shell-word.js';
 import { memberIdOf } from '../../cluster/ids.js';
 import { makeCertificates } from './certificates.js';
 import { clusterToken, DevCluster, memberConfigsOf, portFaults } from './cluster.js';
@@ -15,7 +17,7 @@ import { runCommand } from './commands.js';
 import type { MemberConfig, MemberProcess } from './member-process.js';
 import { type DevOptions, devHelp, parseDevArguments } from './options.js';
 import { leaderAmong } from './status.js';
-import { enableAuth, userFlag } from './users.js';
+import { enableAuth, rootLogin } from './users.js';
 import { introducedIn, isNotable, memberLine, messageOf, ownLine, type ViewOptions, withNames } from './view.js';
 
 const prompt = 'quorate> ';
@@ -184,8 +186,7 @@ class Session {
 
 function introduction({ dataDir, auth }: DevOptions, configs: readonly MemberConfig[], dir: string): readonly string[] {
   const endpoints = configs.map(({ clientUrl }) => clientUrl).join(',');
-  const flags = [...(configs[0]?.certificates?.clientFlags ?? []), ...(auth ? [userFlag] : [])];
-  const identity = flags.map((flag) => `${flag} `).join('');
+  const flags = { endpoints, ...configs[0]?.certificates?.clientFlags, user: auth && rootLogin };
   const kept = dataDir === undefined ? ', removed at the end' : '';
   return [
     `${configs.length === 1 ? 'A member' : `A cluster of ${configs.length} members`}, data in ${dir}${kept}`,
@@ -196,7 +197,7 @@ function introduction({ dataDir, auth }: DevOptions, configs: readonly MemberCon
     `  ${configs[0]?.clientUrl}/ui/`,
     '',
     '  Try, in another terminal:',
-    `  ETCDCTL_API=3 etcdctl --endpoints=${endpoints} ${identity}endpoint status -w table`,
+    `  ${shellCommand('ETCDCTL_API=3 etcdctl', flags)} endpoint status -w table`,
     '',
   ];
 }

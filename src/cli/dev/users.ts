@@ -6,8 +6,8 @@ import type { MemberConfig } from './member-process.js';
 
 const name = 'root';
 const password = 'root';
-/** Flag for `etcdctl`. */
-export const userFlag = `--user=${name}:${password}`;
+/** The value of etcdctl's `--user` flag. */
+export const rootLogin = `${name}:${password}`;
 
 /** On a busy machine, the first calls to a new cluster take long. */
 const longTimeouts = { timeoutMs: 180_000 };

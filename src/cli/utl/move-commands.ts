@@ -1,7 +1,9 @@
 /** `quorateutl adopt` and `quorateutl export`: a member changes from a Go etcd to Quorate, or back, with all its data. */
+
 import { quotaAdvice } from '../../apply/quota.js';
 import { faultText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
+import { shellCommand } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { visibleText } from '../../base/visible-text.js';
 import { shortVersion } from '../../cluster/version.js';
@@ -77,7 +79,7 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
             'etcd cannot read our v2 store: copy its keys while this member runs. See docs/reference/v2.md.\n',
           );
         const except = flags.get('wal-dir') ? ', but without --wal-dir, because its log is inside now' : '';
-        output.out(`Start it with the flags that it had${except}: ${program} --data-dir ${to} ...\n`);
+        output.out(`Start it with the flags that it had${except}: ${shellCommand(program, { 'data-dir': to })} ...\n`);
         if (program === 'etcd' && clusterVersion !== undefined)
           output.out(
             `That must be etcd ${visibleText(shortVersion(clusterVersion))} or later, which is the version of its cluster.\n`,

@@ -1,15 +1,17 @@
 /** `quorateutl snapshot save`: backs up a member that does not run, from its files. */
+
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
+import { shellCommand } from '../../base/shell-word.js';
 import { type Rescued, rescue } from '../../disk/offline/rescue.js';
 import { writeFailure } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';
 import { on } from '../flags.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
-import { dataDirFlag, refusalOf, walDirFlag } from './stopped-directory.js';
+import { dataDirFlag, directoryFlags, refusalOf, walDirFlag } from './stopped-directory.js';
 
 export const saveCommand: Command = {
   use: 'save <filename> --data-dir {data dir}',
@@ -41,7 +43,7 @@ export const saveCommand: Command = {
         progress: line.report,
       });
       line.end();
-      output.out(`${savedText(file, saved)}\n`);
+      output.out(`${summaryOf(file, saved)}\n`);
       return 0;
     } catch (cause) {
       line.end();
@@ -52,13 +54,13 @@ export const saveCommand: Command = {
       const advice =
         despiteDamage || isOfSystem
           ? ''
-          : `\nquorateutl verify --data-dir ${dataDir} lists all damage. --despite-damage saves what can be read.`;
+          : `\n${shellCommand('quorateutl verify', directoryFlags(flags))} lists all damage. --despite-damage saves what can be read.`;
       return failed(output, exitCode.failed, `${faultText(cause)}${advice}`);
     }
   },
 };
 
-function savedText(file: string, { revision, sizeBytes, index, uncommitted, lost }: Rescued): string {
+function summaryOf(file: string, { revision, sizeBytes, index, uncommitted, lost }: Rescued): string {
   const lines = [
     `Snapshot saved at ${file}`,
     `revision ${revision}, ${printBytes(sizeBytes)}, everything up to log entry ${index}`,

@@ -1,9 +1,11 @@
 /** What the commands have in common that work on the files of a stopped member. */
+
 import { accessSync, constants, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { faultText } from '../../base/fault.js';
 import { parseDurationMs } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
+import type { ShellFlags } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { takeDataDir } from '../../disk/data-dir.js';
 import { userOfDataDir } from '../../disk/data-dir-lock.js';
@@ -13,12 +15,18 @@ import { valuesFolderOf } from '../../disk/member-folders.js';
 import { asOwnerOf } from '../../disk/owner.js';
 import { refuseUnrepaired } from '../../disk/repair-directory.js';
 import { openLogger } from '../../host/logging/open-logger.js';
-import type { CommandFlag } from '../command-tree.js';
+import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { text } from '../flags.js';
 
 export const dataDirFlag: CommandFlag = text('data-dir', 'Path to the data directory of the stopped member');
 
 export const walDirFlag: CommandFlag = text('wal-dir', 'Path to its WAL directory (use --data-dir if none given)');
+
+/** The flags that point a suggested command at the same member's files. */
+export const directoryFlags = (flags: FlagValues): ShellFlags => ({
+  'data-dir': flags.get('data-dir'),
+  'wal-dir': flags.get('wal-dir') || undefined,
+});
 
 /** Returns why the directory cannot be used, or undefined. */
 export async function refusalOf(dataDir: string): Promise<string | undefined> {

@@ -1,5 +1,7 @@
 /** `quorateutl verify`: checks all files of a stopped member, and says what can be done about damage. */
+
 import { dirname } from 'node:path';
+import { type ShellFlags, shellCommand } from '../../base/shell-word.js';
 import { visibleJson, visibleText } from '../../base/visible-text.js';
 import type { Finding } from '../../disk/offline/verify/findings.js';
 import { type VerifyReport, verify } from '../../disk/offline/verify/verify.js';
@@ -7,7 +9,7 @@ import { catalogIn } from '../../disk/values/catalog-entries.js';
 import type { Command } from '../command-tree.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
-import { dataDirFlag, refusalOf, walDirFlag } from './stopped-directory.js';
+import { dataDirFlag, directoryFlags, refusalOf, walDirFlag } from './stopped-directory.js';
 
 export const verifyCommand: Command = {
   use: 'verify --data-dir {data dir}',
@@ -25,14 +27,16 @@ export const verifyCommand: Command = {
     const line = new ProgressLine(`reading ${dataDir}`);
     const verdict = verify({ dataDir, walDir: flags.get('wal-dir') ?? '', progress: line.report });
     line.end();
-    output.out(format === 'json' ? `${visibleJson(JSON.stringify(verdict))}\n` : verdictText(verdict, dataDir));
+    output.out(
+      format === 'json' ? `${visibleJson(JSON.stringify(verdict))}\n` : verdictText(verdict, directoryFlags(flags)),
+    );
     return verdict.findings.some(isDamage) ? exitCode.failed : 0;
   },
 };
 
 const isDamage = ({ severity }: Finding): boolean => severity === 'damage';
 
-function verdictText(verdict: VerifyReport, dataDir: string): string {
+function verdictText(verdict: VerifyReport, directories: ShellFlags): string {
   const { findings, owner, firstEntry, lastEntry, values } = verdict;
   const lines: string[] = [];
   if (owner !== undefined) lines.push(`member ${owner}`);
@@ -50,13 +54,13 @@ function verdictText(verdict: VerifyReport, dataDir: string): string {
     lines.push(
       `${damages.length === 1 ? '1 damage' : `${damages.length} damages`} found`,
       '',
-      ...adviceFor(damages, dataDir),
+      ...adviceFor(damages, directories),
     );
   return `${lines.map(visibleText).join('\n')}\n`;
 }
 
 /** The advice depends on which files are intact. */
-function adviceFor(damages: readonly Finding[], dataDir: string): string[] {
+function adviceFor(damages: readonly Finding[], directories: ShellFlags): string[] {
   const [log, values] = (['log', 'values'] as const).map((part) => damages.some((each) => each.part === part));
   const rescued =
     log && values
@@ -70,7 +74,7 @@ function adviceFor(damages: readonly Finding[], dataDir: string): string[] {
     '- In a cluster, keep its files and start it among the others: it repairs itself. Replace it with quoratectl member',
     '  remove and member add only if the others have a quorum without it.',
     `- If it is alone, restore its last backup, or save ${rescued}:`,
-    `    quorateutl snapshot save rescued.db --data-dir ${dataDir} --despite-damage`,
+    `    ${shellCommand('quorateutl snapshot save rescued.db', directories, { 'despite-damage': true })}`,
     ...(isOfCatalog
       ? ['  If the catalog cannot be read, that works only while the log still begins at its first entry.']
       : []),

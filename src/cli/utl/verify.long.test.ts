@@ -137,3 +137,14 @@ test('the advice says when a rescue depends on the whole log', async () => {
   ok(!condition.test(withCatalog), withCatalog);
   match(await adviceWithout('catalog'), condition);
 });
+
+test('suggested commands quote the data directory and keep --wal-dir', async () => {
+  const copy = join(home, 'my $data');
+  cpSync(dir, copy, { recursive: true });
+  for (const path of filesIn(copy)) if (path.endsWith('.values')) rmSync(path);
+  const walDir = join(copy, 'member', 'wal');
+  for (const command of [['verify'], ['snapshot', 'save', join(home, 'quoted.db')]]) {
+    const { out, err } = await runUtility(...command, '--data-dir', copy, '--wal-dir', walDir);
+    ok((out + err).includes(`--data-dir='${copy}' --wal-dir='${walDir}'`), out + err);
+  }
+});

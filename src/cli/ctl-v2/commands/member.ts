@@ -1,5 +1,7 @@
 /** `member`: shows and changes the members of the cluster. */
+
 import { quote } from '../../../base/go-text.js';
+import { shellCommand } from '../../../base/shell-word.js';
 import { addMember, leaderOf, listMembers, type Member, removeMember, updateMember } from '../client/members.js';
 import type { Command, Group } from '../command-line/command.js';
 import { exitCode, Failure, forAdministration, refused } from '../failure.js';
@@ -65,7 +67,7 @@ const removeCommand = memberCommand('remove', about, '<memberID>', async (sessio
 });
 
 const hint = ({ name, id }: Member): string =>
-  `Found a member named ${name}; if this is correct, please use its ID, eg:\n\tetcdctl member remove ${id}\n`;
+  `Found a member named ${name}; if this is correct, please use its ID, eg:\n\t${shellCommand('etcdctl member remove', id)}\n`;
 
 const updateCommand = memberCommand(
   'update',

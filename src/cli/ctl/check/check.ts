@@ -2,6 +2,7 @@
 
 import { faultText } from '../../../base/fault.js';
 import { quote } from '../../../base/go-text.js';
+import { shellCommand } from '../../../base/shell-word.js';
 import { type DeleteRangeResponse, kvService, maintenanceService } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
 import { on, text } from '../../flags.js';
@@ -67,7 +68,7 @@ async function demandEmpty(session: Session, mark: string): Promise<void> {
   const prefix = session.text('prefix');
   const { kvs } = await session.call(kvService.range, { ...keyRange([prefix], true, false), limit: 1 });
   if (kvs.length === 0) return;
-  const remedy = `${mark}quoratectl del --prefix ${prefix}${mark}`;
+  const remedy = mark + shellCommand('quoratectl del --prefix', prefix) + mark;
   throw invalidInput(`prefix ${quote(prefix)} has keys. Delete with ${remedy} first`);
 }
 

@@ -5,6 +5,7 @@ import { faultText } from '../../../base/fault.js';
 import { idToHex } from '../../../base/ids.js';
 import { silentLogger } from '../../../base/logger.js';
 import type { Method } from '../../../base/message-table.js';
+import { shellWord } from '../../../base/shell-word.js';
 import type { CallOptions } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import type { RepairProgress } from '../../../diagnosis/repair.js';
@@ -120,7 +121,7 @@ async function proxyFailure(session: Session, timeoutMs: number): Promise<Failur
   const instead =
     urls.length === 0
       ? 'Name members with --endpoints, for example those that the proxy itself was started with'
-      : `Ask the members: --endpoints=${urls.join(',')}`;
+      : `Ask the members: --endpoints=${shellWord(urls.join(','))}`;
   const text = `${session.text('endpoints')} is a proxy, which does not report the status of members. ${instead}`;
   return new Failure(text, exitCode.error);
 }

@@ -1,6 +1,8 @@
 /** Finds out whether a member runs at an endpoint, but not as the endpoint says: with the other scheme, or for its peers. */
+
 import { faultText } from '../../../base/fault.js';
 import { silentLogger } from '../../../base/logger.js';
+import { shellWord } from '../../../base/shell-word.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { clusterIn } from '../../../net/running-cluster.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
@@ -15,12 +17,13 @@ export async function wrongEndpoint(session: Session, url: string, timeoutMs: nu
   const [given, other] = await Promise.all([probe(session, url, timeoutMs), probe(session, otherUrl, timeoutMs)]);
   const clientUrls = given.clientUrls ?? other.clientUrls;
   if (clientUrls !== undefined) {
-    const instead = clientUrls.length === 0 ? 'Name a client URL' : `Use --endpoints=${clientUrls.join(',')}`;
+    const instead =
+      clientUrls.length === 0 ? 'Name a client URL' : `Use --endpoints=${shellWord(clientUrls.join(','))}`;
     return visibleText(`${url} is a peer URL, not a client URL. ${instead}`);
   }
   if (given.isSpoken || !other.isSpoken) return undefined;
-  if (isSecure) return `the server at ${url} does not use TLS. Use --endpoints=${otherUrl}`;
-  return `the server at ${url} expects TLS. Use --endpoints=${otherUrl} with --cacert, and --cert and --key if it asks for them`;
+  if (isSecure) return `the server at ${url} does not use TLS. Use --endpoints=${shellWord(otherUrl)}`;
+  return `the server at ${url} expects TLS. Use --endpoints=${shellWord(otherUrl)} with --cacert, and --cert and --key if it asks for them`;
 }
 
 interface ProbeResult {

@@ -1,4 +1,5 @@
 /** `quorateutl backup verify`: reads every file, and restores the newest point of each chain. */
+
 import { type Chain, gapText } from '../../../backup/chain.js';
 import { BackupError } from '../../../backup/errors.js';
 import { fingerprintOf } from '../../../backup/fingerprint.js';
@@ -8,6 +9,7 @@ import { requireChains } from '../../../backup/nearby-places.js';
 import { Repository } from '../../../backup/repository.js';
 import { pointAt, requireReadable } from '../../../backup/restore/restore-point.js';
 import { countText } from '../../../base/count-text.js';
+import { shellWord } from '../../../base/shell-word.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { stateText, withPoint } from '../../backup-reading.js';
 import type { Output } from '../../command-tree.js';
@@ -58,7 +60,7 @@ export const verifyCommand = backupSubcommand(
 function otherKeyText(chain: string, keyId: string): string {
   const [state, key] =
     keyId === '' ? ['is not encrypted', 'no key'] : [`is encrypted with the key of id ${keyId}`, 'that key'];
-  return `chain ${chain} ${state}, so it was not checked: verify it by itself, with --chain ${chain} and ${key}${keyId && ', or repeat --encryption-key-file'}`;
+  return `chain ${chain} ${state}, so it was not checked: verify it by itself, with --chain ${shellWord(chain)} and ${key}${keyId && ', or repeat --encryption-key-file'}`;
 }
 
 async function verifyChain(repository: Repository, chain: Chain, problems: Set<string>, output: Output): Promise<void> {

@@ -1,7 +1,9 @@
 /** What `migrate check` finds out, and the rules that hold for a running cluster and a stopped member alike. */
+
 import { quotaAdvice } from '../../../../apply/quota.js';
 import { printBytes } from '../../../../base/go-text.js';
 import { idToHex } from '../../../../base/ids.js';
+import { shellCommand } from '../../../../base/shell-word.js';
 import { joinedVersionMin } from '../../../../base/version.js';
 import { compareVersions, parseVersion, shortVersion } from '../../../../cluster/version.js';
 import { grantedBytesMax } from '../../../../rpc/auth-limits.js';
@@ -77,7 +79,7 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   }
   for (const { name, id } of members.filter(({ isLearner }) => isLearner)) {
     const text = `${name} is a learner. It can move in place, but no other learner can be added unless --max-learners allows it.`;
-    findings.push(note(text, `To promote it: quoratectl member promote ${idToHex(id)}`));
+    findings.push(note(text, `To promote it: ${shellCommand('quoratectl member promote', idToHex(id))}`));
   }
   if (flags?.forceNewCluster === true && members.length > 1)
     findings.push(note('--force-new-cluster is set, so the member would drop all others from its cluster.'));

@@ -1,7 +1,9 @@
 /** Asks a running cluster what matters for a move. Every request only reads. */
+
 import { faultText } from '../../../../base/fault.js';
 import { parseJson } from '../../../../base/json.js';
 import { silentLogger } from '../../../../base/logger.js';
+import { shellCommand } from '../../../../base/shell-word.js';
 import { minClusterVersion } from '../../../../base/version.js';
 import { compareVersions, parseVersion, shortVersion, versionText } from '../../../../cluster/version.js';
 import { authService } from '../../../../gen/api.js';
@@ -87,7 +89,10 @@ async function healthFindings(session: Session, members: readonly MemberInfo[]):
     ...members
       .filter(({ isStarted }) => !isStarted)
       .map(({ name }) =>
-        obstacle(`${name} was added, but has never started.`, `Start it, or: quoratectl member remove ${name}`),
+        obstacle(
+          `${name} was added, but has never started.`,
+          `Start it, or remove it: ${shellCommand('quoratectl member remove', name)}`,
+        ),
       ),
     ...data.unknown.map(({ member, fault }) =>
       unchecked(

@@ -1,6 +1,7 @@
 /** The steps that move one particular cluster. `docs/how-to/moving.md` explains them, and the other ways. */
+
 import { join } from 'node:path';
-import { shellWord } from '../../../../base/shell-word.js';
+import { shellCommand } from '../../../../base/shell-word.js';
 import { apiVersion, joinedVersionMin } from '../../../../base/version.js';
 import { keptVersion, shortVersion } from '../../../../cluster/version.js';
 import { type Cluster, isOlder, type MovingMember, needsUpgrade } from './findings.js';
@@ -21,7 +22,7 @@ function backup({ stopped, hasV2Data }: Cluster): Step {
   const text = hasV2Data ? 'Take a backup. It does not have the v2 keys:' : 'Take a backup:';
   return stopped === undefined
     ? [text, 'quoratectl snapshot save before-move.db']
-    : [text, `quorateutl snapshot save before-move.db --data-dir ${shellWord(stopped.dataDir)}`];
+    : [text, shellCommand('quorateutl snapshot save before-move.db', { 'data-dir': stopped.dataDir })];
 }
 
 const untilHealthy = 'quoratectl endpoint health --cluster';

@@ -7,7 +7,7 @@ import { quotaBytesOf } from '../../../../apply/quota.js';
 import { text } from '../../../../base/bytes.js';
 import { printBytes } from '../../../../base/go-text.js';
 import { idToHex } from '../../../../base/ids.js';
-import { shellWord } from '../../../../base/shell-word.js';
+import { shellCommand } from '../../../../base/shell-word.js';
 import { Unservable } from '../../../../base/unservable.js';
 import { apiVersion, minClusterVersion } from '../../../../base/version.js';
 import { MembershipStore } from '../../../../cluster/store.js';
@@ -157,7 +157,10 @@ function roomFindings(dataDir: string, neededBytes: number): Finding[] {
   if (freeBytes >= neededBytes) return [];
   const text = `The conversion needs ${printBytes(neededBytes)} of free space, but ${dataDir} has ${printBytes(freeBytes)}.`;
   return [
-    obstacle(text, `Make room, or convert onto another disk: quorateutl adopt ${shellWord(dataDir)} --data-dir NEW`),
+    obstacle(
+      text,
+      `Make room, or convert onto another disk: ${shellCommand('quorateutl adopt', dataDir, { 'data-dir': 'NEW' })}`,
+    ),
   ];
 }
 

@@ -61,7 +61,8 @@ function rowOf(endpoint: string, status: StatusResponse): string[] {
     printBytes(dbSize),
     printBytes(dbSizeInUse),
     `${100 - percentInUse}%`,
-    printBytes(status.dbSizeQuota),
+    // etcdctl casts a negative quota to unsigned, and prints "18 EB".
+    status.dbSizeQuota < 0 ? 'unlimited' : printBytes(status.dbSizeQuota),
     String(leader === header?.memberId),
     String(status.isLearner),
     String(status.raftTerm),

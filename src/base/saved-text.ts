@@ -9,17 +9,16 @@ export function encodingOf([first, second]: Uint8Array): Encoding {
   return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
-/** Returns the text without its byte order mark. Refuses bytes that are no text, and names the first line with some. */
-export function savedText(bytes: Uint8Array): Parsed<string> {
+/** Decodes a text file and strips its byte order mark. Invalid text is refused with its line number. */
+export function savedText(bytes: Uint8Array, firstLine = 1): Parsed<string> {
   const encoding = encodingOf(bytes);
   const lenient = new TextDecoder(encoding).decode(bytes);
-  if (lenient.includes('\0'))
-    return refused(`line ${lineAt(lenient, lenient.indexOf('\0'))}: a zero byte; save the file as UTF-8`);
+  const lineOf = (char: string) => firstLine - 1 + lineAt(lenient, lenient.indexOf(char));
+  if (lenient.includes('\0')) return refused(`line ${lineOf('\0')}: a zero byte; save the file as UTF-8`);
   try {
     return parsed(new TextDecoder(encoding, { fatal: true }).decode(bytes));
   } catch {
-    const line = lineAt(lenient, lenient.indexOf('\ufffd'));
-    return refused(`line ${line}: invalid ${encoding.toUpperCase()}; save the file as UTF-8`);
+    return refused(`line ${lineOf('\ufffd')}: invalid ${encoding.toUpperCase()}; save the file as UTF-8`);
   }
 }
 

@@ -1,7 +1,11 @@
 /** Standard input, whole or line by line. */
 
+import { encodingOf, savedText } from '../../base/saved-text.js';
+import { invalidInput } from './failure.js';
+
 let input: AsyncIterator<Buffer> | undefined;
 let unread: Buffer = Buffer.alloc(0);
+let lineNumber = 0;
 
 /** Returns undefined at the end. */
 async function nextChunk(): Promise<Buffer | undefined> {
@@ -18,16 +22,25 @@ export async function readInput(): Promise<Buffer> {
 
 /** Returns the next line with its line break. Only the last line can lack one, and at the end it is empty. */
 export async function readLine(): Promise<string> {
+  lineNumber++;
   for (;;) {
+    // UTF-16 comes from a file, never from a terminal, so it can be read to the end and converted in one go.
+    if (lineNumber === 1 && encodingOf(unread) !== 'utf-8') unread = Buffer.from(decode(await readInput()));
     const end = unread.indexOf('\n') + 1;
     const chunk = end > 0 ? undefined : await nextChunk();
     if (chunk === undefined) {
       const line = end > 0 ? unread.subarray(0, end) : unread;
       unread = unread.subarray(line.length);
-      return line.toString();
+      return decode(line);
     }
     unread = Buffer.concat([unread, chunk]);
   }
+}
+
+function decode(bytes: Uint8Array): string {
+  const text = savedText(bytes, lineNumber);
+  if (!text.ok) throw invalidInput(`standard input: ${text.why}`);
+  return text.value;
 }
 
 /** Input that is still open would keep the process alive. */

@@ -1,6 +1,8 @@
 /** Finds the command that a command line names, and runs it. */
+
 import type { Output } from '../../command-tree.js';
-import { exitCode, Failure } from '../failure.js';
+import { Failure as InputFailure } from '../../ctl/failure.js';
+import { badArguments, exitCode, Failure } from '../failure.js';
 import { Session } from '../session.js';
 import { type Command, type Group, isGroup, type Program } from './command.js';
 import { flagsFirst } from './flags-first.js';
@@ -14,7 +16,9 @@ export async function runLine(program: Program, argv: readonly string[], output:
   try {
     await new LineRun(program, output).start(argv);
     return 0;
-  } catch (cause) {
+  } catch (thrown) {
+    // Passwords are read by code that is shared with the v3 commands.
+    const cause = thrown instanceof InputFailure ? badArguments(thrown.message) : thrown;
     if (!(cause instanceof Failure)) throw cause;
     output.err(cause.message);
     return cause.exitCode;

@@ -18,13 +18,13 @@ async function setUp(t: TestContext) {
     await member.close();
     rmSync(dir, { recursive: true });
   });
-  const write = (name: string, content: string) => writeFileSync(join(dir, name), content);
+  const write = (name: string, content: string | Buffer) => writeFileSync(join(dir, name), content);
   write('root', '\ufeffroot secret\r\n');
   write('app', 'first\n');
   const flags = [`--endpoints=${member.clientUrl}`, `--root-password-file=${join(dir, 'root')}`];
   const ctl = (...words: string[]) => outcomeOf((output) => run([...words, ...flags.slice(0, 1)], output));
-  const reconcile = (file: unknown) => {
-    write('users.json', `\ufeff${JSON.stringify(file)}\r\n`);
+  const reconcile = (file: unknown, encoding: BufferEncoding = 'utf8') => {
+    write('users.json', Buffer.from(`\ufeff${JSON.stringify(file)}\r\n`, encoding));
     return ctl('reconcile', 'users', join(dir, 'users.json'), ...flags.slice(1));
   };
   const as = (user: string, password: string) => {
@@ -91,4 +91,17 @@ test('only the pods of the StatefulSet have an ordinal', () => {
     hosts.map((host) => ordinalOf(host, 'db')),
     [3, 12, undefined, undefined, undefined, undefined],
   );
+});
+
+test('the file may be UTF-16', async (t) => {
+  const { reconcile } = await setUp(t);
+  equal((await reconcile({}, 'utf16le')).err, '');
+});
+
+test('a password or name that the server would refuse is found before any change', async (t) => {
+  const { write, ctl, reconcile } = await setUp(t);
+  write('app', 'x'.repeat(73));
+  match((await reconcile(fileWith([], []))).err, /app: the password is longer than 72 bytes/);
+  match((await reconcile({ users: [{ name: 'x'.repeat(40_000) }] })).err, /a name is longer than/);
+  equal((await ctl('role', 'list')).out, '');
 });

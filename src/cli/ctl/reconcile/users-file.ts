@@ -1,8 +1,11 @@
 /** Reads the file of `quoratectl reconcile users`. All of it is checked before the cluster is changed. */
+
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { faultText } from '../../../base/fault.js';
+import { savedText } from '../../../base/saved-text.js';
 import type { Permission } from '../../../client/admin/auth.js';
+import { keyBytesMax } from '../../../wire/bolt/format.js';
 import { badArguments } from '../failure.js';
 import { passwordIn } from './attempts.js';
 
@@ -20,10 +23,9 @@ export interface WantedUser {
 
 export function readUsersFile(path: string): { readonly roles: WantedRole[]; readonly users: WantedUser[] } {
   try {
-    const file = fieldsOf(JSON.parse(readFileSync(path, 'utf8').replace(/^\ufeff/, '')), 'the file', [
-      'roles',
-      'users',
-    ]);
+    const text = savedText(readFileSync(path));
+    if (!text.ok) throw new Error(text.why);
+    const file = fieldsOf(JSON.parse(text.value), 'the file', ['roles', 'users']);
     const roles = listOf(file.roles, 'roles').map(roleOf);
     const users = listOf(file.users, 'users').map((user) => userOf(user, dirname(path)));
     for (const list of [roles, users]) checkNames(list.map(({ name }) => name));
@@ -36,7 +38,19 @@ export function readUsersFile(path: string): { readonly roles: WantedRole[]; rea
   }
 }
 
+/** bcrypt's limit, which servers enforce when a password is set. */
+const passwordBytesMax = 72;
+
+export function readNewPassword(path: string): string {
+  const password = passwordIn(path);
+  if (Buffer.byteLength(password) > passwordBytesMax)
+    throw badArguments(`${path}: the password is longer than ${passwordBytesMax} bytes`);
+  return password;
+}
+
 function checkNames(names: readonly string[]): void {
+  if (names.some((name) => Buffer.byteLength(name) > keyBytesMax))
+    throw new Error(`a name is longer than ${keyBytesMax} bytes`);
   const again = names.find((name, i) => name === 'root' || names.indexOf(name) < i);
   if (again !== undefined) throw new Error(`${JSON.stringify(again)} is listed twice, or is built in`);
 }
@@ -64,7 +78,7 @@ function userOf(value: unknown, folder: string): WantedUser {
     name: nameOf(name, 'the name of a user'),
     roles: listOf(roles, 'the roles of a user').map((role) => nameOf(role, 'a role of a user')),
     password:
-      passwordFile === undefined ? undefined : passwordIn(resolve(folder, nameOf(passwordFile, 'passwordFile'))),
+      passwordFile === undefined ? undefined : readNewPassword(resolve(folder, nameOf(passwordFile, 'passwordFile'))),
   };
 }
 

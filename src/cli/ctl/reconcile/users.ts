@@ -6,22 +6,26 @@ import { EtcdError } from '../../../client/errors.js';
 import { openChannel } from '../connect.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { passwordIn, untilDone } from './attempts.js';
-import { readUsersFile, type WantedRole, type WantedUser } from './users-file.js';
+import { untilDone } from './attempts.js';
+import { readNewPassword, readUsersFile, type WantedRole, type WantedUser } from './users-file.js';
 
 export async function reconcileUsers(session: Session): Promise<void> {
   const { roles, users } = readUsersFile(session.onlyArgument('reconcile users needs the path of a file'));
   if (!session.isGiven('root-password-file')) throw badArguments('reconcile users needs --root-password-file');
-  const root = { name: 'root', roles: ['root'], password: passwordIn(session.text('root-password-file')) };
+  const root = { name: 'root', roles: ['root'], password: readNewPassword(session.text('root-password-file')) };
   await untilDone(session, async ({ auth }) => {
     const wasEnabled = await auth.isEnabled();
     const [knownRoles, knownUsers] = [await auth.roles(), await auth.users()];
+    // Passwords can be tested only while auth is enabled. The test can reject the file, so it precedes all writes.
+    const upToDate = new Set<string>();
+    for (const { name, password } of wasEnabled ? [root, ...users] : [])
+      if (password !== undefined && knownUsers.includes(name) && (await canLogIn(session, name, password)))
+        upToDate.add(name);
     for (const { name } of [root, ...roles]) if (!knownRoles.includes(name)) await auth.addRole(name);
     for (const role of roles) await setPermissions(auth, role);
     for (const user of [root, ...users]) {
       if (!knownUsers.includes(user.name)) await auth.addUser(user.name, user.password);
-      // While auth is disabled, a password cannot be tried.
-      else if (user.password !== undefined && !(wasEnabled && (await canLogIn(session, user.name, user.password))))
+      else if (user.password !== undefined && !upToDate.has(user.name))
         await auth.changePassword(user.name, user.password);
       await setRoles(auth, user);
     }

@@ -55,3 +55,9 @@ export function isExpected(cause: unknown): boolean {
   const isOfClient = cause instanceof EtcdError || cause instanceof LockEndedError || cause instanceof LeaseEndedError;
   return cause instanceof Failure || isOfClient || isOfSystem;
 }
+
+export function exitCodeOf(cause: unknown): number {
+  if (cause instanceof Failure) return cause.exitCode;
+  const isLogin = cause instanceof EtcdError && cause.is('authFailed', 'noPasswordUser');
+  return isLogin ? exitCode.badConnection : exitCode.error;
+}

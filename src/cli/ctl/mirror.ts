@@ -1,14 +1,16 @@
 /** `quoratectl make-mirror`: copies keys to another cluster, and then every change of them. */
+
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
+import { countText } from '../../base/count-text.js';
 import { faultText } from '../../base/fault.js';
-import type { Init } from '../../base/message-table.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type Span, spanOf } from '../../client/kv/keys.js';
 import { pagesOf } from '../../client/kv/pages.js';
-import { type Event, EventEventType, type KeyValue, kvService, type RequestOp } from '../../gen/api.js';
+import { type Event, EventEventType, type KeyValue } from '../../gen/api.js';
 import type { Command } from '../command-tree.js';
 import { int, on, text, uint } from '../flags.js';
 import { argumentBytes } from './argument-bytes.js';
+import { BatchWriter, type Write } from './batch-writer.js';
 import { userAndPassword } from './connect.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import { groups } from './groups.js';
@@ -48,6 +50,8 @@ export const makeMirrorCommand: Command = {
       await mirror.run();
     } finally {
       clearInterval(report);
+      if (mirror.total > 0)
+        session.output.err(`make-mirror stopped after copying ${countText(mirror.total, 'change')}\n`);
       target.close();
     }
   }),
@@ -68,7 +72,8 @@ async function openTarget(session: Session, endpoint: string): Promise<Channel> 
 
 class Mirror {
   readonly #session: Session;
-  readonly #target: Channel;
+  readonly #writer: BatchWriter;
+  readonly #txnOpsMax: number;
   readonly #prefix: Bytes;
   readonly #range: Span;
   readonly #targetPrefix: Bytes;
@@ -77,7 +82,8 @@ class Mirror {
 
   constructor(session: Session, target: Channel) {
     this.#session = session;
-    this.#target = target;
+    this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
+    this.#writer = new BatchWriter(target, () => this.total++, this.#txnOpsMax);
     this.#prefix = argumentBytes(session.text('prefix'));
     this.#range = spanOf({ prefix: this.#prefix }, noBytes);
     const given = session.text('dest-prefix');
@@ -105,14 +111,15 @@ class Mirror {
     let revision = 0;
     for await (const page of pagesOf(await this.#session.channel(), this.#range, {})) {
       revision = page.revision;
-      await this.#commit(page.kvs.map((pair) => this.#put(pair)));
+      for (const pair of page.kvs) await this.#writer.add(this.#put(pair));
     }
+    await this.#writer.flush();
     return revision;
   }
 
   /** What was one transaction is applied as one, unless it is too large. */
   async #copy(events: readonly Event[]): Promise<void> {
-    let operations: Init<RequestOp>[] = [];
+    let operations: Write[] = [];
     let revision = 0;
     for (const { type, kv } of events) {
       if (kv === undefined) continue;
@@ -121,26 +128,21 @@ class Mirror {
         operations = [];
       }
       revision = kv.modRevision;
-      const remove = () => ({ requestDeleteRange: { key: this.#renamed(kv.key) } });
-      operations.push(type === EventEventType.PUT ? this.#put(kv) : remove());
+      operations.push(type === EventEventType.PUT ? this.#put(kv) : { key: this.#renamed(kv.key), put: undefined });
     }
     await this.#commit(operations);
   }
 
-  #put({ key, value }: KeyValue): Init<RequestOp> {
-    return { requestPut: { key: this.#renamed(key), value } };
+  #put({ key, value }: KeyValue): Write {
+    return { key: this.#renamed(key), put: { value } };
   }
 
   #renamed(key: Bytes): Bytes {
     return concatBytes([this.#targetPrefix, key.subarray(this.#prefix.length)]);
   }
 
-  async #commit(operations: readonly Init<RequestOp>[]): Promise<void> {
-    const most = Math.max(1, this.#session.number('max-txn-ops'));
-    for (let at = 0; at < operations.length; at += most) {
-      const success = operations.slice(at, at + most);
-      await this.#target.call(kvService.txn, { success });
-      this.total += success.length;
-    }
+  async #commit(operations: readonly Write[]): Promise<void> {
+    for (let at = 0; at < operations.length; at += this.#txnOpsMax)
+      await this.#writer.send(operations.slice(at, at + this.#txnOpsMax));
   }
 }

@@ -16,7 +16,7 @@ import type { Command, CommandLine, FlagValues, Output } from '../command-tree.j
 import { type Format, isFormat } from '../formats.js';
 import { type Identity, identityOf, openChannel } from './connect.js';
 import { readVariables, variablesText } from './environment.js';
-import { badArguments, badFeature, errorText, exitCode, Failure, isExpected, isUnanswered } from './failure.js';
+import { badArguments, badFeature, errorText, exitCodeOf, isExpected, isUnanswered } from './failure.js';
 import { isAnsweredLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
 import { type Printable, textOf } from './printable.js';
@@ -131,9 +131,10 @@ export class Session {
     method: Method<Request, Response>,
     request: Init<Request>,
     options: CallOptions = {},
+    defaultBytesMax = requestBytesMax,
   ): Promise<Response> {
     const caller = await (isAnsweredLocally(method, request as object) ? this.memberCalls() : this.channel());
-    checkSize('trying to send', encode(method.request, request), this.number('max-request-bytes') || requestBytesMax);
+    checkSize('trying to send', encode(method.request, request), this.number('max-request-bytes') || defaultBytesMax);
     const timeoutMs = this.durationMs('command-timeout');
     try {
       const response = await caller.call(method, request, { timeoutMs, ...options });
@@ -144,6 +145,11 @@ export class Session {
       if (isUnanswered(cause)) this.warn('no answer', { error: cause.message });
       throw cause;
     }
+  }
+
+  /** A caller without the default request size limit, for copying values of any size that the server accepts. */
+  get bulkCaller(): Pick<Channel, 'call'> {
+    return { call: (method, request, options) => this.call(method, request, options, Infinity) };
   }
 
   /** Reads a stream that the server sends in answer to one request. It has as much time as a call. */
@@ -201,9 +207,7 @@ function report(cause: unknown, output: Output): number {
   if (!isExpected(cause)) throw cause;
   const text = errorText(cause);
   if (text !== '') output.err(`Error: ${text}\n`);
-  if (cause instanceof Failure) return cause.exitCode;
-  const isLogin = cause instanceof EtcdError && cause.is('authFailed', 'noPasswordUser');
-  return isLogin ? exitCode.badConnection : exitCode.error;
+  return exitCodeOf(cause);
 }
 
 /** A line of the program's log, in the format of the server's. Scripts that read errors skip such lines. */

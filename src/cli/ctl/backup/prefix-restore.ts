@@ -6,9 +6,9 @@ import { spanOf } from '../../../client/kv/keys.js';
 import { pagesOf } from '../../../client/kv/pages.js';
 import { type KeyValue, leaseService } from '../../../gen/api.js';
 import { byKey } from '../../key-pairs.js';
+import { BatchWriter, type Write } from '../batch-writer.js';
 import { briefText } from '../data/plain-text.js';
 import type { Session } from '../session.js';
-import { type GuardedWrite, GuardedWrites } from './guarded-writes.js';
 
 /** For each thing that can happen to a key: its word in a preview, and its line in the summary for one key and for more. */
 const actions = {
@@ -30,7 +30,7 @@ const actions = {
     'key is skipped because its lease has expired: --with-leased restores it without one',
     'keys are skipped because their lease has expired: --with-leased restores them without one',
   ],
-  changedMeanwhile: [
+  conflict: [
     'skip',
     'key was written during the restore, and is left alone',
     'keys were written during the restore, and are left alone',
@@ -41,13 +41,13 @@ type Action = keyof typeof actions;
 
 export class PrefixRestore {
   readonly #session: Session;
-  readonly #writes: GuardedWrites;
+  readonly #writes: BatchWriter;
   readonly #counts = new Map<Action, number>();
   readonly #leases = new Map<bigint, boolean>();
 
   constructor(session: Session) {
     this.#session = session;
-    this.#writes = new GuardedWrites(session, (write, outcome) =>
+    this.#writes = new BatchWriter(session.bulkCaller, (write, outcome) =>
       this.#count(outcome === 'written' ? actionOf(write) : outcome),
     );
   }
@@ -78,7 +78,7 @@ export class PrefixRestore {
     return [...this.#counts.keys()].some((action) => !['same', 'keepNewer', 'delete'].includes(action));
   }
 
-  async #decide(old: StoredPair | undefined, live: KeyValue | undefined): Promise<Action | GuardedWrite> {
+  async #decide(old: StoredPair | undefined, live: KeyValue | undefined): Promise<Action | Write> {
     const session = this.#session;
     const modRevision = live?.modRevision ?? 0;
     if (old === undefined)
@@ -108,7 +108,7 @@ export class PrefixRestore {
   }
 }
 
-const actionOf = ({ put, modRevision }: GuardedWrite): Action =>
+const actionOf = ({ put, modRevision }: Write): Action =>
   put === undefined ? 'delete' : modRevision === 0 ? 'create' : 'overwrite';
 
 function previewLine(action: Action, old: StoredPair | undefined, live: KeyValue | undefined): string {

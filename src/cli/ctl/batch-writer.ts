@@ -1,0 +1,111 @@
+/** Writes many keys, in order, in as few transactions as the server's limits allow. */
+import type { Bytes } from '../../base/bytes.js';
+import type { Init } from '../../base/message-table.js';
+import { visibleText } from '../../base/visible-text.js';
+import type { Caller } from '../../client/caller.js';
+import { EtcdError, isTooLarge } from '../../client/errors.js';
+import { CompareCompareTarget, kvService, type RequestOp, type TxnRequest } from '../../gen/api.js';
+import { errorText, exitCode, Failure } from './failure.js';
+
+export interface Write {
+  readonly key: Bytes;
+  /** If set, the write is skipped unless the key has this mod revision. 0 means that the key must not exist. */
+  readonly modRevision?: number | undefined;
+  /** The new value, or undefined to delete the key. */
+  readonly put: { readonly value: Bytes; readonly lease?: bigint } | undefined;
+}
+
+export type WriteOutcome = 'written' | 'conflict' | 'leaseEnded';
+
+export class BatchWriter {
+  readonly #caller: Pick<Caller, 'call'>;
+  readonly #done: (write: Write, outcome: WriteOutcome) => void;
+  #batch: Write[] = [];
+  #bytes = 0;
+  /** Both batch limits shrink when the server rejects a batch for its size. */
+  #writesMax: number;
+  #bytesMax = 1 << 20;
+
+  /** By default, a server accepts 128 operations per transaction, and nesting uses up one of them. */
+  constructor(caller: Pick<Caller, 'call'>, done: (write: Write, outcome: WriteOutcome) => void, writesMax = 127) {
+    this.#caller = caller;
+    this.#done = done;
+    this.#writesMax = writesMax;
+  }
+
+  /** Queues a write, after flushing the queue if it is full. Each key may be queued only once. */
+  async add(write: Write): Promise<void> {
+    if (this.#batch.length >= this.#writesMax || this.#bytes + bytesOf(write) > this.#bytesMax) await this.flush();
+    this.#batch.push(write);
+    this.#bytes += bytesOf(write);
+  }
+
+  async flush(): Promise<void> {
+    const batch = this.#batch;
+    this.#batch = [];
+    this.#bytes = 0;
+    await this.send(batch);
+  }
+
+  /** Sends a batch as one transaction, bypassing the queue. If it exceeds the server's limits, it is split. */
+  async send(batch: readonly Write[]): Promise<void> {
+    const [first] = batch;
+    if (first === undefined) return;
+    if (batch.length === 1) return this.#done(first, await this.#sendAlone(first));
+    try {
+      const success = batch.map((write) =>
+        write.modRevision === undefined ? opOf(write) : { requestTxn: txnOf(write) },
+      );
+      const { responses } = await this.#caller.call(kvService.txn, { success });
+      for (const [i, write] of batch.entries())
+        this.#done(write, responses[i]?.responseTxn?.succeeded === false ? 'conflict' : 'written');
+    } catch (cause) {
+      if (!(cause instanceof EtcdError)) throw cause;
+      const half = Math.ceil(batch.length / 2);
+      if (cause.is('tooManyOps')) this.#writesMax = Math.min(this.#writesMax, half);
+      else if (isTooLarge(cause)) this.#bytesMax = batch.reduce((bytes, write) => bytes + bytesOf(write), 0) / 2;
+      else if (!cause.is('leaseNotFound')) throw cause;
+      // These errors guarantee that nothing was written, so retrying is safe.
+      await this.send(batch.slice(0, half));
+      await this.send(batch.slice(half));
+    }
+  }
+
+  async #sendAlone(write: Write): Promise<WriteOutcome> {
+    try {
+      const isWritten = await this.#caller.call(kvService.txn, txnOf(write)).then(
+        ({ succeeded }) => succeeded,
+        (cause: unknown) => (isTooLarge(cause) ? this.#sendWithoutTxn(write) : Promise.reject(cause)),
+      );
+      return isWritten ? 'written' : 'conflict';
+    } catch (cause) {
+      if (cause instanceof EtcdError && cause.is('leaseNotFound')) return 'leaseEnded';
+      throw isTooLarge(cause) ? new Failure(`${visibleText(write.key)}: ${errorText(cause)}`, exitCode.error) : cause;
+    }
+  }
+
+  /**
+   * Writes a value that is so close to the request size limit that no transaction fits around it. The mod revision is
+   * checked by a separate read, so a concurrent write between the two requests is overwritten.
+   */
+  async #sendWithoutTxn({ key, modRevision, put }: Write): Promise<boolean> {
+    if (modRevision !== undefined) {
+      const { kvs } = await this.#caller.call(kvService.range, { key, keysOnly: true });
+      if ((kvs[0]?.modRevision ?? 0) !== modRevision) return false;
+    }
+    if (put === undefined) await this.#caller.call(kvService.deleteRange, { key });
+    else await this.#caller.call(kvService.put, { key, ...put });
+    return true;
+  }
+}
+
+const bytesOf = ({ key, put }: Write): number => 32 + 2 * key.length + (put?.value.length ?? 0);
+
+const opOf = ({ key, put }: Write): Init<RequestOp> =>
+  put === undefined ? { requestDeleteRange: { key } } : { requestPut: { key, ...put } };
+
+function txnOf(write: Write): Init<TxnRequest> {
+  const { key, modRevision } = write;
+  const compare = modRevision === undefined ? [] : [{ key, target: CompareCompareTarget.MOD, modRevision }];
+  return { compare, success: [opOf(write)] };
+}

@@ -1,0 +1,107 @@
+/** `quoratectl import`: validates a file of exported keys, then writes them. */
+import { createReadStream, statSync } from 'node:fs';
+import { Readable } from 'node:stream';
+import { countText } from '../../../base/count-text.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { EtcdError } from '../../../client/errors.js';
+import type { Command } from '../../command-tree.js';
+import { on } from '../../flags.js';
+import { BatchWriter } from '../batch-writer.js';
+import { interruption } from '../concurrency/interruption.js';
+import { badArguments, errorText, exitCodeOf, Failure, invalidInput, isExpected } from '../failure.js';
+import { groups } from '../groups.js';
+import { inSession, type Session } from '../session.js';
+import { batchesOf, type ReadPair, readPairs } from './pair-file.js';
+import { textLines } from './text-lines.js';
+
+export const importCommand: Command = {
+  use: 'import [file]',
+  short: 'Imports keys and values from an export',
+  long: `Imports JSON lines such as {"key":"config/a","value":"1"} from a file or standard input.
+It also accepts the output of 'etcdctl get -w json'. The whole input is validated before the first write.
+
+Keys that had a lease are skipped, because without it they would never expire.`,
+  group: groups.keyValue,
+  isOwn: true,
+  flags: [
+    on('keep-existing', 'do not overwrite existing keys'),
+    on('with-leased', 'also import keys that had a lease, without the lease'),
+  ],
+  run: inSession(async (session) => {
+    const [file = '-'] = session.args;
+    if (session.args.length > 1) throw badArguments('import takes at most one file');
+    const open = await rereadable(file);
+    try {
+      for await (const _ of pairsIn(open()));
+    } catch (cause) {
+      throw withNote(cause, 'Nothing was imported.');
+    }
+    await writeAll(session, pairsIn(open()));
+  }),
+};
+
+/** Returns a function that opens the input from its start. A pipe can be read only once, so it is buffered in memory. */
+async function rereadable(file: string): Promise<() => Readable> {
+  if (file !== '-' && statSync(file, { throwIfNoEntry: false })?.isFile()) return () => createReadStream(file);
+  const chunks = await (file === '-' ? process.stdin : createReadStream(file)).toArray();
+  return () => Readable.from(chunks);
+}
+
+async function* pairsIn(input: Readable): AsyncIterable<ReadPair> {
+  let number = 0;
+  let lines: string[] = [];
+  const invalid = () => {
+    const excerpt = visibleText(lines.join('').slice(0, 80));
+    return invalidInput(`line ${number - lines.length + 1} is not {"key":"...","value":"..."}: ${excerpt}`);
+  };
+  for await (const line of textLines(input)) {
+    number++;
+    if (line === undefined || line.includes('\0')) throw invalidInput(`line ${number} is not UTF-8`);
+    if (lines.length === 0 && line.trim() === '') continue;
+    lines.push(line);
+    // A pretty-printed object continues until its unindented closing brace.
+    if (lines[0]?.trim() === '{' && !line.startsWith('}')) continue;
+    const pairs = readPairs(lines.join('\n'));
+    if (pairs === undefined) throw invalid();
+    yield* pairs;
+    lines = [];
+  }
+  if (lines.length > 0) throw invalid();
+}
+
+/** Writes the pairs in order. Prints how many were written, even after a failure or an interrupt. */
+async function writeAll(session: Session, pairs: AsyncIterable<ReadPair>): Promise<void> {
+  await session.channel();
+  const signal = interruption();
+  const modRevision = session.isOn('keep-existing') ? 0 : undefined;
+  const counts = { put: 0, kept: 0, leased: 0 };
+  let pending: ReadPair[] = [];
+  const writer = new BatchWriter(session.bulkCaller, (_, outcome) => {
+    counts[outcome === 'written' ? 'put' : 'kept']++;
+    pending.shift();
+  });
+  try {
+    for await (const batch of batchesOf(pairs)) {
+      pending = batch.filter(({ hasLease }) => !hasLease || session.isOn('with-leased'));
+      counts.leased += batch.length - pending.length;
+      signal.throwIfAborted();
+      await writer.send(pending.map(({ key, value }) => ({ key, modRevision, put: { value } })));
+    }
+  } catch (cause) {
+    const [next] = pending;
+    if (next === undefined) throw cause;
+    const isUncertain = cause instanceof EtcdError && cause.is('outcomeUnknown');
+    const doubt = isUncertain
+      ? ` From there, up to ${countText(pending.length, 'key')} may also have been written.`
+      : '';
+    throw withNote(cause, `The import stopped at key ${visibleText(next.key)}.${doubt} It is safe to run it again.`);
+  } finally {
+    const skipped = [counts.kept && `${counts.kept} existed already`, counts.leased && `${counts.leased} had a lease`]
+      .filter(Boolean)
+      .join(', ');
+    session.print(`put ${countText(counts.put, 'key')}${skipped && `; left out: ${skipped}`}\n`);
+  }
+}
+
+const withNote = (cause: unknown, note: string): unknown =>
+  isExpected(cause) ? new Failure(`${errorText(cause)}\n${note}`, exitCodeOf(cause)) : cause;

@@ -2,7 +2,7 @@
  * The words of the findings that read the same in `quoratectl` and in the dashboard, which also has them in Chinese.
  *
  * Names in braces are filled with the finding's values. A name that ends in `Bytes` is shown as a size, and one that ends in
- * `Seconds` as a duration.
+ * `Seconds` as a duration. A command that contains a name or a URL is built by `shellCommand` and passed as `{command}`.
  */
 export type Values = Readonly<Record<string, string | number>>;
 
@@ -95,7 +95,7 @@ export const advice = {
     title: 'The peer URL of {name} in the member list differs from the one in its flags.',
     text: 'Other members, including new ones, look for it at {listed}.',
     steps: [
-      { text: 'If it has moved:', command: 'quoratectl member update {id} --peer-urls={urls}' },
+      { text: 'If it has moved:', command: '{command}' },
       { text: 'Otherwise, correct its --initial-advertise-peer-urls.' },
     ],
   },
@@ -225,7 +225,7 @@ export const advice = {
   },
   unusedSpace: {
     title: 'The database of {name} has {unusedBytes} of reclaimable space.',
-    steps: [{ command: 'quoratectl defrag --endpoints {endpoint}' }],
+    steps: [{ command: '{command}' }],
   },
   leaderChanges: {
     title: 'The leader has changed {n} times in the last few minutes.',

@@ -1,6 +1,6 @@
 /**
  * What the rules find. Most findings are a row of `advice.ts` with its values, and read the same everywhere. The others
- * have a remedy that depends on where one looks from, so `quoratectl` and the dashboard each have their own words for them.
+ * have a remedy that depends on the caller, and share only their wording in `summaries.ts`.
  */
 import type { AdviceKind, Values } from './advice.js';
 import type { Database, MemberState, Members } from './state.js';

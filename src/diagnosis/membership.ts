@@ -1,5 +1,5 @@
 /** Rules about membership: the quorum, unresponsive members, the leader and versions. */
-import { shellWord } from '../base/shell-word.js';
+import { shellCommand } from '../base/shell-word.js';
 import { broken, type Details, type Finding, risky } from './finding.js';
 import { type ClusterState, type MemberState, type Members, namesOf, quorumOf } from './state.js';
 import { thresholds } from './thresholds.js';
@@ -55,7 +55,8 @@ export function peeringFindings(member: MemberState, members: Members, hasQuorum
   if (members.some((other) => rejects(member, other))) return [];
   const urls = vitals?.unlistedPeerUrls;
   if (urls === undefined) return absence(member, hasQuorum);
-  return [risky('peerUrlsDiffer', { id, name, listed: peerUrls.join(), urls: shellWord(urls) })];
+  const command = shellCommand('quoratectl member update', id, { 'peer-urls': urls });
+  return [risky('peerUrlsDiffer', { name, listed: peerUrls.join(), command })];
 }
 
 export function leaderFindings({ members, leaderChanges = 0 }: ClusterState): Finding[] {

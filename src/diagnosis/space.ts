@@ -1,6 +1,6 @@
 /** Rules about resources: the quota, the disk, uncompacted revisions, memory and file descriptors. */
 
-import { shellWord } from '../base/shell-word.js';
+import { shellCommand } from '../base/shell-word.js';
 import { broken, type Finding, risky } from './finding.js';
 import { type ClusterState, type Database, type MemberState, type Members, revisionOf } from './state.js';
 import { thresholds } from './thresholds.js';
@@ -135,7 +135,9 @@ function unusedSpace({ name, endpoint, database }: MemberState): Finding[] {
   const { sizeBytes = 0, inUseBytes = 0 } = database ?? {};
   const unusedBytes = sizeBytes - inUseBytes;
   if (sizeBytes <= thresholds.unusedFileBytes || unusedBytes <= sizeBytes * thresholds.unusedShare) return [];
-  return [risky('unusedSpace', { name, unusedBytes, endpoint: shellWord(endpoint) })];
+  return [
+    risky('unusedSpace', { name, unusedBytes, command: shellCommand('quoratectl defrag', { endpoints: endpoint }) }),
+  ];
 }
 
 /** The least number of revisions that a compaction would drop: each key may need one of those since the last. */

@@ -403,8 +403,7 @@ export const chinese = {
   'Compared at revision {n}.': '在修订版 {n} 处比较。',
   'The members have different data.': '各成员的数据不一致。',
   'data mismatch': '数据不一致',
-  'Clients can read different values from different members, and no alarm prevents it.':
-    '客户端会从不同成员读到不同的值，而且没有任何阻止。',
+  'Clients can read different values from different members.': '客户端会从不同成员读到不同的值。',
   'Data compared at revision': '比较数据的修订版',
   'hashes differ': '哈希不一致',
   'Find the member with the correct data': '找出数据正确的成员',

@@ -58,7 +58,7 @@ try {
 
   await members[2].stop('SIGKILL');
   await see('a killed member', '2 of 3 members up', 'm3 no answer', 'one more failure will block writes');
-  await doctorSays('m3 is not responding');
+  await doctorSays('No response from m3');
   await members[2].start().ready();
   await see('its return', 'All is well.');
 
@@ -75,7 +75,7 @@ try {
   const load = (async () => {
     for (let i = 0; !writing.signal.aborted; i++) await put(`slow/${i % 10}`, 'x');
   })();
-  await see('a slow disk', 'Slow disk: a write to the log takes');
+  await see('a slow disk', 'is slow. A WAL sync takes');
   writing.abort();
   await load;
   slowDown(0);
@@ -83,8 +83,8 @@ try {
 
   const value = 'x'.repeat(1 << 19);
   for (let i = 0; (await put(`full/${i}`, value)) !== 'noSpace'; i++);
-  await see('a full database', 'is full: the cluster rejects writes');
-  await doctorSays('is full: the cluster rejects writes', 'quoratectl alarm disarm');
+  await see('a full database', 'Out of space. Writes are rejected.');
+  await doctorSays('Out of space. Writes are rejected.', 'quoratectl alarm disarm');
   equal(await screen.end(), 0);
 } finally {
   await etcd.close();

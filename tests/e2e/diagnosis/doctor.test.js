@@ -85,6 +85,6 @@ test('a member that waits to be repaired', async (t) => {
   const doctor = ({ url }) => run(commandOf('quoratectl', 'doctor', `--endpoints=${url}`));
   const [other, own] = await Promise.all([doctor(seeing), doctor(damaged)]);
   match(other.stdout, /m3 is repairing its data\. It is waiting for/);
-  doesNotMatch(other.stdout, /m3 (is not responding|is running)/);
+  doesNotMatch(other.stdout, /No response from m3|m3 is running/);
   match(own.stderr, /is repairing its data \(waiting: /);
 });

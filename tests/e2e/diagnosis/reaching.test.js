@@ -30,7 +30,7 @@ test('slow logins', async (t) => {
   go.pause();
   const { code, stdout: found } = await asRoot('doctor', '--command-timeout=1h');
   equal(code, 1);
-  match(found, /^1 of 2 voting members are responding.*m2 is not responding/s);
+  match(found, /^No quorum.* Members responding: 1 of 2.*No response from m2/s);
 });
 
 for (const program of ['quorate', 'etcd'])

@@ -62,7 +62,7 @@ test('the steps follow a move, and a silent member is in its way', async (t) => 
   const first = await order();
   deepEqual([first.names.length, first.names.at(-1)], [3, first.leader]);
   await follower.stop();
-  match(await check(blocked, at(leader)), new RegExp(`${follower.name} is not responding`));
+  match(await check(blocked, at(leader)), new RegExp(`No response from ${follower.name}`));
   follower.program = 'quorate';
   await follower.start().ready();
   const { names } = await order();

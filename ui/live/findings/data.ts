@@ -1,5 +1,7 @@
 /** Data mismatches between members. They are the most serious findings, because clients read different values. */
+
 import { type MemberState, namesOf } from '../../../src/diagnosis/state';
+import { summaries } from '../../../src/diagnosis/summaries';
 import { t } from '../../app/texts';
 import { whole } from '../../components/format';
 import { quoted } from '../../keys/quoted';
@@ -12,11 +14,8 @@ export const corrupt: FindingPresenter<'corrupt'> = ({ member }) => {
   return {
     severity: 'bad',
     short: t('corrupt'),
-    title:
-      name === ''
-        ? t('The members have different data.')
-        : t('Data on {name} differs from the rest of the cluster.', { name }),
-    text: t('The cluster rejects writes until the data is consistent again.'),
+    title: name === '' ? t(summaries.splitData.title) : t(summaries.corrupt.title, { name }),
+    text: t(summaries.corrupt.text),
     keyMetric: [t('Alarm'), 'CORRUPT', '', name],
     remedy: replaceRemedy(member),
   };
@@ -28,11 +27,8 @@ export const dataMismatch: FindingPresenter<'otherData' | 'splitData'> = (findin
   return {
     severity: 'bad',
     short: t('data mismatch'),
-    title:
-      names === ''
-        ? t('The members have different data.')
-        : t('Data on {name} differs from the rest of the cluster.', { name: names }),
-    text: t('Clients can read different values from different members, and no alarm prevents it.'),
+    title: names === '' ? t(summaries.splitData.title) : t(summaries.otherData.title, { name: names }),
+    text: t(summaries.otherData.text),
     keyMetric: [t('Data compared at revision'), whole(cluster.compared?.revision ?? 0), '', t('hashes differ')],
     remedy: replaceRemedy(wrong[0]),
   };

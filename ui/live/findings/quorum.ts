@@ -1,6 +1,7 @@
 /** Members that do not answer, and what that means for the others. */
 
 import { namesOf } from '../../../src/diagnosis/state';
+import { summaries } from '../../../src/diagnosis/summaries';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
 import { nameOf, quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
@@ -58,8 +59,8 @@ export const noQuorum: FindingPresenter<'noQuorum'> = ({ up, voters, needed }, f
     cutOff(cluster) ?? {
       severity: 'bad',
       short: t('no quorum'),
-      title: t('No quorum. Writes are blocked.'),
-      text: t('Members responding: {up} of {all}. A quorum needs {needed}.', { up, all: voters, needed }),
+      title: t(summaries.noQuorum.title),
+      text: t(summaries.noQuorum.text, { up, all: voters, needed }),
       keyMetric: membersUp(cluster.members),
       remedy: {
         title: t('Start {names}', { names: listed(silent) }),
@@ -84,7 +85,7 @@ export const noLeader: FindingPresenter<'noLeader'> = ({ members }, facts) => {
     return {
       severity: 'warn',
       short: t('no leader'),
-      title: t('No leader is known to {names}.', { names: namesOf(members) }),
+      title: t(summaries.noLeader.title, { names: namesOf(members) }),
       text: t('The other members still accept writes.'),
       keyMetric: membersUp(cluster.members),
       remedy: {
@@ -124,7 +125,7 @@ export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (_, fac
   return {
     severity: 'warn',
     short: t('{names} unreachable', { names: listed(silent) }),
-    title: t('No response from {names}.', { names: listed(silent) }),
+    title: t(summaries.silent.title, { names: listed(silent) }),
     text:
       spare > 0
         ? t('Reads and writes continue. {n} more can fail.', { n: spare })

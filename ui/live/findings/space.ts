@@ -1,5 +1,6 @@
 /** The quota is reached, or will be soon. */
 
+import { summaries } from '../../../src/diagnosis/summaries';
 import { quotaUsedBytesOf } from '../../../src/diagnosis/vitals';
 import { fullestOf } from '../../api/membership';
 import { t } from '../../app/texts';
@@ -11,8 +12,8 @@ export const noSpace: FindingPresenter<'noSpace'> = ({ revision }, { cluster }) 
   return {
     severity: 'bad',
     short: t('no space'),
-    title: t('Out of space. Writes are rejected.'),
-    text: t('Reads and deletes still work. Compacting the history frees space.'),
+    title: t(summaries.noSpace.title),
+    text: t(summaries.noSpace.text),
     keyMetric: spaceUsed(fullest ? quotaUsedBytesOf(fullest) : 0, fullest?.quotaBytes ?? 0),
     remedy: freeing(revision, {
       text: t('Disarm the alarm to accept writes again.'),
@@ -24,8 +25,8 @@ export const noSpace: FindingPresenter<'noSpace'> = ({ revision }, { cluster }) 
 export const nearlyFull: FindingPresenter<'nearlyFull'> = ({ sizeBytes, quotaBytes, revision }) => ({
   severity: 'warn',
   short: t('nearly full'),
-  title: t('Nearly out of space.'),
-  text: t('Once the quota is reached, all writes are rejected.'),
+  title: t(summaries.nearlyFull.title),
+  text: t(summaries.nearlyFull.text),
   keyMetric: spaceUsed(sizeBytes, quotaBytes),
   remedy: freeing(revision),
 });
@@ -35,8 +36,8 @@ export const filling: FindingPresenter<'filling'> = ({ seconds, sizeBytes, quota
   return {
     severity: 'warn',
     short: t('full in {time}', { time }),
-    title: t('Out of space in {time}.', { time }),
-    text: t('The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.'),
+    title: t(summaries.filling.title, { time }),
+    text: t(summaries.filling.text),
     keyMetric: spaceUsed(sizeBytes, quotaBytes),
     remedy: freeing(revision),
   };

@@ -1,6 +1,7 @@
 /** Members that are too slow to take over from a failed one. */
 
 import { namesOf } from '../../../src/diagnosis/state';
+import { summaries } from '../../../src/diagnosis/summaries';
 import type { Follower, Member } from '../../../src/http/ui-api/views';
 import { quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
@@ -19,7 +20,7 @@ export const slowDisk: FindingPresenter<'slowDisk'> = ({ members }, { cluster, l
   return {
     severity: 'warn',
     short: t('{name}: slow disk', { name }),
-    title: t('The disk of {name} is slow.', { name }),
+    title: t(summaries.slowDisk.title, { name }),
     text: isNeededForQuorum
       ? t('Every write has to wait for it.')
       : t('Writes are not slowed yet. If another member fails, every write may have to wait for this disk.'),
@@ -47,7 +48,7 @@ export const lagging: FindingPresenter<'lagging'> = ({ member: { id, name } }, {
   return {
     severity: 'warn',
     short: t('{name} behind', { name }),
-    title: t('{name} is far behind.', { name }),
+    title: t(summaries.lagging.title, { name }),
     text: t('Writes continue at full speed, but with one replica fewer.'),
     keyMetric: [t('{name} is behind by', { name }), behindOf(last, leader), '', t('writes')],
     remedy: {

@@ -19,20 +19,20 @@ test('a move from etcd is open while the data have an older version than all ser
 });
 
 test('a member without a client URL', () => {
-  match(texts(member(1), member(2), { ...gone(3), endpoint: '' }).join(), /m3 is not responding: /);
+  match(texts(member(1), member(2), { ...gone(3), endpoint: '' }).join(), /No response from m3: /);
 });
 
 test('a member that is gone', () => {
   deepEqual(texts(member(1), member(2), gone(3)), [
     'risky: 2 of 3 voting members are responding: one more failure will block writes.',
-    'broken: m3 is not responding at http://10.0.0.3:2379: connection refused.',
+    'broken: No response from m3 at http://10.0.0.3:2379: connection refused.',
   ]);
   equal(
     findingsIn(member(1), member(2), gone(3))[1]?.remedy[1],
     'Only if its disk is lost: quoratectl member remove 3',
   );
   const [lost, ...others] = findingsIn(member(1, { leader: 0n }), gone(2), gone(3));
-  equal(lost?.text, '1 of 3 voting members are responding, and a quorum needs 2: writes are blocked.');
+  equal(lost?.text, 'No quorum. Writes are blocked. Members responding: 1 of 3. A quorum needs 2.');
   equal(
     others.flatMap(({ remedy }) => remedy).some((line) => line.includes('member remove')),
     false,
@@ -53,7 +53,7 @@ test('a member that runs and does not serve may have the last copy of a change',
 
 test('what will become a problem', () => {
   deepEqual(texts(member(1), member(2), member(3, { raftIndex: 5001, raftAppliedIndex: 0 })), [
-    'risky: m3 is 5001 entries behind.',
+    'risky: m3 is far behind. It has 5001 entries left to apply.',
   ]);
   match(texts(member(1, { dbSize: 1.9e9, dbSizeInUse: 1.8e9 }))[0] ?? '', /is using 1.9 GB of 2.0 GB/);
   match(
@@ -91,14 +91,14 @@ test('members that do not belong together', () => {
   const [one, two, three] = members as [MemberInfo, MemberInfo, MemberInfo];
   const parted = (...groups: MemberInfo[][]) => diagnose({ members, data: { groups, unknown: [] } });
   const [finding] = parted([one, three], [two]);
-  match(finding?.text ?? '', /^m2 has different data from m1, m3/);
+  match(finding?.text ?? '', /^Data on m2 differs .* while m1, m3 kept/);
   deepEqual(finding?.remedy, [
     'First look for changes that only m2 has: quoratectl get KEY --consistency=s --endpoints=http://10.0.0.2:2379',
     'Replace it: quoratectl member remove 2',
     'Move its data directory aside, and keep it until you are sure that nothing is missing. Then: quoratectl member add m2 --peer-urls=http://10.0.0.2:2380',
     'Start it with --initial-cluster-state=existing',
   ]);
-  match(parted([one], [two], [three])[0]?.text ?? '', /different data, .*: m1 \| m2 \| m3\.$/);
+  match(parted([one], [two], [three])[0]?.text ?? '', /different data\. Members that agree: m1 \| m2 \| m3\. /);
 });
 
 test('nobody is told to delete data while half of the members could be right', () => {
@@ -109,7 +109,7 @@ test('nobody is told to delete data while half of the members could be right', (
   equal(findings.length, 2);
   const split = findingsIn(alone, member(2), gone(3));
   match(split[0]?.text ?? '', /^The members belong to different clusters: m1 \| m2\./);
-  match(split[1]?.text ?? '', /^m3 is not responding/);
+  match(split[1]?.text ?? '', /^No response from m3/);
   deepEqual(
     split.flatMap(({ remedy }) => remedy).filter((line) => line.includes('data directory')),
     [],
@@ -122,7 +122,10 @@ test('nobody is told to delete data while half of the members could be right', (
 
 test('alarms come with the way out', () => {
   const [finding] = findingsIn(member(1, { errors: ['memberID:1  alarm:NOSPACE '] }));
-  equal(finding?.text, 'The database of m1 is full: the cluster rejects writes.');
+  equal(
+    finding?.text,
+    'Out of space. Writes are rejected. The database of m1 is full. Reads and deletes still work. Compacting the history frees space.',
+  );
   const commands = ['quoratectl compaction 100', 'quoratectl defrag --cluster', 'quoratectl alarm disarm'];
   deepEqual(finding?.remedy, commands);
   // A compaction does not help against live data.

@@ -79,7 +79,7 @@ test('a member with other data is found, and the others are believed', async () 
   equal(code, 1);
   match(
     out,
-    /^z has different data from x, y, .*\n {4}First look .*\n {4}Replace it: quoratectl member remove [0-9a-f]+\n/,
+    /^Data on z differs .* while x, y kept .*\n {4}First look .*\n {4}Replace it: quoratectl member remove [0-9a-f]+\n/,
   );
 });
 
@@ -88,7 +88,7 @@ test('all endpoints are asked, because a member that was restored on its own kno
   const { code, out } = await doctor([alone.clientUrl, ...['x', 'y', 'z'].map(clientUrl)].join(','));
   await alone.close();
   equal(code, 1);
-  match(out, /z has different data from x, y/);
+  match(out, /Data on z differs .* while x, y kept/);
 });
 
 async function startProxy(): Promise<string> {
@@ -104,7 +104,7 @@ test('a proxy names itself as the only member, and is not taken for one', async 
     deepEqual([code, out], [1, '']);
     equal(err.split(' Ask the members: ')[1], `--endpoints=${names.map(clientUrl).join(',')}\n`);
   }
-  match((await doctor(`${url},${clientUrl('x')}`)).out, /z has different data from x, y/);
+  match((await doctor(`${url},${clientUrl('x')}`)).out, /Data on z differs .* while x, y kept/);
 });
 
 test('top knows like the doctor that a silent member belongs to another cluster', { timeout: 300_000 }, async () => {

@@ -1,8 +1,16 @@
 /** Findings as `doctor` and `top` print them: a sentence or two, and the commands that fix the problem. */
 
 import { printBytes } from '../../../base/go-text.js';
-import { shellWord } from '../../../base/shell-word.js';
-import { type Advice, advice, durationParts, filled, shownValues, stepsOf } from '../../../diagnosis/advice.js';
+import { shellCommand } from '../../../base/shell-word.js';
+import {
+  type Advice,
+  advice,
+  durationParts,
+  filled,
+  shownValues,
+  stepsOf,
+  type Values,
+} from '../../../diagnosis/advice.js';
 import type { BackupAges } from '../../../diagnosis/backups.js';
 import {
   type Advised,
@@ -12,6 +20,7 @@ import {
   type Level,
 } from '../../../diagnosis/finding.js';
 import { type MemberState, namesOf } from '../../../diagnosis/state.js';
+import { summaries } from '../../../diagnosis/summaries.js';
 import { errors } from '../../../wire/errors.js';
 
 export interface Finding {
@@ -42,6 +51,15 @@ function adviceLines({ kind, values }: Advised): Lines {
   return [line(title, text), ...stepsOf<string>(advice[kind], values).map((step) => line(step.text, step.command))];
 }
 
+/** The shared wording of a finding, with `detail` inserted after its title. */
+function summary(kind: keyof typeof summaries, values: Values, detail?: string): string {
+  const { title, text = '' }: Omit<Advice, 'steps'> = summaries[kind];
+  return [filled(title, values), detail, filled(text, values)].filter(Boolean).join(' ');
+}
+
+const quotaUsage = ({ member, sizeBytes, quotaBytes }: Detailed<'nearlyFull' | 'filling'>): string =>
+  `The database of ${member.name} is using ${printBytes(sizeBytes)} of ${printBytes(quotaBytes)}.`;
+
 const partlyRestored = 'This happens when only some members are restored from a backup.';
 const fasterDisk = 'Check what else is using the disk, or move the data to a faster one.';
 
@@ -59,7 +77,7 @@ function linesOf(found: Detailed): Lines {
       ];
     case 'noQuorum':
       return [
-        `${found.up} of ${found.voters} voting members are responding, and a quorum needs ${found.needed}: writes are blocked.`,
+        summary('noQuorum', { up: found.up, all: found.voters, needed: found.needed }),
         'Start the missing members.',
         'If their disks are lost, see docs/how-to/recovery.md.',
       ];
@@ -92,20 +110,24 @@ function linesOf(found: Detailed): Lines {
       return unresponsiveLines(found);
     case 'noLeader':
       return [
-        `No leader is known to ${namesOf(found.members)}.`,
+        summary('noLeader', { names: namesOf(found.members) }),
         'Check that the members can reach each other at their peer URLs: quoratectl member list --consistency=s',
       ];
     case 'otherData':
       return [
-        `${namesOf(found.wrong)} has different data from ${namesOf(found.right)}, so reads depend on which member serves them. Was it restored from a backup while the others kept their data?`,
+        summary(
+          'otherData',
+          { name: namesOf(found.wrong) },
+          `Was it restored from a backup while ${namesOf(found.right)} kept their data?`,
+        ),
         ...found.wrong.flatMap((member) => [
-          `First look for changes that only ${member.name} has: quoratectl get KEY --consistency=s --endpoints=${shellWord(member.endpoint)}`,
+          `First look for changes that only ${member.name} has: ${shellCommand('quoratectl get KEY --consistency=s', { endpoints: member.endpoint })}`,
           ...replacement(member),
         ]),
       ];
     case 'splitData':
       return [
-        `The members have different data, so reads depend on which member serves them: ${found.groups.map(namesOf).join(' | ')}.`,
+        summary('splitData', {}, `Members that agree: ${found.groups.map(namesOf).join(' | ')}.`),
         'Compare their values: quoratectl get KEY --consistency=s --endpoints=...',
         'Replace the members with incorrect data: see docs/how-to/recovery.md',
       ];
@@ -118,7 +140,7 @@ function linesOf(found: Detailed): Lines {
       ];
     case 'corrupt':
       return [
-        `${found.member?.name ?? found.id} has different data from the rest of the cluster, so writes are rejected.`,
+        summary('corrupt', { name: found.member?.name ?? found.id }),
         'quoratectl endpoint hashkv --cluster',
         'Save a snapshot of each member first. The one that differs may be the only one with some writes.',
         'Then replace the members with incorrect data: see docs/how-to/recovery.md',
@@ -126,32 +148,26 @@ function linesOf(found: Detailed): Lines {
       ];
     case 'noSpace':
       return [
-        `The database of ${found.name} is full: the cluster rejects writes.`,
+        summary('noSpace', {}, `The database of ${found.name} is full.`),
         ...(found.isLiveData ? deletingFirst : []),
-        `quoratectl compaction ${found.revision}`,
+        shellCommand('quoratectl compaction', found.revision),
         'quoratectl defrag --cluster',
         'quoratectl alarm disarm',
       ];
     case 'nearlyFull':
-      return [
-        `The database of ${found.member.name} is using ${printBytes(found.sizeBytes)} of ${printBytes(found.quotaBytes)}. Once it is full, the cluster will reject writes.`,
-        ...freeing(found.revision),
-      ];
+      return [summary('nearlyFull', {}, quotaUsage(found)), ...freeing(found.revision)];
     case 'filling':
-      return [
-        `At the current rate, the database of ${found.member.name} will be full in ${duration(found.seconds)}. The cluster will then reject writes.`,
-        ...freeing(found.revision),
-      ];
+      return [summary('filling', { time: duration(found.seconds) }, quotaUsage(found)), ...freeing(found.revision)];
     case 'lagging':
       return [
-        `${found.member.name} is ${found.member.behindEntries} entries behind.`,
+        summary('lagging', { name: found.member.name }, `It has ${found.member.behindEntries} entries left to apply.`),
         'Check its disk, network and log.',
       ];
     case 'slowAnswer':
       return [`${found.member.name} took ${Math.round(found.member.answerMs ?? 0)} ms to respond.`];
     case 'slowDisk':
       return [
-        `Slow disk: a write to the log takes ${Math.round(found.syncMs)} ms on ${namesOf(found.members)}.`,
+        summary('slowDisk', { name: namesOf(found.members) }, `A WAL sync takes ${Math.round(found.syncMs)} ms.`),
         fasterDisk,
       ];
     case 'stuckDisk':
@@ -167,17 +183,17 @@ function linesOf(found: Detailed): Lines {
 function unresponsiveLines({ member, hasQuorum }: Detailed<'silent'>): Lines {
   const { name, endpoint, fault = '' } = member;
   return [
-    `${name} is not responding${endpoint && ` at ${endpoint}`}${fault && `: ${fault}`}.`,
+    summary('silent', { names: `${name}${endpoint && ` at ${endpoint}`}${fault && `: ${fault}`}` }),
     fault === '' ? 'Check its host, network and log.' : 'Start it. If it stops again, check its log.',
     ...(hasQuorum ? [`Only if its disk is lost: ${removal(member)}`] : []),
   ];
 }
 
-const removal = ({ id }: MemberState): string => `quoratectl member remove ${id}`;
+const removal = ({ id }: MemberState): string => shellCommand('quoratectl member remove', id);
 
 const replacement = (member: MemberState): string[] => [
   `Replace it: ${removal(member)}`,
-  `Move its data directory aside, and keep it until you are sure that nothing is missing. Then: quoratectl member add ${shellWord(member.name)} --peer-urls=${shellWord(member.peerUrls.join(','))}`,
+  `Move its data directory aside, and keep it until you are sure that nothing is missing. Then: ${shellCommand('quoratectl member add', member.name, { 'peer-urls': member.peerUrls.join() })}`,
   'Start it with --initial-cluster-state=existing',
 ];
 
@@ -188,7 +204,7 @@ const deletingFirst = [
 ];
 
 const freeing = (revision: number): string[] => [
-  `Compact the history: quoratectl compaction ${revision}`,
+  `Compact the history: ${shellCommand('quoratectl compaction', revision)}`,
   'Reclaim the space: quoratectl defrag --cluster',
   'If that is not enough, delete keys that you no longer need and repeat these steps, or raise --quota-backend-bytes on all members.',
 ];

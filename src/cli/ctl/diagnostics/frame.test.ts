@@ -43,7 +43,7 @@ test('a member that is gone, and a slow disk', () => {
   const members = [member(1), member(2), gone(3)];
   const lines = textOf([sample(0, members, disk(1, 0)), sample(12_000, members, disk(3, 0.5))]);
   equal(lines[5], 'm3            no answer for 12 s: connection refused');
-  ok(lines.includes('Slow disk: a write to the log takes 250 ms on m2.'), lines.join('\n'));
+  ok(lines.includes('The disk of m2 is slow. A WAL sync takes 250 ms.'), lines.join('\n'));
   const stuck = textOf([sample(0, members, disk(1, 0, 4)), sample(1000, members, disk(1, 0, 7))]);
   ok(stuck.includes('7 writes are pending on m2, and none is reaching its disk.'), stuck.join('\n'));
 });
@@ -72,7 +72,7 @@ test('members with the same requests and other revisions have other data', () =>
   const says = (first: readonly MemberInfo[], second: readonly MemberInfo[]) =>
     textOf([sample(0, first), sample(1000, second)], 200).join('\n');
   const parted = [member(1, at(13)), member(2, at(13)), member(3, at(18))];
-  match(says(parted, parted), /^m3 has different data from m1, m2/m);
+  match(says(parted, parted), /^Data on m3 differs .*\swhile\sm1, m2 kept/m);
   // These are only behind at the first look, or at the second.
   const late = [member(1, { ...at(13), raftAppliedIndex: 4990 }), member(2, at(18)), member(3, at(18))];
   match(says(late, late), /All is well/);

@@ -1,14 +1,19 @@
 // Proves: each alert has a section in the manual, and a case for promtool in which it fires. The suite `alerts` runs those.
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
+import { alertsText } from './alerts.js';
 import { root } from './run.js';
 
 const read = (path) => readFileSync(join(root, path), 'utf8');
 const rules = parse(read('deploy/prometheus/alerts.yml')).groups.flatMap((group) => group.rules);
 const alerts = rules.map(({ alert }) => alert).sort();
+
+test('the rules match src/diagnosis', () => {
+  equal(read('deploy/prometheus/alerts.yml'), alertsText, 'run node tools/alerts.js');
+});
 
 test('each alert is explained', () => {
   deepEqual([...read('docs/reference/alerts.md').matchAll(/^### (\w+)$/gm)].map(([, name]) => name).sort(), alerts);

@@ -16,7 +16,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick of etcd does not answer."
+              summary: "No response from sick of etcd."
 
   - name: EtcdNoLeader
     interval: 1m
@@ -30,7 +30,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick of etcd has no leader, so it cannot write."
+              summary: "No leader is known to sick of etcd."
 
   - name: EtcdLeaderChangesOften
     interval: 1m
@@ -44,13 +44,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd }
             exp_annotations:
-              summary: "etcd changed its leader 7 times in 15 minutes."
+              summary: "etcd: The leader has changed 7 times in the last few minutes."
 
   - name: EtcdProposalsFail
     interval: 1m
     input_series:
-      - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="sick"}', values: "0x5 4x10" }
-      - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="well"}', values: "0x15" }
+      - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="sick"}', values: "0x5 6x10" }
+      - { series: 'etcd_server_proposals_failed_total{job="etcd", instance="well"}', values: "0x5 4x10" }
     alert_rule_test:
       - { alertname: EtcdProposalsFail, eval_time: 5m }
       - alertname: EtcdProposalsFail
@@ -58,7 +58,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "4 writes through sick failed in 5 minutes."
+              summary: "sick: 6 writes have failed in the last few minutes."
 
   - name: EtcdDiskSlow
     interval: 1m
@@ -94,7 +94,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "The disk of sick takes 252.2ms to sync the log."
+              summary: "The disk of sick is slow. A WAL sync takes 252.2ms."
 
   - name: EtcdPeerSlow
     interval: 1m
@@ -130,7 +130,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick, To: b }
             exp_annotations:
-              summary: "From sick to b and back takes 252.2ms."
+              summary: "A round trip from sick to b takes 252.2ms."
 
   - name: EtcdDatabaseAlmostFull
     interval: 1m
@@ -149,7 +149,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "The database of sick has 90% of its largest size."
+              summary: "Nearly out of space. The database of sick is using 90% of its quota."
 
   - name: EtcdNoSpace
     interval: 1m
@@ -173,7 +173,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, server_id: a1 }
             exp_annotations:
-              summary: "Member a1 of etcd is full, so the cluster refuses writes."
+              summary: "Out of space. Writes are rejected. The alarm was raised by member a1 of etcd."
 
   - name: EtcdCorrupt
     interval: 1m
@@ -197,7 +197,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, server_id: a1 }
             exp_annotations:
-              summary: "Member a1 of etcd has data that differs from the other members."
+              summary: "Data on member a1 of etcd differs from the rest of the cluster."
 
   - name: EtcdDescriptorsAlmostUsedUp
     interval: 1m
@@ -213,12 +213,12 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick uses 90% of its file descriptors."
+              summary: "sick is running out of file descriptors. It is using 90% of its limit."
 
   - name: QuorateConnectionsRefused
     interval: 1m
     input_series:
-      - { series: 'quorate_connections_refused_total{job="etcd", instance="sick"}', values: "0x5 4x10" }
+      - { series: 'quorate_connections_refused_total{job="etcd", instance="sick"}', values: "0x5 6x10" }
       - { series: 'quorate_connections_refused_total{job="etcd", instance="well"}', values: "0x15" }
     alert_rule_test:
       - { alertname: QuorateConnectionsRefused, eval_time: 5m }
@@ -227,7 +227,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick closed 4 connections for lack of file descriptors."
+              summary: "sick refused 4 connections because it ran out of file descriptors."
 
   - name: QuorateLoopDelayed
     interval: 1m
@@ -245,7 +245,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "One in a hundred requests waits 252.2ms until sick sees it."
+              summary: "The event loop of sick is delayed by 252.2ms at the 99th percentile."
 
   - name: QuorateDataOutgrowsMemory
     interval: 1m
@@ -262,7 +262,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, instance: sick }
             exp_annotations:
-              summary: "The data of sick needs 90% of its memory budget."
+              summary: "The data is close to filling the memory of sick. It needs 90% of its budget."
 
   - name: QuorateHeapAlmostFull
     interval: 1m
@@ -278,7 +278,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick uses 90% of its heap. It ends when that is full."
+              summary: "The heap of sick is nearly full. It is using 90% of its limit."
 
   - name: EtcdQuorumLost with one, two and all of three members down
     interval: 1m
@@ -294,13 +294,13 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd }
             exp_annotations:
-              summary: "Only 33.33% of the members of etcd answer, which is no majority."
+              summary: "No quorum. Writes are blocked. Only 33.33% of the members of etcd are responding."
       - alertname: EtcdQuorumLost
         eval_time: 12m
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd }
             exp_annotations:
-              summary: "Only 0% of the members of etcd answer, which is no majority."
+              summary: "No quorum. Writes are blocked. Only 0% of the members of etcd are responding."
 
   - name: EtcdQuorumLost in a job that is shared with other pods
     interval: 1m
@@ -317,7 +317,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: pods, namespace: shop }
             exp_annotations:
-              summary: "Only 0% of the members of pods answer, which is no majority."
+              summary: "No quorum. Writes are blocked. Only 0% of the members of pods are responding."
 
   - name: EtcdMemberDown in a job that is shared with other pods
     interval: 1m
@@ -334,7 +334,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: pods, namespace: shop, instance: sick }
             exp_annotations:
-              summary: "sick of pods does not answer."
+              summary: "No response from sick of pods."
 
   - name: EtcdDescriptorsAlmostUsedUp in a job that is shared with other pods
     interval: 1m
@@ -350,7 +350,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: pods, namespace: shop, instance: sick }
             exp_annotations:
-              summary: "sick uses 90% of its file descriptors."
+              summary: "sick is running out of file descriptors. It is using 90% of its limit."
 
   - name: EtcdClusterMissing
     interval: 1m
@@ -368,7 +368,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: pods, namespace: shop }
             exp_annotations:
-              summary: "Prometheus finds no member of pods any more."
+              summary: "Prometheus no longer finds any member of pods."
 
   - name: QuorateMemoryAlmostFull
     interval: 1m
@@ -386,7 +386,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick uses 95% of its memory limit."
+              summary: "sick is nearly out of memory. It is using 95% of its limit."
 
   - name: QuorateDiskAlmostFull
     interval: 1m
@@ -406,10 +406,10 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "The disk of sick has 1GiB left."
+              summary: "The disk of sick is nearly full. It has 1GiB free."
           - exp_labels: { severity: warning, job: etcd, instance: small }
             exp_annotations:
-              summary: "The disk of small has 1GiB left."
+              summary: "The disk of small is nearly full. It has 1GiB free."
 
   - name: QuorateCertificateExpiresSoon
     interval: 1m
@@ -437,7 +437,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick, use: peer }
             exp_annotations:
-              summary: "The peer certificate of sick expires in 10d 0h 0m 0s."
+              summary: "A certificate of sick expires in 10d 0h 0m 0s. It is the peer certificate."
 
   - name: QuorateCertificateExpires
     interval: 1m
@@ -464,10 +464,10 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, instance: sick, use: client }
             exp_annotations:
-              summary: "The client certificate of sick expires within three days, or has expired."
+              summary: "A certificate of sick expires in less than 3 days, or has expired. It is the client certificate."
           - exp_labels: { severity: critical, job: etcd, instance: sick, use: peer-ca }
             exp_annotations:
-              summary: "The peer-ca certificate of sick expires within three days, or has expired."
+              summary: "A certificate of sick expires in less than 3 days, or has expired. It is the peer-ca certificate."
 
   - name: QuorateMemberRepaired
     interval: 1m
@@ -519,7 +519,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick has been repairing itself for 15 minutes."
+              summary: "sick is repairing its data. It has not finished after 15 minutes."
 
   - name: QuorateDamageFound
     interval: 1m
@@ -535,7 +535,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "The scrub found a damaged file on sick within the last hour."
+              summary: "sick found damaged data on its disk."
       - { alertname: QuorateDamageFound, eval_time: 135m }
 
   - name: QuorateHashMismatch
@@ -550,7 +550,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick found members with different data within the last hour."
+              summary: "The members have different data. sick detected this within the last hour."
       - { alertname: QuorateHashMismatch, eval_time: 70m }
 
   - name: QuorateScrubOverdue
@@ -566,7 +566,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick has not checked all its files for a day."
+              summary: "sick has not completed a scrub for 24 h."
 
   - name: QuorateBackupFailing
     interval: 1m
@@ -580,7 +580,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick keeps failing to write or verify its backup."
+              summary: "Backups are failing on sick."
 
   - name: QuorateBackupStale
     interval: 1m
@@ -599,7 +599,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: sick }
             exp_annotations:
-              summary: "The backup of sick is more than 10 minutes old."
+              summary: "sick: No backup has succeeded for more than 10 min."
 
   - name: QuorateBackupUnverified
     interval: 1m
@@ -617,4 +617,4 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: sick }
             exp_annotations:
-              summary: "The backup of sick has missed two test restores."
+              summary: "sick: No backup has been verified for 2 verification intervals."

@@ -1,6 +1,6 @@
 /**
- * The limits from which `doctor`, `top` and the dashboard report a problem. `docs/how-to/monitoring.md` lists them, and the alerts
- * in `deploy/prometheus/` use the same numbers.
+ * The limits from which `doctor`, `top` and the dashboard report a problem. `docs/how-to/monitoring.md` lists them, and
+ * `tools/alerts.js` generates the Prometheus alerts from them.
  */
 const hour = 3600;
 const day = 24 * hour;
@@ -25,7 +25,8 @@ export const thresholds = {
   answerMs: 500,
   /** A follower's answer to the leader, which takes the network and its disk. */
   followerAnswerMs: 250,
-  /** Both within the last ten minutes. */
+  /** The window in which leader changes and failed writes are counted. */
+  recentSeconds: 600,
   leaderChanges: 3,
   failedWrites: 5,
   /** Free disk space is low if it is below both, because a tenth of a large disk is plenty. */
@@ -41,4 +42,15 @@ export const thresholds = {
   backupSeconds: 600,
   /** As a multiple of `--backup-verify-interval`, so that one verification may fail. */
   verifyIntervals: 2,
+} as const;
+
+/** Thresholds that only the alerts use. */
+export const alertThresholds = {
+  /** The network alone, unlike `followerAnswerMs`. */
+  peerRoundTripMs: 100,
+  loopDelayMs: 100,
+  /** The share of its memory budget at which a member reports memory pressure. */
+  stateShare: 0.8,
+  certificateCriticalSeconds: 3 * day,
+  scrubSeconds: day,
 } as const;

@@ -51,6 +51,22 @@ function namesIn(text: string): string[] {
   return code === undefined || /\.(ts|js|md|json)$/.test(code) ? [] : code.split('.');
 }
 
+/** Whether a link's text is a file name, and not the end of the path that the link leads to. */
+function namesOtherFile(text: string, path: string): boolean {
+  const name = /^`?([\w./-]+\.(?:[cm]?[jt]sx?|md|json|ya?ml|go|proto|txt))`?$/.exec(text)?.[1];
+  return name !== undefined && !path.endsWith(join('/', name));
+}
+
+test('a file name in link text must be that of the linked file', () => {
+  const right = ['`flood-guard.ts`', 'http2/flood-guard.ts', '`FloodGuard.charge`', 'the guard'];
+  const wrong = ['`conduct.ts`', 'guard.ts', 'grpc/flood-guard.ts'];
+  const path = join(root, 'src/wire/http2/flood-guard.ts');
+  deepEqual(
+    [...right, ...wrong].filter((text) => namesOtherFile(text, path)),
+    wrong,
+  );
+});
+
 test('anchors are derived from headings as on GitHub', () => {
   const page = '# The `v2` API\n```sh\n# a comment\n```\n## 3.4 to [3.6](a.md)\n## 快速开始\n## The v2 API\n';
   deepEqual([...anchorsIn(page)], ['the-v2-api', '34-to-36', '快速开始', 'the-v2-api-1']);
@@ -64,6 +80,7 @@ test('linked files and headings exist, and files contain the names in the link t
       const [file = '', anchor] = target.split('#');
       const path = file === '' ? join(root, page) : join(root, dirname(page), file);
       if (!exists(path, anchor)) broken.push(`${page}: no ${target}`);
+      else if (namesOtherFile(text, path)) broken.push(`${page}: ${text} links to ${target}`);
       else if (statSync(path).isFile()) {
         const content = readFileSync(path, 'utf8');
         for (const name of namesIn(text)) {

@@ -643,6 +643,12 @@ export const suites = [
     proves: 'the packages install into an empty project, and work with Node 20 to 26, Bun and Deno',
   },
   {
+    name: 'examples',
+    args: nodeTest('tests/e2e/packages/manual.test.js'),
+    needs: ['npm'],
+    proves: "the manual's TypeScript compiles under strict against the packages, and prints what it says on Node 20",
+  },
+  {
     name: 'documents',
     args: [...nodeTest('tests/e2e/documents/tutorials.test.js'), 'tests/e2e/documents/new-ca.test.js'],
     needs: ['openssl', 'curl'],

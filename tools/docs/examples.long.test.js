@@ -1,8 +1,9 @@
-// Proves: the `console` blocks of the reference print what they show, and all scripts and programs in the manual are valid.
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+// Proves: the `console` blocks of the reference print what they show, and all scripts and programs in the manual parse.
+// The suite `examples` compiles and runs its TypeScript.
+import { equal, match, ok } from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { transformSync } from 'esbuild';
@@ -10,7 +11,6 @@ import { startTestedMember } from '../../dist/host/fixtures/member.js';
 import { root } from '../run.js';
 import { blocksOf, pages, sessionOf } from './code-blocks.js';
 
-// Below the package, programs can import it by its name.
 const folder = mkdtempSync(join(root, 'dist', 'manual-'));
 after(() => rmSync(folder, { recursive: true }));
 
@@ -76,29 +76,4 @@ test('JavaScript and TypeScript blocks parse, and import only names that we expo
         ok(name === '' || name.startsWith('type ') || name.split(' ')[0] in exported, `${place}: ${name}`);
     }
   }
-});
-
-test('TypeScript and JavaScript blocks pass the type checker', () => {
-  // `testExamples` compiles and runs the guides.
-  const elsewhere = /how-to\/(client|recipes|services|testing|from-etcd3)\.md|-reference\.md/;
-  const files = inLanguage('ts', 'js')
-    .filter(({ place }) => !elsewhere.test(place))
-    .map(({ place, language, code }) => {
-      const file = join(folder, `${place.replace(/\W/g, '-')}.m${language}`);
-      writeFileSync(file, code);
-      return file;
-    });
-  ok(files.length > 0);
-  const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  const flags =
-    '--noEmit --checkJs --noImplicitAny false --skipLibCheck --ignoreConfig --lib es2024,esnext.disposable --module nodenext --types node';
-  const { stdout, stderr } = spawnSync(process.execPath, [tsc, ...flags.split(' '), ...files], {
-    cwd: root,
-    encoding: 'utf8',
-  });
-  // An excerpt may use names that the reader's program declares, and packages that the reader installs. JavaScript has
-  // no cast from a bigint to the branded type `MemberId`.
-  const tolerated = /error TS(2304|2307|2552|18004):|\.mjs.*error TS2322:.*MemberId/;
-  const faults = `${stdout}${stderr}`.split('\n').filter((line) => /^\S/.test(line) && !tolerated.test(line));
-  deepEqual(faults, []);
 });

@@ -1,4 +1,0 @@
-// Proves: each example in docs/how-to/services.md compiles, runs, and prints what its comments say.
-import { testExamples } from '../../host/fixtures/examples.js';
-
-testExamples('services.md');

@@ -1,0 +1,91 @@
+// Proves: in a new project with the packages installed, each TypeScript example of the manual compiles under `strict`, runs on
+// Node 20, and prints what its comments say. The first ones that a reader meets need only the settings of `tsc --init`.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { server, testCa } from '../../../dist/net/fixtures/tls-files.js';
+import { blocksOf, pages } from '../../../tools/docs/code-blocks.js';
+import { freePort, startMember } from '../../harness/member.js';
+import { outputOf, run } from '../../harness/processes.js';
+import { root } from '../../harness/programs.js';
+import { env, newProject, npmInstall, pack } from './project.js';
+import { runtimes } from './tools.js';
+
+/** @import { Scope } from '../../harness/scope.js' */
+/** @typedef {{ place: string, code: string }} Example */
+
+const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+const libraries = [`@types/node@${devDependencies['@types/node']}`, '@grpc/grpc-js@1', 'etcd3@1.1.2', 'zod@4'];
+const tsc = [process.execPath, join(root, 'node_modules', 'typescript', 'bin', 'tsc')];
+const clientPage = 'docs/how-to/client.md';
+/** The guides say that their examples assume this client. */
+const preamble = `import { connect } from 'quorate/client';\nawait using etcd = connect('http://127.0.0.1:2379');\n`;
+
+const file = { after };
+const cwd = newProject(file, await pack(file));
+before(async () => {
+  await outputOf([...npmInstall, ...libraries], { cwd, env });
+  await outputOf(['npm', 'pkg', 'set', 'type=module'], { cwd, env });
+  await outputOf([...tsc, '--init'], { cwd, env });
+  for (const [name, pem] of Object.entries({
+    'ca.crt': testCa.cert,
+    'server.crt': server.cert,
+    'server.key': server.key,
+  }))
+    writeFileSync(join(cwd, name), pem);
+});
+
+/** @type {(page: string) => Example[]} */
+const examplesOf = (page) => blocksOf(page).filter(({ language }) => language === 'ts');
+/** @type {(example: Example) => string} */
+const nameOf = ({ place }) => place.replace(/\W/g, '-');
+
+test('the first examples work with the settings of tsc --init', (t) =>
+  checkExamples(t, [examplesOf('README.md')[0], examplesOf(clientPage)[0]], {}));
+
+// The generated references show declarations, and abridged excerpts from doc comments.
+for (const page of pages.filter((each) => !each.endsWith('-reference.md') && examplesOf(each).length > 0)) {
+  test(`${page}, with the settings that the client's page gives`, (t) => {
+    const settings = blocksOf(clientPage).find(({ language }) => language === 'json');
+    ok(settings);
+    return checkExamples(t, examplesOf(page), { ...JSON.parse(settings.code).compilerOptions, strict: true });
+  });
+}
+
+/**
+ * Compiles the examples, and runs each against a member without keys. Only their ports are changed.
+ *
+ * @param {Scope} t
+ * @param {Example[]} examples
+ * @param {object} compilerOptions Added to those of `tsc --init`.
+ */
+async function checkExamples(t, examples, compilerOptions) {
+  const member = await startMember(t);
+  const ports = new Map([['2379', new URL(member.url).port]]);
+  for (const port of ['2380', '2382', '2384']) ports.set(port, String(await freePort()));
+  const files = examples.map((example) => {
+    const whole = example.code.includes('import { connect }') ? example.code : preamble + example.code;
+    const name = `${nameOf(example)}.ts`;
+    writeFileSync(
+      join(cwd, name),
+      whole.replace(/(?<=127\.0\.0\.1:)\d+/g, (port) => ports.get(port) ?? port),
+    );
+    return name;
+  });
+  writeFileSync(join(cwd, 'examples.json'), JSON.stringify({ extends: './tsconfig.json', compilerOptions, files }));
+  const compiled = await run([...tsc, '-p', 'examples.json'], { cwd, env });
+  equal(compiled.code, 0, compiled.stdout);
+
+  const etcd = member.connect();
+  for (const example of examples) {
+    await etcd.delete({ prefix: '' });
+    const printed = (await outputOf([...runtimes['Node 20'](), `${nameOf(example)}.js`], { cwd, env })).split('\n');
+    const expected = [...example.code.matchAll(/console\.log\(.*\); \/\/ (.*)$/gm)].map(([, line]) => line);
+    deepEqual(
+      expected.filter((line) => !printed.includes(line)),
+      [],
+      `${example.place} printed:\n${printed.join('\n')}`,
+    );
+  }
+}

@@ -2,10 +2,14 @@
 /**
  * `npm run test:full [NAME...]`: runs the named suites of the full tier, by default all of them. `--list` describes them.
  *
+ * In a clean checkout, results are recorded by commit. `--resume` runs only the suites that have none yet, and `--status` runs
+ * nothing. Both succeed only if every named suite has passed on this commit and has never failed on it.
+ *
  * Suites run one at a time, except that two of those marked `parallel` share the machine. Each one's output goes to
  * `tmp/full/NAME.log`. A suite fails if a program that it needs is missing or if it skips a test, because either would
  * look like success.
  */
+
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
@@ -14,6 +18,7 @@ import { run } from './harness/processes.js';
 import { nodeProgram, root } from './harness/programs.js';
 import { requireRoot } from './harness/root.js';
 import { shippedNode } from './harness/shipped.js';
+import { cleanCommit, Results } from './results.js';
 import { suites } from './suites.js';
 
 /** @import { Suite } from './suites.js' */
@@ -23,7 +28,8 @@ const suiteTimeoutMs = 40 * 60_000;
 const shownLines = 30;
 const logs = join(root, 'tmp', 'full');
 
-const words = process.argv.slice(2);
+const [resumes, showsStatus] = ['--resume', '--status'].map((flag) => process.argv.includes(flag));
+const words = process.argv.slice(2).filter((word) => word !== '--resume' && word !== '--status');
 if (words.includes('--list') || words.includes('--help')) {
   for (const { name, proves } of suites) console.log(`${name.padEnd(15)} ${proves}`);
   process.exit(0);
@@ -33,7 +39,15 @@ if (unknown.length > 0) {
   console.error(`unknown suite: ${unknown.join(', ')}\nknown suites: ${suites.map(({ name }) => name).join(', ')}`);
   process.exit(2);
 }
-const chosen = suites.filter(({ name }) => words.length === 0 || words.includes(name));
+const named = suites.filter(({ name }) => words.length === 0 || words.includes(name));
+const commit = cleanCommit(root);
+const results = commit === undefined ? undefined : new Results(root, commit);
+if (results === undefined && (resumes || showsStatus)) {
+  console.error('results are recorded by commit, so commit your changes first');
+  process.exit(2);
+}
+if (results !== undefined && showsStatus) process.exit(printStatus(results));
+const chosen = named.filter(({ name }) => !resumes || results?.runsOf(name).length === 0);
 
 install();
 build();
@@ -52,7 +66,16 @@ await runAll(chosen.filter(({ parallel }) => !parallel));
 if (failed.length > 0) console.log(`\nto run the failed suites again: npm run test:full ${failed.join(' ')}`);
 console.log(`\n${(performance.now() / 60_000).toFixed(1)} minutes`);
 console.log(`${chosen.length - failed.length} passed, ${failed.length} failed`);
-process.exitCode = failed.length === 0 ? 0 : 1;
+process.exitCode = results !== undefined && resumes ? printStatus(results) : Math.min(1, failed.length);
+
+/** @type {(results: Results) => number} Returns the exit code. */
+function printStatus(results) {
+  const { passed, ...others } = results.summary(named.map(({ name }) => name));
+  console.log(`${passed.length} of ${named.length} suites have passed on ${results.commit.slice(0, 8)}`);
+  for (const [verdict, names] of Object.entries(others))
+    if (names.length > 0) console.log(`${verdict}: ${names.join(' ')}`);
+  return passed.length === named.length ? 0 : 1;
+}
 
 /** @param {Suite[]} queue Other calls may take suites from the same queue. */
 async function runAll(queue) {
@@ -61,8 +84,11 @@ async function runAll(queue) {
     writeFileSync(logFile, '');
     const beganMs = performance.now();
     const failure = await runSuite(suite, logFile).catch((/** @type {Error} */ { message }) => message);
-    const seconds = `${((performance.now() - beganMs) / 1000).toFixed(0)} s`.padStart(7);
-    console.log(`${failure === undefined ? 'ok    ' : 'FAILED'} ${seconds}  ${suite.name}: ${suite.proves}`);
+    const seconds = Math.round((performance.now() - beganMs) / 1000);
+    results?.record(suite.name, failure === undefined ? 'passed' : 'failed', seconds);
+    console.log(
+      `${failure === undefined ? 'ok    ' : 'FAILED'} ${String(seconds).padStart(5)} s  ${suite.name}: ${suite.proves}`,
+    );
     if (failure === undefined) continue;
     failed.push(suite.name);
     const tail = chosen.length === 1 ? [] : readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-shownLines);

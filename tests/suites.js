@@ -44,6 +44,13 @@ export const suites = [
     proves: 'the Go programs compile and pass go vet',
   },
   {
+    name: 'results',
+    args: nodeTest('tests/results.test.js'),
+    needs: ['git'],
+    parallel: true,
+    proves: 'results of this tier count only for the commit that they ran on',
+  },
+  {
     name: 'versions',
     args: nodeTest('tests/differential/versions.test.js'),
     needs: ['go'],

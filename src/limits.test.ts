@@ -47,7 +47,7 @@ const limits: Readonly<Record<string, number>> = {
   'queued password checks': constant('src/host/bcrypt-passwords', 'waitingMax'),
   'peer URLs': constant('src/member/conf-change-proposals', 'memberBytesMax'),
   learners: Number(options.maxLearners.fallback),
-  '`--election-timeout`': constant('src/cli/server/validate', 'electionTimeoutMsMax'),
+  '`--election-timeout`': constant('src/cli/server/validation/validate', 'electionTimeoutMsMax'),
   'v2 store size': constant('src/v2/store', 'defaultBytesMax'),
   'v2 key depth': constant('src/v2/node', 'levelsMax'),
   'form body': 1.5 * http.bodyBytesMax,

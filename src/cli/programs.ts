@@ -1,6 +1,6 @@
 /** The installed programs. Each part is loaded when it is needed, from its bundle if there is one. */
 import { openBundle } from './bundle.js';
-import type { ImageDefaults } from './server/image-defaults.js';
+import type { ImageDefaults } from './server/sources/image-defaults.js';
 
 export async function quorate(argv: readonly string[], imageDefaults?: ImageDefaults): Promise<void> {
   const { readOptions } =

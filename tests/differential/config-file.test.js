@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { Random } from '../../dist/base/random.js';
-import { readConfigFile } from '../../dist/cli/server/config-file.js';
+import { readConfigFile } from '../../dist/cli/server/config-file/config-file.js';
 import { readFile } from '../../dist/cli/server/read-options.js';
 import { outputOf } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';

@@ -6,7 +6,7 @@ import { program } from '../../dist/cli/ctl-v2/quoratectl-v2.js';
 import { devHelp } from '../../dist/cli/dev/options.js';
 import { quorate as withDiscovery } from '../../dist/cli/discovery/discovery.js';
 import { withGrpcProxy } from '../../dist/cli/grpc-proxy/grpc-proxy.js';
-import { oldFlags } from '../../dist/cli/server/old-options.js';
+import { oldFlags } from '../../dist/cli/server/options/old-options.js';
 import { options } from '../../dist/cli/server/options.js';
 import { quorate as withGateway } from '../../dist/cli/tcp-gateway/gateway.js';
 import { quorateutl } from '../../dist/cli/utl/quorateutl.js';

@@ -1,9 +1,9 @@
 /** The server's options for access to the discovery cluster, as flags of `quorate discovery`: without their prefix. */
 import { shellWord } from '../../base/shell-word.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
-import { type AccessOptions, accessOptions, withPassword } from '../server/discovery.js';
+import { duration } from '../server/options/value-types.js';
 import { anyOption, type OptionName } from '../server/options.js';
-import { duration } from '../server/value-types.js';
+import { type AccessOptions, accessOptions, withPassword } from '../server/settings/discovery.js';
 
 const defaultEndpoint = '127.0.0.1:2379';
 const flagOf = (name: OptionName): string => anyOption(name).flag.replace(/^discovery-/, '');

@@ -9,8 +9,8 @@ import { RegistryClient } from '../../host/bootstrap/discovery/registry-client.j
 import { startMember } from '../../host/embed.js';
 import { runCommand } from '../command-tree.js';
 import { outcomeOf } from '../fixtures/outcome.js';
-import { accessOf } from '../server/discovery.js';
-import { startOf } from '../server/server-config.js';
+import { accessOf } from '../server/settings/discovery.js';
+import { startOf } from '../server/validation/server-config.js';
 import { quorate } from './discovery.js';
 
 // The service is in this process, so it must not matter if it stands still for a while.

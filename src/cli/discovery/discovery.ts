@@ -12,7 +12,7 @@ import { visibleText } from '../../base/visible-text.js';
 import { RegistryClient } from '../../host/bootstrap/discovery/registry-client.js';
 import { type Command, type FlagValues, type Output, runCommand } from '../command-tree.js';
 import { uint } from '../flags.js';
-import { accessOf } from '../server/discovery.js';
+import { accessOf } from '../server/settings/discovery.js';
 import { standardOutput } from '../standard-output.js';
 import { table } from '../table.js';
 import { accessFlags, memberFlags, readAccess } from './access-flags.js';

@@ -30,7 +30,7 @@ import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import { GrpcProxy } from '../../proxy/grpc/grpc-proxy.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';
 import type { FlagValues, Output } from '../command-tree.js';
-import { defaultLogSettings } from '../server/log-settings.js';
+import { defaultLogSettings } from '../server/settings/log-settings.js';
 import { type GrpcProxySettings, readGrpcProxySettings } from './grpc-proxy-settings.js';
 
 /** Resolves to an exit code if the proxy cannot start, and once it runs. */

@@ -9,7 +9,7 @@ import { createRequire } from 'node:module';
 import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { memoryLimitBytes } from '../../host/process/memory-limit.js';
 import { readyChannel } from '../../host/process/ready-channel.js';
-import type { ImageDefaults } from '../server/image-defaults.js';
+import type { ImageDefaults } from '../server/sources/image-defaults.js';
 import { healthCheckName, type Invocation, invocationOf, nameOf, programs } from './invocation.js';
 
 const imageDataDir = '/var/lib/quorate';

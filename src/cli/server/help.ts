@@ -1,8 +1,8 @@
 /** `--version`, `--help` and the page `docs/reference/flags.md`, all generated from the table of options. */
 import { apiVersion, productVersion } from '../../base/version.js';
 import { featureGates } from './feature-gates.js';
-import { type OldOption, oldOptions, oldValues } from './old-options.js';
-import type { Option } from './option.js';
+import { type OldOption, oldOptions, oldValues } from './options/old-options.js';
+import type { Option } from './options/option.js';
 import { anyOption, environmentName, optionGroups } from './options.js';
 
 /** Tools parse the first line. The other lines say what really runs. */

@@ -17,12 +17,12 @@ import { endByFault, endOnFault } from '../../host/process/crash.js';
 import { extendStartOnProgress, notifyReady } from '../../host/process/notify-init.js';
 import { stopOnSignals } from '../../host/process/signals.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
-import type { Origins } from './config-text.js';
-import { fileAdvice } from './file-advice.js';
-import { defaultLogSettings } from './log-settings.js';
-import type { Note } from './note.js';
+import type { Origins } from './config-file/config-text.js';
 import type { Config } from './options.js';
-import type { Settled } from './server-config.js';
+import { defaultLogSettings } from './settings/log-settings.js';
+import { fileAdvice } from './startup/file-advice.js';
+import type { Note } from './validation/note.js';
+import type { Settled } from './validation/server-config.js';
 
 /** A member as the program sees it. */
 export interface RunningMember {

@@ -2,14 +2,15 @@
  * The table of all server options. Flags, `ETCD_*` and `QUORATE_*` variables, the configuration file, `--help`, the page
  * `docs/reference/flags.md` and the type `Config` are all derived from it. `validate.ts` checks relations between options.
  */
-import type { Option } from './option.js';
-import { backup } from './options-backup.js';
-import { clustering } from './options-clustering.js';
-import { member } from './options-member.js';
-import { features, logging, monitoring, recovery, tracing, unsafe } from './options-operation.js';
-import { proxy } from './options-proxy.js';
-import { replacement } from './options-replacement.js';
-import { auth, security } from './options-security.js';
+
+import { backup } from './options/backup.js';
+import { clustering } from './options/clustering.js';
+import { member } from './options/member.js';
+import { features, logging, monitoring, recovery, tracing, unsafe } from './options/operation.js';
+import type { Option } from './options/option.js';
+import { proxy } from './options/proxy.js';
+import { replacement } from './options/replacement.js';
+import { auth, security } from './options/security.js';
 
 /** Groups for `--help` and `docs/reference/flags.md`. */
 export const optionGroups = {

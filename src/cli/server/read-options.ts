@@ -7,8 +7,8 @@ import { faultText } from '../../base/fault.js';
 import { withoutCredentials } from '../../base/redact.js';
 import { savedText } from '../../base/saved-text.js';
 import { defaultHost } from '../../net/default-host.js';
-import type { ImageDefaults } from './image-defaults.js';
-import { type FileContent, type Settled, startOf } from './server-config.js';
+import type { ImageDefaults } from './sources/image-defaults.js';
+import { type FileContent, type Settled, startOf } from './validation/server-config.js';
 
 /** Returns undefined if the answer has been printed and the exit code set. */
 export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaults): Settled | undefined {

@@ -1,7 +1,7 @@
 /** Starts the server. A start loads this module and its imports only after the options have been read. */
 import { launch } from './launch.js';
-import type { Settled } from './server-config.js';
-import { startConfigured } from './start-member.js';
-import { startProxy } from './start-proxy.js';
+import { startConfigured } from './startup/start-member.js';
+import { startProxy } from './startup/start-proxy.js';
+import type { Settled } from './validation/server-config.js';
 
 export const serve = (start: Settled): Promise<void> => launch(start, startConfigured, startProxy);

@@ -16,7 +16,7 @@ import type { Endpoint } from '../../proxy/tcp/remotes.js';
 import { SrvEndpoints } from '../../proxy/tcp/srv-endpoints.js';
 import { TcpGateway } from '../../proxy/tcp/tcp-gateway.js';
 import type { FlagValues, Output } from '../command-tree.js';
-import { defaultLogSettings } from '../server/log-settings.js';
+import { defaultLogSettings } from '../server/settings/log-settings.js';
 import { type GatewaySettings, readGatewaySettings } from './gateway-settings.js';
 
 /** The gateway does not start, and prints the reason to stdout as etcd does. */

@@ -5,7 +5,7 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readFile } from '../../../dist/cli/server/read-options.js';
-import { startOf } from '../../../dist/cli/server/server-config.js';
+import { startOf } from '../../../dist/cli/server/validation/server-config.js';
 import { run } from '../../harness/processes.js';
 
 const startLine = 'starting an etcd server';

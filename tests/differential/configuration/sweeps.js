@@ -1,10 +1,10 @@
 /** Cases that cover every flag, variable and file key, made from the table of options. */
 
+import { backup } from '../../../dist/cli/server/options/backup.js';
+import { recovery } from '../../../dist/cli/server/options/operation.js';
+import { proxy } from '../../../dist/cli/server/options/proxy.js';
+import { replacement } from '../../../dist/cli/server/options/replacement.js';
 import { anyOption, environmentName, optionNames } from '../../../dist/cli/server/options.js';
-import { backup } from '../../../dist/cli/server/options-backup.js';
-import { recovery } from '../../../dist/cli/server/options-operation.js';
-import { proxy } from '../../../dist/cli/server/options-proxy.js';
-import { replacement } from '../../../dist/cli/server/options-replacement.js';
 
 /** Options that etcd does not have, or no more. */
 const own = new Set([

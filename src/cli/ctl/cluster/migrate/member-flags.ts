@@ -1,7 +1,7 @@
 /** Says what a member of Quorate would make of etcd's flags, variables and configuration file. */
 import { basename } from 'node:path';
-import { checkOptions } from '../../../server/check-options.js';
 import type { Config } from '../../../server/options.js';
+import { checkOptions } from '../../../server/validation/check-options.js';
 import { type Finding, note, obstacle } from './findings.js';
 
 export interface MemberFlags {

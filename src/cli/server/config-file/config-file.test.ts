@@ -1,0 +1,71 @@
+// Proves: the configuration file means what it means to Go etcd, however it was saved, or is refused with the reason.
+// `tests/differential/config-file.test.js` asks Go itself.
+import { deepEqual, match } from 'node:assert/strict';
+import { test } from 'node:test';
+import { savedText } from '../../../base/saved-text.js';
+import type { Config } from '../options.js';
+import { readConfigFile } from './config-file.js';
+
+function read(content: string | Buffer): Config | string {
+  const text = savedText(Buffer.from(content));
+  const file = text.ok ? readConfigFile(text.value, 'etcd.yml') : text;
+  return file.ok ? file.given.config : file.why;
+}
+
+function expect(content: string | Buffer, expected: Partial<Config>): void {
+  const config = read(content);
+  deepEqual(config, typeof config === 'string' ? expected : { ...config, ...expected }, JSON.stringify(content));
+}
+
+const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le');
+
+test('every encoding and line end', () => {
+  for (const end of ['\n', '\r\n', '\r', '\x85', '\u2028']) {
+    const text = ['# A comment', 'name: é', 'pre-vote: no', ''].join(end);
+    for (const content of [text, `\ufeff${text}`, utf16(text), utf16(text).swap16()])
+      expect(content, { name: 'é', preVote: false });
+  }
+});
+
+test('values, merges and spellings of keys', () => {
+  expect('max-wals: 0x_10\nmax-txn-ops: 010\nname: 1:30', { maxWals: 16, maxTxnOps: 8, name: '1:30' });
+  expect('quota-backend-bytes: 9223372036854775807', { quotaBackendBytes: 2 ** 63 });
+  expect('name: a\n<<: [{name: b}, {name: c}]', { name: 'b' });
+  expect('Name: b\nNAME: a', { name: 'b' });
+  expect("name: 'a,\nb'\nlog-outputs: [\nstdout\n]", { name: 'a, b', logOutputs: ['stdout'] });
+  const both = 'peer-transport-security: {cert-file: a}\nPeer-Transport-Security: {key-file: b}';
+  expect(both, { peerCertFile: 'a', peerKeyFile: 'b' });
+  expect('PeerTLSInfo: {CRLFile: a}', { peerCrlFile: 'a' });
+});
+
+test('what cannot be read as etcd reads it is refused', () => {
+  const bomb = [...'abcdefgh'].map((name, at) => `${name}: &${name} [${`*${'0abcdefg'[at]},`.repeat(9)}]`);
+  for (const [content, why] of [
+    [Buffer.from('name: a\r\ndata-dir: donn\xe9es', 'latin1'), /line 2: invalid UTF-8/],
+    [Buffer.from('name: a', 'utf16le'), /line 1: a zero byte; save the file as UTF-8/],
+    ['\nname: a\x1b', /line 2: control characters/],
+    ['# A comment\n\ufeffname: a', /line 2: a byte order mark/],
+    ['name: "a\u2028 b"', /line 1: .* U\+2028/],
+    ["name: 'a\npre-vote: no", /Missing closing 'quote at line/],
+    ['a: &a [*a]', /contains itself/],
+    [['z: &0 x', ...bomb].join('\n'), /excessive aliasing/],
+    ['PeerTLSInfo: {AllowedCN: a}', /PeerTLSInfo.AllowedCN is a field/],
+  ] as const)
+    match(String(read(content)), why);
+});
+
+test('no refusal quotes a password', () => {
+  for (const password of [
+    '*secret',
+    '|secret',
+    '"\\usecret"',
+    '"a" secret',
+    '[secret',
+    '@secret',
+    '{secret: 1}',
+    '&secret.',
+  ]) {
+    const why = read(`discovery-config:\n  client:\n    auth:\n      password: ${password}\n`);
+    deepEqual([typeof why, /secr/.test(String(why))], ['string', false], String(why));
+  }
+});

@@ -1,0 +1,182 @@
+/**
+ * Reads the configuration file, which is YAML or JSON and replaces flags and environment completely.
+ *
+ * Keys match case-insensitively. A value of the wrong type is refused with the error of Go's JSON decoder. An unknown
+ * key has no effect, as in etcd, but is logged.
+ */
+import { type Parsed, parsed, refused } from '../../../base/go-text.js';
+import { nearest } from '../../../base/nearest.js';
+import { type OldOption, oldOptions } from '../options/old-options.js';
+import type { Option } from '../options/option.js';
+import { jsonKind } from '../options/value-types.js';
+import { anyOption, type OptionName, optionNames } from '../options.js';
+import { GivenOptions } from '../sources/given-options.js';
+import type { Note } from '../validation/note.js';
+import { folded, goFieldKeys, inAnyCase, unsupportedFields } from './config-keys.js';
+import { readYamlTable, unmarshal } from './yaml-table.js';
+import { isTable, type Table } from './yaml-values.js';
+
+/** `exitCode` is set where etcd exits in a special way, and undefined for an ordinary refusal. */
+export type FileRefusal = {
+  readonly ok: false;
+  readonly why: string;
+  readonly meant?: string | undefined;
+  readonly stderrOnly?: boolean;
+  readonly exitCode?: number;
+};
+type FileSettings = {
+  readonly given: GivenOptions;
+  /** The keys at the top of the file. */
+  readonly keys: ReadonlySet<string>;
+  readonly notes: readonly Note[];
+};
+export type FileRead =
+  | ({ readonly ok: true } & FileSettings)
+  | (FileRefusal & {
+      /** The faults after the first, which is the one that etcd reports. */
+      readonly more: readonly FileRefusal[];
+      /** The other settings, unless the file is not YAML. */
+      readonly readable?: FileSettings;
+    });
+
+/** Go types of the tables that group keys. */
+const groupTypes: Readonly<Record<string, string>> = {
+  'socket-options': 'transport.SocketOpts',
+  'client-transport-security': 'embed.securityConfig',
+  'peer-transport-security': 'embed.securityConfig',
+  'discovery-config': 'v3discovery.DiscoveryConfig',
+  'discovery-config.client': 'clientv3.ConfigSpec',
+  'discovery-config.client.secure': 'clientv3.SecureConfig',
+  'discovery-config.client.auth': 'clientv3.AuthConfig',
+};
+
+/** Sorted by key, because etcd reports the first of several faults in this order. */
+const inFileOrder = [...optionNames].sort((a, b) =>
+  (anyOption(a).fileKey ?? '') < (anyOption(b).fileKey ?? '') ? -1 : 1,
+);
+const knownKeys: readonly string[] = [
+  ...optionNames.flatMap((name) => anyOption(name).fileKey ?? []),
+  ...Object.keys(groupTypes),
+  ...oldOptions.flatMap(({ fileKeys }) => fileKeys),
+];
+const goKeys = Object.values(goFieldKeys).flatMap((path) => [path, path.replace(/\..*/, '')]);
+
+/** `path` is where the content is from. */
+export function readConfigFile(content: string, path: string): FileRead {
+  const notes: Note[] = [];
+  const root = readYamlTable(content, notes);
+  if (!root.ok) return { ...root, more: [] };
+  const given = new GivenOptions();
+  const faults: readonly FileRefusal[] = [
+    ...unsupportedFields(root.value).map((field) =>
+      refused(`${field} is a field in etcd's source code: use a documented key instead`),
+    ),
+    ...inFileOrder.flatMap((name) => readOption(root.value, name, given, path) ?? []),
+    ...oldOptions.flatMap((old) => old.fileKeys.flatMap((key) => readOld(root.value, old, key, given, path) ?? [])),
+  ];
+  notes.push(...unknownKeys(root.value, '').map(unrecognized));
+  const readable = { given, keys: new Set(Object.keys(root.value)), notes };
+  // A group that is no table is a fault for each of its keys.
+  const [first, ...more] = new Map(faults.map((fault) => [fault.why, fault])).values();
+  return first === undefined ? { ok: true, ...readable } : { ...first, more, readable };
+}
+
+function readOption(root: Table, name: OptionName, given: GivenOptions, path: string): FileRefusal | undefined {
+  const option = anyOption(name);
+  if (option.fileKey === undefined) return undefined;
+  const found = settingAt(root, option.fileKey);
+  if (!found.ok) return found;
+  if (found.value === undefined || found.value === null) return undefined;
+  // Where a string stands for a list, etcd takes an empty string as "not set".
+  if (option.type.textInFile && found.value === '') return undefined;
+  const value = option.type.fromFile(found.value, option.fallback);
+  if (value.ok) given.set(name, value.value, path, typeof found.value === 'string' ? found.value : undefined);
+  else given.unread.push(name);
+  return value.ok ? undefined : faulty(option, found.value, value);
+}
+
+function readOld(
+  root: Table,
+  option: OldOption,
+  key: string,
+  given: GivenOptions,
+  path: string,
+): FileRefusal | undefined {
+  const found = inAnyCase(root, key);
+  if (found === undefined || found === null) return undefined;
+  const value = option.type.fromFile(found, undefined);
+  if (!value.ok) return faulty({ flag: key, fileKey: key, type: option.type }, found, value);
+  given.setOld({ option, value: value.value, origin: path, key });
+  return undefined;
+}
+
+/** Returns the paths of keys that have a value but no meaning. */
+function unknownKeys(table: Table, prefix: string): readonly string[] {
+  return Object.entries(table).flatMap(([key, value]) => {
+    const path = prefix + folded(key);
+    if (value === null) return [];
+    if (!knownKeys.includes(path) && !goKeys.includes(path)) return [prefix + key];
+    return isTable(value) ? unknownKeys(value, `${path}.`) : [];
+  });
+}
+
+const unrecognized = (key: string): Note => ({
+  level: 'warn',
+  msg: 'unrecognized key in the configuration file',
+  fields: { key, 'did-you-mean': nearest(key, knownKeys) },
+});
+
+function settingAt(root: Table, fileKey: string): Parsed<unknown> {
+  const found = lookUp(root, fileKey);
+  const goKey = goFieldKeys[fileKey];
+  return found.ok && !found.value && goKey !== undefined ? lookUp(root, goKey) : found;
+}
+
+/** Returns the value at a dotted path, or undefined if there is none. */
+function lookUp(root: Table, path: string): Parsed<unknown> {
+  let value: unknown = root;
+  const walked: string[] = [];
+  for (const key of path.split('.')) {
+    if (value === undefined || value === null) return parsed(undefined);
+    if (!isTable(value)) {
+      const group = walked.join('.');
+      const owner = group.includes('transport-security') ? 'configYAML.configJSON' : 'configYAML.Config';
+      return refused(
+        `${unmarshal} ${jsonKind(value)} into Go struct field ${owner}.${group} of type ${groupTypes[group] ?? 'transport.TLSInfo'}`,
+      );
+    }
+    value = inAnyCase(value, key);
+    walked.push(key);
+  }
+  return parsed(value);
+}
+
+type Key = Pick<Option<unknown>, 'flag' | 'fileKey' | 'type'>;
+
+/** `fault.why` says only what was found, for example `string`, unless the value is a text that was parsed. */
+function faulty(option: Key, value: unknown, fault: FileRefusal): FileRefusal {
+  const { fileKey: key = '', type } = option;
+  if (type.textInFile && typeof value === 'string') return faultyText(option, fault);
+  const goType = type.goType.replace('[]', Array.isArray(value) ? '' : '[]');
+  return refused(`${unmarshal} ${fault.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`);
+}
+
+/** The Go structs around the key's field. */
+function ownerOf({ fileKey: key = '', flag, type }: Key): string {
+  const group = groupTypes[key.slice(0, Math.max(key.lastIndexOf('.'), 0))];
+  // This list alone is a string in etcd's main struct.
+  const isText = type.textInFile && flag !== 'listen-metrics-urls';
+  if (group === undefined) return isText ? 'configYAML.configJSON' : 'configYAML.Config';
+  const struct = group.replace(/^.*\./, '');
+  return `${struct}.${struct === 'securityConfig' ? 'configJSON' : 'Config'}`;
+}
+
+function faultyText({ flag }: Key, fault: FileRefusal): FileRefusal {
+  if (flag === 'feature-gates') return fault;
+  if (flag === 'cors') {
+    return { ok: false, why: `panic: new UniqueURLs should never fail: ${fault.why}`, stderrOnly: true, exitCode: 2 };
+  }
+  // If the advertised client URLs are wrong, etcd's own text names the peer URLs.
+  const named = flag === 'advertise-client-urls' ? 'advertise-peer-urls' : flag;
+  return { ok: false, why: `unexpected error setting up ${named}: ${fault.why}`, stderrOnly: true, exitCode: 1 };
+}

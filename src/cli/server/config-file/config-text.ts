@@ -1,0 +1,78 @@
+/**
+ * What `--check-config` prints: the effective configuration as a configuration file, with a comment on each line that
+ * names the source of the value.
+ */
+import { isSecretName, withoutCredentials } from '../../../base/redact.js';
+import type { Setting } from '../../../http/ui-api/views.js';
+import type { Option } from '../options/option.js';
+import { anyOption, type Config, defaultConfig, type OptionName, optionNames } from '../options.js';
+
+interface Line {
+  readonly value: string;
+  readonly origin: string;
+}
+type Group = Map<string, Line | Group>;
+
+const commentColumn = 56;
+/** The output may be shown to others. URLs may have a password, as in `http://name:password@proxy`. */
+const isSecret = ({ flag }: Option<unknown>, value: string): boolean =>
+  isSecretName(`--${flag}`) ||
+  withoutCredentials(value) !== value ||
+  (flag.startsWith('discovery') && value.includes('@'));
+
+/** The flag, the variable or the file that set an option. */
+export type Origins = ReadonlyMap<OptionName, string>;
+
+export function configText(config: Config, origins: Origins): string {
+  const root: Group = new Map();
+  for (const name of optionNames) {
+    const { fileKey } = anyOption(name);
+    // For the quota, an explicit 0 differs from no value.
+    const mark = name === 'quotaBackendBytes' && !origins.has(name) ? '# ' : '';
+    if (fileKey !== undefined) place(root, (mark + fileKey).split('.'), lineOf(name, config, origins));
+  }
+  return printed(root, '');
+}
+
+/** The same for the dashboard. */
+export const settingsOf = (config: Config, origins: Origins): readonly Setting[] =>
+  optionNames.map((name) => ({
+    flag: anyOption(name).flag,
+    about: anyOption(name).about,
+    ...lineOf(name, config, origins),
+  }));
+
+function lineOf(name: OptionName, config: Config, origins: Origins): Line {
+  const option = anyOption(name);
+  const value = yamlText(option, config[name]);
+  const isDefault = value === yamlText(option, defaultConfig()[name]);
+  const origin = origins.get(name) ?? (isDefault ? 'default' : 'follows from other options');
+  return { value: isSecret(option, value) && !isDefault ? '# not shown' : value, origin };
+}
+
+function place(group: Group, [key = '', ...deeper]: readonly string[], line: Line): void {
+  if (deeper.length === 0) {
+    group.set(key, line);
+    return;
+  }
+  const found = group.get(key);
+  const inner: Group = found instanceof Map ? found : new Map();
+  group.set(key, inner);
+  place(inner, deeper, line);
+}
+
+function printed(group: Group, indent: string): string {
+  return [...group]
+    .map(([key, entry]) => {
+      if (entry instanceof Map) return `${indent}${key}:\n${printed(entry, `${indent}  `)}`;
+      return `${`${indent}${key}: ${entry.value}`.padEnd(commentColumn)}  # ${entry.origin}\n`;
+    })
+    .join('');
+}
+
+/** The value as the configuration file has it. */
+function yamlText({ type }: Option<unknown>, value: unknown): string {
+  const isPlain = type.goType !== 'time.Duration' && (typeof value === 'number' || typeof value === 'boolean');
+  const isList = Array.isArray(value) && !type.textInFile;
+  return JSON.stringify(isPlain || isList ? value : type.print(value));
+}

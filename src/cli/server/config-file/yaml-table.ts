@@ -1,0 +1,85 @@
+/**
+ * Reads a table of settings from YAML or JSON, in the dialect of Go's library.
+ *
+ * The package `yaml` finds the structure. It follows YAML 1.2, so the further line ends of YAML 1.1 are replaced before,
+ * and the values are made afterwards.
+ */
+import { createRequire } from 'node:module';
+import type * as Yaml from 'yaml';
+import { type Parsed, parsed, refused } from '../../../base/go-text.js';
+import { lineAt } from '../../../base/saved-text.js';
+import { jsonKind } from '../options/value-types.js';
+import type { Note } from '../validation/note.js';
+import { isTable, type Table, YamlValues } from './yaml-values.js';
+
+export const unmarshal = 'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal';
+const notYaml = 'error converting YAML to JSON: yaml:';
+
+/** Mistakes that Go's library does not notice: the last of several equal keys counts, and the first document. */
+const harmless: Readonly<Record<string, string>> = {
+  DUPLICATE_KEY: 'the configuration file has a duplicate key; the last one is used',
+  MULTIPLE_DOCS: 'only the first document in the configuration file is used',
+};
+/** Rules of YAML 1.2 that Go's library does not have, and that change no value. */
+const pedantic = /^(?:Comments must be separated from other tokens|Unresolved tag)/;
+
+/** Go's library does not ask that the further lines of a quoted value, a `[list]` or a `{table}` are indented. */
+const unindented = /^Missing closing .quote|must be sufficiently indented/;
+const unindentedLinesMax = 200;
+const indentation = ' '.repeat(32);
+
+/** Except for tab and line feed. */
+const controlCharacter = /(?![\t\n])[\p{Cc}\ufffe\uffff]/u;
+
+export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
+  // Loaded only when needed, because most starts have no file and the parser takes as long to load as all other
+  // options.
+  const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
+  const given = content.replace(/^\ufeff/, '').replace(/\r\n?|\x85/g, '\n');
+  const control = given.search(controlCharacter);
+  if (control >= 0) return refused(`${notYaml} line ${lineAt(given, control)}: control characters are not allowed`);
+  const firstKey = given.search(/^[ \t]*[^#\n \t\u2028\u2029]/m);
+  if (given[firstKey] === '\ufeff')
+    return refused(
+      `${notYaml} line ${lineAt(given, firstKey)}: a byte order mark would make etcd ignore this key; remove it`,
+    );
+  const { document, text } = parseLeniently(yaml, given);
+  for (const { code, message, linePos } of document.errors) {
+    if (pedantic.test(message)) continue;
+    const msg = harmless[code];
+    if (msg === undefined) return refused(`${notYaml} ${firstLine(message)}`);
+    notes.push({ level: 'warn', msg, fields: { line: linePos?.[0].line } });
+  }
+  let value: unknown;
+  try {
+    value = new YamlValues(yaml, document, text).of(document.contents) ?? {};
+  } catch (cause) {
+    return refused(`${notYaml} ${cause instanceof Error ? cause.message : String(cause)}`);
+  }
+  if (isTable(value)) return parsed(value);
+  return refused(`${unmarshal} ${jsonKind(value)} into Go value of type embed.configYAML`);
+}
+
+/** Indents the lines that Go's library would accept as they are. If that does not help, the errors are those of `given`. */
+function parseLeniently(yaml: typeof Yaml, given: string) {
+  const options = { schema: 'failsafe', resolveKnownTags: false };
+  const parse = (text: string) => ({
+    text,
+    document: yaml.parseDocument(text.replace(/[\u2028\u2029]/g, '\n'), options),
+  });
+  const first = parse(given);
+  let { text, document } = first;
+  for (let lines = 0; lines < unindentedLinesMax; lines++) {
+    const fault = document.errors.find(({ code, message }) => !(code in harmless || pedantic.test(message)));
+    if (fault === undefined) return { text, document };
+    const next = fault.pos[0] + text.slice(fault.pos[0]).search(/[^ \t\n]/);
+    const lineStart = text.lastIndexOf('\n', next) + 1;
+    if (!unindented.test(fault.message) || !/^[ \t]*$/.test(text.slice(lineStart, next))) break;
+    ({ text, document } = parse(text.slice(0, lineStart) + indentation + text.slice(lineStart)));
+  }
+  return first;
+}
+
+/** Leaves out what the message quotes from the file, because that may be a password. */
+const firstLine = (message: string): string =>
+  (message.split('\n', 1)[0] ?? '').replace(/:$/, '').replace(/(?:: | \\).*(?= at line \d+, column \d+$)/, '');

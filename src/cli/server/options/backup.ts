@@ -1,0 +1,93 @@
+/** The options of continuous backups. See docs/how-to/backups.md. etcd has none of them. */
+import {
+  addressingStyles,
+  defaultCompressAboveBytes,
+  defaultPartBytes,
+  defaultSchedule,
+} from '../../../backup/options.js';
+import { option } from './option.js';
+import { boolean, ownDuration, text, uint, wordOf } from './value-types.js';
+
+export const backup = {
+  backupTo: option('backup-to', '', text, 'Back up the cluster continuously to this folder or to s3://BUCKET/PREFIX.'),
+  backupIntervalMs: option('backup-interval', defaultSchedule.intervalMs, ownDuration, 'How often changes are saved.'),
+  backupSnapshotIntervalMs: option(
+    'backup-snapshot-interval',
+    defaultSchedule.snapshotIntervalMs,
+    ownDuration,
+    'How often a full snapshot is saved.',
+  ),
+  backupRetentionMs: option(
+    'backup-retention',
+    defaultSchedule.retentionMs,
+    ownDuration,
+    'How far back a restore can go. 0 keeps everything.',
+  ),
+  backupVerifyIntervalMs: option(
+    'backup-verify-interval',
+    defaultSchedule.verifyIntervalMs,
+    ownDuration,
+    'How often the backup is restored as a test and compared with the cluster. 0 turns that off.',
+  ),
+  backupEncryptionKeyFile: option(
+    'backup-encryption-key-file',
+    '',
+    text,
+    'Encrypt the backup with the secret in this file, which has at least 32 characters.',
+  ),
+  backupAllowUnencrypted: option(
+    'backup-allow-unencrypted',
+    false,
+    boolean,
+    'Continue without a key although the backup was encrypted so far.',
+  ),
+  backupCompressAboveBytes: option(
+    'backup-compress-above',
+    defaultCompressAboveBytes,
+    uint,
+    'Compress snapshots of more bytes than this with gzip. 0 means never.',
+  ),
+  backupS3Endpoint: option(
+    'backup-s3-endpoint',
+    '',
+    text,
+    'URL of an S3 store other than AWS. Default: AWS_ENDPOINT_URL.',
+  ),
+  backupS3Region: option('backup-s3-region', '', text, 'Region of the bucket. Default: AWS_REGION.'),
+  backupS3AddressingStyle: option(
+    'backup-s3-addressing-style',
+    'auto',
+    wordOf(addressingStyles),
+    'Where requests name the bucket: "path", "virtual" for the host name, or "auto".',
+  ),
+  backupS3CaFile: option(
+    'backup-s3-ca-file',
+    '',
+    text,
+    "CA certificates for verifying the S3 endpoint. Default: AWS_CA_BUNDLE, or the system's.",
+  ),
+  backupS3CredentialsFile: option(
+    'backup-s3-credentials-file',
+    '',
+    text,
+    "File in the format of ~/.aws/credentials, which may be replaced at any time. Default: AWS's variables, files and roles.",
+  ),
+  backupS3Sse: option(
+    'backup-s3-sse',
+    '',
+    text,
+    `Server-side encryption: "AES256", "aws:kms" or "aws:kms:dsse". Default: the bucket's.`,
+  ),
+  backupS3SseKmsKeyId: option(
+    'backup-s3-sse-kms-key-id',
+    '',
+    text,
+    'KMS key for server-side encryption. It implies "aws:kms".',
+  ),
+  backupS3PartBytes: option(
+    'backup-s3-part-size',
+    defaultPartBytes,
+    uint,
+    'Size in bytes of the parts in which a snapshot is uploaded. One part is held in memory.',
+  ),
+};

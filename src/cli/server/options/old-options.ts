@@ -1,0 +1,116 @@
+/**
+ * The options of etcd 3.4, 3.5 and 3.6 that etcd 3.7 no longer has, and what each one means here. `translate.ts` applies
+ * the table, and `tests/differential/old-options.test.js` checks it against those versions.
+ */
+import type { FeatureName } from '../feature-gates.js';
+import { anyOption, type Config, type OptionName } from '../options.js';
+import { boolean, text, type ValueType } from './value-types.js';
+
+export type Meaning =
+  /** `convert` returns the option's value, or undefined if the old value stood for "not set". */
+  | { readonly kind: 'option'; readonly name: OptionName; readonly convert: (value: unknown) => unknown }
+  | { readonly kind: 'gate'; readonly name: FeatureName }
+  /** `refusal` says why the member must not start without the option, if that is so. */
+  | {
+      readonly kind: 'none';
+      readonly why: string;
+      readonly refusal?: (value: unknown, config: Config) => string | undefined;
+    };
+
+export interface OldOption {
+  /** Undefined if only the key in the configuration file is old. */
+  readonly flag: string | undefined;
+  readonly fileKeys: readonly string[];
+  readonly type: ValueType<unknown>;
+  readonly meaning: Meaning;
+}
+
+const old = <T>(flag: string, type: ValueType<T>, meaning: Meaning): OldOption => ({
+  flag,
+  fileKeys: [flag],
+  type: type as ValueType<unknown>,
+  meaning,
+});
+
+const renamed = (flag: string, name: OptionName, convert = (value: unknown) => value): OldOption =>
+  old(flag, anyOption(name).type, { kind: 'option', name, convert });
+
+/** An option that only lost its prefix. Its type and unit have not changed. */
+const graduated = (name: OptionName, convert?: (value: unknown) => unknown): OldOption =>
+  renamed(`experimental-${anyOption(name).flag}`, name, convert);
+
+const gate = (flag: string, name: FeatureName): OldOption => old(flag, boolean, { kind: 'gate', name });
+
+export const oldOptions: readonly OldOption[] = [
+  graduated('backendBboltFreelistType'),
+  graduated('bootstrapDefragThresholdMegabytes'),
+  graduated('compactHashCheckTimeMs'),
+  graduated('compactionBatchLimit'),
+  graduated('compactionSleepIntervalMs'),
+  graduated('corruptCheckTimeMs'),
+  graduated('distributedTracingAddress'),
+  graduated('distributedTracingInstanceId'),
+  graduated('distributedTracingSamplingRate'),
+  graduated('distributedTracingServiceName'),
+  graduated('downgradeCheckTimeMs'),
+  graduated('enableDistributedTracing'),
+  graduated('memoryMlock'),
+  graduated('peerSkipClientSanVerification'),
+  {
+    ...graduated('snapshotCatchupEntries'),
+    fileKeys: ['experimental-snapshot-catch-up-entries', 'experimental-snapshot-catchup-entries'],
+  },
+  graduated('warningApplyDurationMs'),
+  graduated('warningUnaryRequestDurationMs', (ms) => ms || undefined),
+  graduated('watchProgressNotifyIntervalMs'),
+  gate('experimental-compact-hash-check-enabled', 'CompactHashCheck'),
+  gate('experimental-enable-lease-checkpoint', 'LeaseCheckpoint'),
+  gate('experimental-enable-lease-checkpoint-persist', 'LeaseCheckpointPersist'),
+  gate('experimental-initial-corrupt-check', 'InitialCorruptCheck'),
+  gate('experimental-stop-grpc-service-on-defrag', 'StopGRPCServiceOnDefrag'),
+  gate('experimental-txn-mode-write-with-shared-buffer', 'TxnModeWriteWithSharedBuffer'),
+  old('debug', boolean, { kind: 'option', name: 'logLevel', convert: (on) => (on ? 'debug' : undefined) }),
+  renamed('log-output', 'logOutputs', (outputs) => (['', 'default'].includes(String(outputs)) ? undefined : outputs)),
+  { ...renamed('discovery-fallback', 'discoveryFallback', (word) => word || undefined), flag: undefined },
+  old('log-package-levels', text, { kind: 'none', why: '--log-level applies to the whole log' }),
+  old('next-cluster-version-compatible', boolean, { kind: 'none', why: 'it lets etcd 3.4 run on the data of 3.5' }),
+  old('experimental-enable-v2v3', text, {
+    kind: 'none',
+    why: 'the v2 API is not emulated on v3 keys',
+    refusal: (prefix, { enableV2 }) =>
+      prefix === '' || !enableV2
+        ? undefined
+        : 'v2 clients would see an empty store instead of their keys. Copy those keys to a v2 store and remove the option, or turn off --enable-v2',
+  }),
+];
+
+/** A value that an option of today no longer has. Where it has no effect, the option's default replaces it. */
+export interface OldValue {
+  readonly name: OptionName;
+  readonly value: string;
+  readonly why: string;
+  /** If this is false, the value is validated like any other. */
+  readonly isIgnored?: (config: Config) => boolean;
+}
+
+export const oldValues: readonly OldValue[] = [
+  { name: 'logger', value: 'capnslog', why: 'the log always has the structure of "zap"' },
+  { name: 'v2Deprecation', value: 'not-yet', why: 'only --enable-v2 decides whether the v2 API is served' },
+  {
+    name: 'discoveryFallback',
+    value: 'proxy',
+    why: 'it applies only with --discovery',
+    isIgnored: ({ discovery }) => discovery === '',
+  },
+  {
+    name: 'autoCompactionMode',
+    value: '',
+    why: 'an empty mode is accepted only while automatic compaction is off',
+    // etcd 3.5 never compacted in this mode. The default mode would start to discard history.
+    isIgnored: ({ autoCompactionRetention }) => ['', '0'].includes(autoCompactionRetention),
+  },
+];
+
+export const oldFlags: ReadonlyMap<string, OldOption> = new Map(
+  oldOptions.flatMap((option) => (option.flag === undefined ? [] : [[option.flag, option]])),
+);

@@ -1,0 +1,179 @@
+/** Operational options: metrics, logs, traces, background tasks, and unsafe flags. */
+import { requestDefaults } from '../../../member/options.js';
+import { none, option } from './option.js';
+import { boolean, duration, entryMarks, int, ownDuration, text, uint, uniqueTexts, urls } from './value-types.js';
+
+export const monitoring = {
+  enablePprof: option(
+    'enable-pprof',
+    false,
+    boolean,
+    'Serve CPU and heap profiles under /debug/pprof/. --log-level=debug does so, too.',
+  ),
+  metrics: option('metrics', 'basic', text, '"extensive" adds latency histograms for every gRPC method.'),
+  listenMetricsUrls: option(
+    'listen-metrics-urls',
+    none,
+    urls,
+    'Additional URLs that serve /metrics and the health endpoints.',
+  ),
+};
+
+export const logging = {
+  logger: option('logger', 'zap', text, 'Log line structure. Only "zap" is supported.'),
+  logOutputs: option(
+    'log-outputs',
+    ['default'],
+    uniqueTexts,
+    'Where to write logs: default, stderr, stdout, systemd/journal or file paths.',
+  ),
+  logLevel: option('log-level', 'info', text, 'Lowest level to log: debug, info, warn, error, panic or fatal.'),
+  logFormat: option('log-format', 'json', text, 'Log format: json or console.'),
+  enableLogRotation: option(
+    'enable-log-rotation',
+    false,
+    boolean,
+    'Rotate the log file. --log-outputs must name exactly one file.',
+  ),
+  logRotationConfigJson: option(
+    'log-rotation-config-json',
+    '{"maxsize": 100, "maxage": 0, "maxbackups": 0, "localtime": false, "compress": false}',
+    text,
+    'Rotation settings: maximum size in MB, age in days, number of old files, local time, compression.',
+  ),
+  auditLogPath: option(
+    'audit-log-path',
+    '',
+    text,
+    'Record writes, administration and failed logins in this file, or on stdout. It is rotated by --log-rotation-config-json.',
+  ),
+  warningApplyDurationMs: option(
+    'warning-apply-duration',
+    100,
+    duration,
+    'Log a warning if applying a request takes longer than this.',
+  ),
+  warningUnaryRequestDurationMs: option(
+    'warning-unary-request-duration',
+    requestDefaults.warningUnaryMs,
+    duration,
+    'Log a warning if a unary request takes longer than this.',
+  ),
+};
+
+export const tracing = {
+  enableDistributedTracing: option('enable-distributed-tracing', false, boolean, 'Send OpenTelemetry traces.'),
+  distributedTracingAddress: option(
+    'distributed-tracing-address',
+    'localhost:4317',
+    text,
+    'Address of the OpenTelemetry collector.',
+  ),
+  distributedTracingServiceName: option(
+    'distributed-tracing-service-name',
+    'etcd',
+    text,
+    'Service name in traces, the same for all members.',
+  ),
+  distributedTracingInstanceId: option(
+    'distributed-tracing-instance-id',
+    '',
+    text,
+    'Instance id in traces, unique for each member.',
+  ),
+  distributedTracingSamplingRate: option(
+    'distributed-tracing-sampling-rate',
+    0,
+    int,
+    'Number of traces to sample per million.',
+  ),
+};
+
+export const features = {
+  corruptCheckTimeMs: option(
+    'corrupt-check-time',
+    0,
+    duration,
+    'Interval between consistency checks of all members. 0 turns them off.',
+  ),
+  compactHashCheckTimeMs: option(
+    'compact-hash-check-time',
+    60000,
+    duration,
+    'Interval between comparisons of compaction hashes.',
+  ),
+  compactionBatchLimit: option(
+    'compaction-batch-limit',
+    0,
+    int,
+    'Maximum number of revisions removed in one batch of a compaction. 0 means 1000.',
+  ),
+  compactionSleepIntervalMs: option(
+    'compaction-sleep-interval',
+    0,
+    duration,
+    'Pause between two batches of a compaction. 0 means 10ms.',
+  ),
+  watchProgressNotifyIntervalMs: option(
+    'watch-progress-notify-interval',
+    0,
+    duration,
+    'Interval between progress notifications of a watch. 0 means 10m, and the minimum is 100ms.',
+  ),
+  downgradeCheckTimeMs: option(
+    'downgrade-check-time',
+    5000,
+    duration,
+    'Interval between checks on a running downgrade. 0 turns them off.',
+  ),
+  bootstrapDefragThresholdMegabytes: option(
+    'bootstrap-defrag-threshold-megabytes',
+    0,
+    uint,
+    'Defragment at startup if that frees at least this many megabytes. 0 turns it off.',
+  ),
+};
+
+/** Flags that help a member that crashes at every start. See docs/how-to/recovery.md. etcd has none of them. */
+export const recovery = {
+  autoRepair: option(
+    'auto-repair',
+    true,
+    boolean,
+    'Rebuild this member from its peers if its files are damaged or its data differs from a majority.',
+  ),
+  scrubIntervalMs: option(
+    'scrub-interval',
+    3_600_000,
+    ownDuration,
+    'Pause between background scrubs of all files. 0 turns them off.',
+  ),
+  hashCheckIntervalMs: option(
+    'hash-check-interval',
+    60_000,
+    ownDuration,
+    'Interval at which this member compares its data with the others, to repair itself. 0 turns that off.',
+  ),
+  plainIndex: option(
+    'plain-index',
+    false,
+    boolean,
+    'Use a simpler, slower key index, if the usual index crashes this member.',
+  ),
+  skipEntries: option(
+    'skip-entries',
+    none,
+    entryMarks,
+    'Committed requests to leave out because they crash every member, named as in the log. Use the same value on all members.',
+  ),
+};
+
+export const unsafe = {
+  unsafeNoFsync: option('unsafe-no-fsync', false, boolean, 'Disable fsync. A crash then loses acknowledged writes.'),
+  forceNewCluster: option(
+    'force-new-cluster',
+    false,
+    boolean,
+    'Remove all other members and continue as a cluster of one.',
+  ),
+};

@@ -1,0 +1,51 @@
+/** Options of a server that is no member, but forwards to the members of a cluster. etcd has them until 3.5. */
+import { parsed } from '../../../base/go-text.js';
+import { option } from './option.js';
+import { oneOf, uint, type ValueType } from './value-types.js';
+
+const words = oneOf(['off', 'readonly', 'on']);
+/** In YAML, `on` and `off` are booleans unless they are quoted. */
+const mode: ValueType<string> = {
+  ...words,
+  fromFile: (value, fallback) =>
+    typeof value === 'boolean' ? parsed(value ? 'on' : 'off') : words.fromFile(value, fallback),
+};
+
+export const proxy = {
+  proxy: option(
+    'proxy',
+    'off',
+    mode,
+    'Forward HTTP requests to the initial cluster instead of joining it: "on", "readonly" (only GET) or "off".',
+  ),
+  proxyFailureWaitMs: option(
+    'proxy-failure-wait',
+    5000,
+    uint,
+    'Milliseconds before the proxy retries a failed member.',
+  ),
+  proxyRefreshIntervalMs: option(
+    'proxy-refresh-interval',
+    30_000,
+    uint,
+    "Milliseconds between refreshes of the proxy's member list.",
+  ),
+  proxyDialTimeoutMs: option(
+    'proxy-dial-timeout',
+    1000,
+    uint,
+    'Timeout in milliseconds for connecting to a member. 0 means no limit.',
+  ),
+  proxyWriteTimeoutMs: option(
+    'proxy-write-timeout',
+    5000,
+    uint,
+    'Timeout in milliseconds for writing a request to a member. 0 means no limit.',
+  ),
+  proxyReadTimeoutMs: option(
+    'proxy-read-timeout',
+    0,
+    uint,
+    "Timeout in milliseconds for reading a member's response. 0 means no limit, which long polls need.",
+  ),
+};

@@ -1,0 +1,237 @@
+/**
+ * Types of option values. A type parses a value from a flag or environment variable, reads it from the configuration
+ * file, and prints it.
+ *
+ * Errors use Go's wording for the reason. The caller adds the name of the flag or key.
+ */
+
+import {
+  type Parsed,
+  parseBoolean,
+  parseDurationMs,
+  parsed,
+  parseInteger,
+  printDuration,
+  quote,
+  refused,
+} from '../../../base/go-text.js';
+import { parseUrls } from '../../../base/urls.js';
+import { isEntryMark } from '../../../member/entry-mark.js';
+import { type FeatureGates, parseFeatureGates, printFeatureGates } from '../feature-gates.js';
+
+export interface ValueType<T> {
+  /** The Go type, as named in errors about the configuration file. */
+  readonly goType: string;
+  /**
+   * Whether etcd's configuration file holds this value as a string that is parsed like a flag. Errors then name a
+   * different struct.
+   */
+  readonly textInFile: boolean;
+  /** Whether a flag of this type may have no value. */
+  readonly boolean: boolean;
+  parse(text: string, fallback: T): Parsed<T>;
+  /** An error says only what was found: `string`, `number -1`, `array`. */
+  fromFile(value: unknown, fallback: T): Parsed<T>;
+  print(value: T): string;
+}
+
+/** The name of a JSON value's type in Go's errors. */
+export function jsonKind(value: unknown): string {
+  if (Array.isArray(value)) return 'array';
+  if (typeof value === 'bigint') return 'number';
+  return value !== null && typeof value === 'object'
+    ? 'object'
+    : value === true || value === false
+      ? 'bool'
+      : typeof value;
+}
+
+const mismatch = (value: unknown) => refused(jsonKind(value));
+
+/** A type whose value is a string in the configuration file too. */
+function textual<T>(
+  goType: string,
+  textInFile: boolean,
+  parse: ValueType<T>['parse'],
+  print: ValueType<T>['print'],
+): ValueType<T> {
+  const fromFile = (value: unknown, fallback: T) =>
+    typeof value === 'string' ? parse(value, fallback) : mismatch(value);
+  return { goType, textInFile, boolean: false, parse, fromFile, print };
+}
+
+export const text: ValueType<string> = textual('string', false, parsed, (value) => value);
+
+export const boolean: ValueType<boolean> = {
+  goType: 'bool',
+  textInFile: false,
+  boolean: true,
+  parse: (text) => {
+    const value = parseBoolean(text);
+    return value === undefined ? refused('parse error') : parsed(value);
+  },
+  fromFile: (value) => (typeof value === 'boolean' ? parsed(value) : mismatch(value)),
+  print: String,
+};
+
+function wholeNumber(value: unknown, min: bigint, max: bigint): Parsed<number> {
+  if (typeof value !== 'number' && typeof value !== 'bigint') return mismatch(value);
+  const fits = Number.isInteger(Number(value)) && value >= min && value <= max;
+  return fits ? parsed(Number(value)) : refused(`number ${value}`);
+}
+
+function integer(goType: string, min: bigint, max: bigint): ValueType<number> {
+  return {
+    goType,
+    textInFile: false,
+    boolean: false,
+    parse: (text) => parseInteger(text, { min, max }),
+    fromFile: (value) => wholeNumber(value, min, max),
+    print: String,
+  };
+}
+
+export const int = integer('int', -(2n ** 63n), 2n ** 63n - 1n);
+export const int64 = integer('int64', -(2n ** 63n), 2n ** 63n - 1n);
+export const uint = integer('uint', 0n, 2n ** 64n - 1n);
+export const uint64 = integer('uint64', 0n, 2n ** 64n - 1n);
+
+const uint32Strict = integer('uint32', 0n, 2n ** 32n - 1n);
+/** The only integer flag whose errors carry `strconv`'s own text. */
+export const uint32: ValueType<number> = {
+  ...uint32Strict,
+  parse: (text, fallback) => {
+    const value = uint32Strict.parse(text, fallback);
+    if (value.ok) return value;
+    const why = value.why === 'parse error' ? 'invalid syntax' : value.why;
+    return refused(`strconv.ParseUint: parsing ${quote(text)}: ${why}`);
+  },
+};
+
+/**
+ * A duration in milliseconds, possibly fractional. In the configuration file it is a text as in a flag, or a whole number
+ * of nanoseconds. etcd takes only the latter.
+ */
+export const duration: ValueType<number> = {
+  goType: 'time.Duration',
+  textInFile: false,
+  boolean: false,
+  parse: (text) => {
+    const ms = parseDurationMs(text);
+    return ms === undefined ? refused('parse error') : parsed(ms);
+  },
+  fromFile: (value) => {
+    const ms = typeof value === 'string' ? parseDurationMs(value) : undefined;
+    if (ms !== undefined) return parsed(ms);
+    const ns = int64.fromFile(value, 0);
+    return ns.ok ? parsed(ns.value / 1e6) : ns;
+  },
+  print: printDuration,
+};
+
+/** The same for options that etcd does not have. Their errors can name the units. */
+export const ownDuration: ValueType<number> = {
+  ...duration,
+  textInFile: true,
+  parse: (text) => {
+    const ms = parseDurationMs(text);
+    if (ms !== undefined) return parsed(ms);
+    const days = /^(\d+)d$/.exec(text)?.[1];
+    const example = days === undefined ? 'as in 90s or 1h30m' : `so write ${24 * Number(days)}h`;
+    return refused(`a duration needs one of the units ms, s, m and h, ${example}`);
+  },
+  fromFile: (value, fallback) =>
+    typeof value === 'string' ? ownDuration.parse(value, fallback) : duration.fromFile(value, fallback),
+};
+
+/** An empty string keeps the previous value. */
+export const urls: ValueType<readonly string[]> = textual(
+  'string',
+  true,
+  (text, fallback) => (text === '' ? parsed(fallback) : parseUrls(text)),
+  (value) => value.join(','),
+);
+
+/** Origins that browsers may call from: `*` or a list of URLs. */
+export const origins: ValueType<readonly string[]> = textual(
+  'string',
+  true,
+  (text) => (text === '*' ? parsed(['*']) : parseUrls(text)),
+  (value) => value.join(','),
+);
+
+const splitList = (text: string): readonly string[] => (text === '' ? [] : text.split(','));
+const isTexts = (value: unknown): value is string[] =>
+  Array.isArray(value) && value.every((item) => typeof item === 'string');
+
+/** A real list in the configuration file, and comma-separated elsewhere. */
+function listOf(parse: (text: string) => readonly string[]): ValueType<readonly string[]> {
+  return {
+    goType: '[]string',
+    textInFile: false,
+    boolean: false,
+    parse: (text) => parsed(parse(text)),
+    fromFile: (value) => {
+      if (!Array.isArray(value)) return mismatch(value);
+      const items: unknown[] = value.map((item) => item ?? '');
+      return isTexts(items) ? parsed(items) : mismatch(items.find((item) => typeof item !== 'string'));
+    },
+    print: (value) => value.join(','),
+  };
+}
+
+export const texts = listOf(splitList);
+export const uniqueTexts = listOf((text) => [...new Set(text.split(','))].sort());
+/** Log entries, named as in `entry-mark.ts`. */
+export const entryMarks: ValueType<readonly string[]> = textual(
+  'string',
+  true,
+  (text) => {
+    const stranger = splitList(text).find((mark) => !isEntryMark(mark));
+    return stranger === undefined
+      ? parsed(splitList(text))
+      : refused(`${quote(stranger)} is not INDEX:CHECKSUM, as the log names an entry`);
+  },
+  (value) => value.join(','),
+);
+export const hostNames: ValueType<readonly string[]> = textual(
+  'string',
+  true,
+  (text) => parsed([...new Set(text.split(','))].sort()),
+  (value) => value.join(','),
+);
+
+/** One of several words. The configuration file accepts any string, which `validate.ts` checks later. */
+export function oneOf(words: readonly string[]): ValueType<string> {
+  return {
+    ...text,
+    parse: (word) => (words.includes(word) ? parsed(word) : refused('invalid value')),
+    fromFile: (value) => (typeof value === 'string' ? parsed(value) : mismatch(value)),
+  };
+}
+
+/** The same for options that etcd does not have. Their errors can name the words, also in the configuration file. */
+export const wordOf = <Word extends string>(words: readonly Word[]): ValueType<Word> =>
+  textual(
+    'string',
+    true,
+    (given) => {
+      const word = words.find((each) => each === given);
+      return word === undefined ? refused(`${quote(given)} is not one of ${words.join(', ')}`) : parsed(word);
+    },
+    (value) => value,
+  );
+
+/** A comma-separated list of allowed words. */
+export function someOf(words: readonly string[], goType: string): ValueType<string> {
+  return {
+    ...oneOf(words),
+    goType,
+    parse: (list) => {
+      const stranger = list.split(',').find((word) => !words.includes(word));
+      return stranger === undefined ? parsed(list) : refused(`invalid value ${quote(stranger)}`);
+    },
+  };
+}
+
+export const features: ValueType<FeatureGates> = textual('string', true, parseFeatureGates, printFeatureGates);

@@ -1,0 +1,28 @@
+/**
+ * Parses `--auto-compaction-mode` and `--auto-compaction-retention` together, because the mode decides whether an
+ * integer means hours or revisions.
+ */
+import { type Parsed, parseDurationMs, parsed, refused, wrongDuration } from '../../../base/go-text.js';
+import type { AutoCompaction } from '../../../mvcc/auto-compaction.js';
+import type { Config } from '../options.js';
+
+const hourMs = 3_600_000;
+const nanosecondsPerMs = 1e6;
+
+/** Returns undefined if automatic compaction is off. */
+export function autoCompactionOf(
+  config: Pick<Config, 'autoCompactionMode' | 'autoCompactionRetention'>,
+): Parsed<AutoCompaction | undefined> {
+  const { autoCompactionMode: mode } = config;
+  const text = config.autoCompactionRetention || '0';
+  const isCount = /^\+?\d+$/.test(text);
+  const durationMs = isCount ? 0 : parseDurationMs(text);
+  if (durationMs === undefined) return refused(`error parsing CompactionRetention: ${wrongDuration(text)}`);
+  if (mode === 'revision') {
+    // etcd reads a duration in this mode as its number of nanoseconds.
+    const retention = isCount ? Number(text) : durationMs * nanosecondsPerMs;
+    return parsed(retention > 0 ? { mode, retention } : undefined);
+  }
+  const retentionMs = isCount ? Number(text) * hourMs : durationMs;
+  return parsed(retentionMs > 0 ? { mode: 'periodic', retentionMs } : undefined);
+}

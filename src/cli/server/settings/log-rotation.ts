@@ -1,0 +1,80 @@
+/** Reads `--log-rotation-config-json`, with the keys of lumberjack and the errors of etcd. */
+import { type Parsed, parsed, refused } from '../../../base/go-text.js';
+import type { Rotation } from '../../../host/logging/old-log-files.js';
+
+const streams: readonly string[] = ['default', 'stderr', 'stdout'];
+const megabyte = 1 << 20;
+const defaultMegabytes = 100;
+
+/** Go's names of the keys' types. */
+const types = {
+  maxsize: 'int',
+  maxage: 'int',
+  maxbackups: 'int',
+  localtime: 'bool',
+  compress: 'bool',
+  // Accepted, but --log-outputs names the file.
+  filename: 'string',
+} as const;
+type Key = keyof typeof types;
+
+export function readRotation(targets: readonly string[], json: string): Parsed<Rotation> {
+  const files = targets.filter((target) => !streams.includes(target)).length;
+  if (files > 1 || (files === 0 && targets.length === 1)) {
+    return refused('--log-outputs requires a single file path when --log-rotate-config-json is defined');
+  }
+  let config: unknown;
+  try {
+    config = JSON.parse(json);
+  } catch (cause) {
+    return refused(`improperly formatted log rotation config: ${syntaxText(json, cause)}`);
+  }
+  const mismatch = mismatchOf(config);
+  if (mismatch !== undefined) return refused(`invalid log rotation config: json: cannot unmarshal ${mismatch}`);
+  return parsed(rotationOf(new Map(entriesOf(config))));
+}
+
+function rotationOf(values: ReadonlyMap<string, unknown>): Rotation {
+  const number = (key: Key) => Number(values.get(key) ?? 0);
+  return {
+    bytesMax: (number('maxsize') || defaultMegabytes) * megabyte,
+    filesMax: number('maxbackups'),
+    daysMax: number('maxage'),
+    localTime: values.get('localtime') === true,
+    compress: values.get('compress') === true,
+  };
+}
+
+/** As in Go, the case of the keys does not matter, and `null` leaves the default. */
+const entriesOf = (config: unknown): (readonly [string, unknown])[] =>
+  Object.entries(config ?? {}).map(([key, value]) => [key.toLowerCase(), value]);
+
+function mismatchOf(config: unknown): string | undefined {
+  if (typeof config !== 'object' || Array.isArray(config))
+    return `${typeName(config)} into Go value of type embed.logRotationConfig`;
+  for (const [key, value] of entriesOf(config)) {
+    const type = Object.hasOwn(types, key) ? types[key as Key] : undefined;
+    if (type === undefined || value === null || fits(value, type)) continue;
+    const found = type === 'int' && typeof value === 'number' ? `number ${value}` : typeName(value);
+    return `${found} into Go struct field logRotationConfig.Logger.${key} of type ${type}`;
+  }
+  return undefined;
+}
+
+function fits(value: unknown, type: (typeof types)[Key]): boolean {
+  if (type === 'int') return Number.isSafeInteger(value);
+  return typeof value === (type === 'bool' ? 'boolean' : 'string');
+}
+
+function typeName(value: unknown): string {
+  if (Array.isArray(value)) return 'array';
+  return typeof value === 'boolean' ? 'bool' : typeof value;
+}
+
+/** Go's text. It is exact for a text that ends too early, and for one that is no JSON at all. */
+function syntaxText(json: string, cause: unknown): string {
+  const [, position] = /position (\d+)/.exec(cause instanceof Error ? cause.message : '') ?? [];
+  const wrong = json.charAt(Number(position ?? json.search(/\S/)));
+  if (wrong === '') return 'unexpected end of JSON input';
+  return `invalid character ${wrong === "'" ? "'\\''" : `'${wrong}'`} looking for beginning of value`;
+}

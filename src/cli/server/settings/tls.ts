@@ -1,0 +1,92 @@
+/** Turns the security options into the TLS settings of a member. */
+import type { Logger } from '../../../base/logger.js';
+import { ownCertificate } from '../../../host/credentials/own-certificate.js';
+import { addressOfUrl } from '../../../net/address.js';
+import { type FileOrContent, pathOf } from '../../../net/file-backed.js';
+import {
+  hasCertificate,
+  requiresCertificates,
+  type TlsSettings,
+  type TlsVersion,
+} from '../../../net/tls/tls-settings.js';
+import type { Config } from '../options.js';
+
+/** Makes the certificates of `--auto-tls` and `--peer-auto-tls` if there are none yet. */
+export function tlsOf(config: Config, log: Logger): Record<'client' | 'peer', TlsSettings> {
+  const peer = peerSettings(config);
+  const client = clientSettings(config);
+  return {
+    peer: config.peerAutoTls ? selfCertified('peer', peer, config, log) : peer,
+    client: config.autoTls ? selfCertified('client', client, config, log) : client,
+  };
+}
+
+function selfCertified(traffic: 'client' | 'peer', given: TlsSettings, config: Config, log: Logger): TlsSettings {
+  if (hasCertificate(given)) {
+    log.warn(`ignoring ${traffic} auto TLS since certs given`);
+    return given;
+  }
+  const urls =
+    traffic === 'peer' ? config.listenPeerUrls : [...config.listenClientUrls, ...config.listenClientHttpUrls];
+  const hosts = urls.map(addressOfUrl).flatMap(({ host }) => (host === '' ? [] : [host]));
+  const { dataDir, selfSignedCertValidity: validityYears } = config;
+  const files = ownCertificate({ dataDir, traffic, hosts: [...new Set(hosts)], validityYears }, log);
+  if (traffic === 'client') return { ...given, ...files };
+  // Members cannot verify each other, so no other setting applies, as in etcd.
+  if (requiresCertificates(given))
+    log.warn('ignoring peer client cert auth since each member signs its own certificate');
+  return { ...sharedSettings(config), ...files, isSelfSigned: true };
+}
+
+/** Logs the settings of one side as etcd does, if it has a certificate. */
+export function logTls(traffic: 'client' | 'peer', tls: TlsSettings, log: Logger): void {
+  if (!hasCertificate(tls)) return;
+  const shown = (path: FileOrContent | undefined) => pathOf(path) ?? '';
+  const info = [
+    `cert = ${shown(tls.cert)}, key = ${shown(tls.key)}`,
+    `client-cert=${shown(tls.clientCert)}, client-key=${shown(tls.clientKey)}, trusted-ca = ${shown(tls.ca)}`,
+    `client-cert-auth = ${tls.requestCert === true}, crl-file = ${shown(tls.crl)}`,
+  ];
+  log.info(`starting with ${traffic} TLS`, { 'tls-info': info.join(', '), 'cipher-suites': tls.cipherSuites });
+}
+
+function clientSettings(config: Config): TlsSettings {
+  return {
+    ...sharedSettings(config),
+    cert: file(config.certFile),
+    key: file(config.keyFile),
+    ca: file(config.trustedCaFile),
+    requestCert: config.clientCertAuth,
+    crl: file(config.clientCrlFile),
+    allowedCommonNames: config.clientCertAllowedCn,
+    allowedHosts: config.clientCertAllowedHostname,
+    clientCert: file(config.clientCertFile),
+    clientKey: file(config.clientKeyFile),
+  };
+}
+
+function peerSettings(config: Config): TlsSettings {
+  return {
+    ...sharedSettings(config),
+    cert: file(config.peerCertFile),
+    key: file(config.peerKeyFile),
+    ca: file(config.peerTrustedCaFile),
+    requestCert: config.peerClientCertAuth,
+    crl: file(config.peerCrlFile),
+    allowedCommonNames: config.peerCertAllowedCn,
+    allowedHosts: config.peerCertAllowedHostname,
+    clientCert: file(config.peerClientCertFile),
+    clientKey: file(config.peerClientKeyFile),
+    skipAddressCheck: config.peerSkipClientSanVerification,
+  };
+}
+
+function sharedSettings({ cipherSuites, tlsMinVersion, tlsMaxVersion }: Config): TlsSettings {
+  return { cipherSuites, minVersion: version(tlsMinVersion), maxVersion: version(tlsMaxVersion) };
+}
+
+const file = (path: string): string | undefined => (path === '' ? undefined : path);
+
+function version(name: string): TlsVersion | undefined {
+  return name === 'TLS1.2' ? 'TLSv1.2' : name === 'TLS1.3' ? 'TLSv1.3' : undefined;
+}

@@ -1,0 +1,46 @@
+/** Sets up the traces of calls from the options for distributed tracing. */
+import { getRandomValues } from 'node:crypto';
+import type { Bytes } from '../../../base/bytes.js';
+import type { Logger } from '../../../base/logger.js';
+import { productVersion } from '../../../base/version.js';
+import { TraceExporter } from '../../../client/trace-exporter.js';
+import { SpanBatch } from '../../../wire/traces/span-batch.js';
+import { Tracer } from '../../../wire/traces/tracer.js';
+import type { Config } from '../options.js';
+
+export interface Tracing {
+  readonly tracer: Tracer;
+  /** Sends the last spans. */
+  close(): Promise<void>;
+}
+
+/** Returns undefined if tracing is off. */
+export function tracingOf(config: Config, log: Logger): Tracing | undefined {
+  if (!config.enableDistributedTracing) return undefined;
+  const { distributedTracingServiceName: name, distributedTracingInstanceId: id } = config;
+  const resource = { 'service.name': name, ...(id !== '' && { 'service.instance.id': id }) };
+  const batch = new SpanBatch(resource, { name: 'quorate', version: productVersion });
+  const exporter = new TraceExporter({ address: config.distributedTracingAddress, batch, log });
+  const tracer = new Tracer({
+    samplesPerMillion: config.distributedTracingSamplingRate,
+    nowMs: () => performance.timeOrigin + performance.now(),
+    randomBytes: pooledRandomBytes(),
+    ended: (span) => exporter.add(span),
+  });
+  log.info('distributed tracing setup enabled');
+  return { tracer, close: () => exporter.close() };
+}
+
+/** Draws from the system for many ids at once, because each draw costs as much as the span that needs it. */
+function pooledRandomBytes(): (length: number) => Bytes {
+  const pool = new Uint8Array(4096);
+  let at = pool.length;
+  return (length) => {
+    if (at + length > pool.length) {
+      getRandomValues(pool);
+      at = 0;
+    }
+    at += length;
+    return pool.slice(at - length, at);
+  };
+}

@@ -1,0 +1,85 @@
+/** Reads the server's command line. */
+import { type Parsed, parseBoolean, parsed, refused } from '../../../base/go-text.js';
+import { invalidValueText, scanFlags, splitFlag } from '../../go-flags.js';
+import { oldFlags } from '../options/old-options.js';
+import { anyOption, ignoredFlags, type OptionName, optionNames } from '../options.js';
+import { GivenOptions } from './given-options.js';
+import { flagMeantBy } from './hints.js';
+
+/** Flags that are not options of a member: they select an action or the configuration file. */
+type ModeFlags = { configFile: string; version: boolean; checkConfig: boolean };
+
+export type CommandLine =
+  | ({
+      readonly kind: 'flags';
+      /** What could be read. */
+      readonly given: GivenOptions;
+      /** Everything that could not be read, in order. etcd stops at the first. */
+      readonly faults: readonly CommandLineFault[];
+      /** The first argument after the flags. The server accepts none. */
+      readonly stray: string | undefined;
+      /** What was probably meant by it. */
+      readonly meant: string | undefined;
+      /** The arguments after it. */
+      readonly rest: readonly string[];
+    } & Readonly<ModeFlags>)
+  | { readonly kind: 'help' };
+
+export type CommandLineFault = { readonly message: string; readonly meant: string | undefined };
+
+const byFlag: ReadonlyMap<string, OptionName> = new Map(optionNames.map((name) => [anyOption(name).flag, name]));
+const switches = { version: 'version', 'check-config': 'checkConfig' } as const;
+const ignored = new Set(ignoredFlags);
+
+export function parseCommandLine(argv: readonly string[], given = new GivenOptions()): CommandLine {
+  const mode: ModeFlags = { configFile: '', version: false, checkConfig: false };
+  const faults: CommandLineFault[] = [];
+  const { flags, args } = scanFlags(argv, (name) => (isKnown(name) ? isBoolean(name) : undefined));
+  for (const flag of flags) {
+    if (flag.ok) {
+      const { name, value } = flag;
+      const read = setFlag(name, value, given, mode);
+      if (!read.ok)
+        faults.push({ message: invalidValueText(name, value, read.why, isBoolean(name)), meant: read.meant });
+    } else {
+      const name = flag.unknownName;
+      if (faults.length === 0 && (name === 'help' || name === 'h')) return { kind: 'help' };
+      faults.push({ message: flag.why, meant: name && flagMeantBy(name) });
+    }
+  }
+  const [stray, ...rest] = args;
+  return { kind: 'flags', given, faults, ...mode, stray, meant: valueApart(argv, argv.length - args.length), rest };
+}
+
+/** `--pre-vote false` sets the flag to true, and `false` is left over. */
+function valueApart(argv: readonly string[], at: number): string | undefined {
+  const [flag, value] = [argv[at - 1] ?? '', argv[at] ?? ''];
+  const isValue = parseBoolean(value) !== undefined && isBoolean(splitFlag(flag).name);
+  return isValue && !flag.includes('=') ? `${flag}=${value}` : undefined;
+}
+
+const isSwitch = (flag: string): flag is keyof typeof switches => Object.hasOwn(switches, flag);
+
+function isKnown(flag: string): boolean {
+  return byFlag.has(flag) || oldFlags.has(flag) || ignored.has(flag) || isSwitch(flag) || flag === 'config-file';
+}
+
+function isBoolean(flag: string): boolean {
+  const name = byFlag.get(flag);
+  const option = name === undefined ? oldFlags.get(flag) : anyOption(name);
+  return option?.type.boolean ?? (isSwitch(flag) || ignored.has(flag));
+}
+
+function setFlag(flag: string, value: string, given: GivenOptions, mode: ModeFlags): Parsed<unknown> {
+  const name = byFlag.get(flag);
+  if (name !== undefined) return given.read(name, value, `--${flag}`);
+  const old = oldFlags.get(flag);
+  if (old !== undefined) return given.readOld(old, value, `--${flag}`);
+  if (flag === 'config-file') mode.configFile = value;
+  if (isSwitch(flag)) {
+    const on = parseBoolean(value);
+    if (on === undefined) return refused('parse error');
+    mode[switches[flag]] = on;
+  }
+  return parsed(value);
+}

@@ -1,0 +1,112 @@
+/**
+ * Reads `ETCD_*` and `QUORATE_*` variables. Each sets the option of its flag, unless the flag itself was given.
+ *
+ * Two variables for one option, or a variable next to its own flag, are refused, because one of the two would be ignored
+ * silently.
+ */
+
+import { quote } from '../../../base/go-text.js';
+import { hidden, redactValue } from '../../../base/redact.js';
+import { oldFlags } from '../options/old-options.js';
+import {
+  anyOption,
+  environmentNames,
+  environmentPrefixOf,
+  ignoredFlags,
+  type OptionName,
+  optionNames,
+} from '../options.js';
+import type { Note } from '../validation/note.js';
+import type { GivenOptions } from './given-options.js';
+import { variableMeantBy } from './hints.js';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export type EnvironmentRead = {
+  readonly notes: readonly Note[];
+  /** Variables that set what a flag or another variable sets. Each is fatal. */
+  readonly conflicts: readonly Note[];
+  /** The values that could not be parsed. */
+  readonly errors: readonly VariableError[];
+};
+
+type VariableError = { readonly why: string; readonly meant?: string | undefined };
+
+type Slot = { readonly flag: string; readonly option: OptionName | undefined };
+
+/** Sorted by name, because Go visits flags in this order. */
+const slots: readonly Slot[] = [
+  ...optionNames.map((option) => ({ flag: anyOption(option).flag, option })),
+  ...[...oldFlags.keys(), ...ignoredFlags, 'config-file'].map((flag) => ({ flag, option: undefined })),
+].sort((a, b) => (a.flag < b.flag ? -1 : 1));
+
+/** Returns the variables of a flag that have a value. */
+const setVariables = (environment: Environment, flag: string): readonly string[] =>
+  environmentNames(flag).filter((variable) => environment[variable]);
+
+/** Returns the path in `ETCD_CONFIG_FILE` or `QUORATE_CONFIG_FILE`, if there is one. */
+export function configFileIn(environment: Environment): string | undefined {
+  const [variable = ''] = setVariables(environment, 'config-file');
+  return environment[variable];
+}
+
+/** Adds the options from the environment to `given`, which holds those of the command line. */
+export function readEnvironment(environment: Environment, given: GivenOptions): EnvironmentRead {
+  const notes: Note[] = [];
+  const flagged = new Set(given.flags.flatMap(environmentNames));
+  const used = new Set<string>();
+  const conflicts: Note[] = [];
+  const errors: VariableError[] = [];
+  // Images and build scripts set these for purposes of their own.
+  for (const key of setVariables(environment, 'version')) {
+    const fields = { key, value: environment[key] ?? '' };
+    notes.push({ level: 'warn', msg: 'cannot set special environment variable', fields });
+    used.add(key);
+  }
+  for (const { flag, option } of slots) {
+    const [variable, other] = setVariables(environment, flag);
+    if (variable === undefined || flagged.has(variable)) continue;
+    if (other !== undefined) {
+      conflicts.push(bothSet(variable, other));
+      used.add(other);
+    }
+    const value = environment[variable] ?? '';
+    used.add(variable);
+    const old = oldFlags.get(flag);
+    const read =
+      option === undefined ? old && given.readOld(old, value, variable) : given.read(option, value, variable);
+    if (read?.ok === false) {
+      errors.push({
+        why: `invalid value ${quote(redactValue(variable, value))} for ${variable}: ${read.why}`,
+        meant: read.meant,
+      });
+      continue;
+    }
+    const fields = { 'variable-name': variable, 'variable-value': redactValue(variable, value) };
+    notes.push({ level: 'info', msg: 'recognized and used environment variable', fields });
+  }
+  for (const [variable, value] of Object.entries(environment)) {
+    if (used.has(variable)) continue;
+    if (flagged.has(variable))
+      conflicts.push({ level: 'fatal', msg: shadowed, fields: { 'environment-variable': variable } });
+    else if (environmentPrefixOf(variable) !== undefined) notes.push(unrecognized(variable, value));
+  }
+  return { notes, conflicts, errors };
+}
+
+/** Charts and images keep passwords in variables of their own. So a value is shown only if its option can be guessed. */
+function unrecognized(variable: string, value = ''): Note {
+  const meant = variableMeantBy(variable);
+  const shown = meant === undefined && value !== '' ? hidden : redactValue(meant ?? '', redactValue(variable, value));
+  const fields = { 'environment-variable': `${variable}=${shown}`, 'did-you-mean': meant };
+  return { level: 'warn', msg: 'unrecognized environment variable', fields };
+}
+
+const bothSet = (...variables: readonly string[]): Note => ({
+  level: 'fatal',
+  msg: 'two environment variables set the same option; unset one of them',
+  fields: { 'environment-variables': variables },
+});
+
+const shadowed =
+  'conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))';

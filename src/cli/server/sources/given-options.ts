@@ -1,0 +1,85 @@
+/**
+ * The options that were set, and by what: a flag, an environment variable or the configuration file. All others have
+ * their defaults, or follow from these.
+ */
+import { type Parsed, parsed } from '../../../base/go-text.js';
+import type { OldOption } from '../options/old-options.js';
+import { anyOption, type Config, defaultConfig, type OptionName } from '../options.js';
+
+/** An option of an older etcd. `key` is set if it is from the configuration file. */
+export type OldSetting = {
+  readonly option: OldOption;
+  readonly value: unknown;
+  readonly origin: string;
+  readonly key?: string;
+};
+
+export class GivenOptions {
+  readonly #values = new Map<OptionName, unknown>();
+  readonly #origins = new Map<OptionName, string>();
+  readonly #texts = new Map<OptionName, readonly string[]>();
+  readonly #old = new Map<string, OldSetting>();
+  /** The options that were given a value which could not be parsed. */
+  readonly unread: OptionName[] = [];
+
+  has(name: OptionName): boolean {
+    return this.#values.has(name);
+  }
+
+  /** Parses the value of a flag or variable. An empty list of URLs keeps the earlier value. */
+  read(name: OptionName, text: string, origin: string): Parsed<unknown> {
+    const { type, fallback } = anyOption(name);
+    const result = type.parse(text, this.has(name) ? this.#values.get(name) : fallback);
+    if (result.ok) this.set(name, result.value, origin, text);
+    else this.unread.push(name);
+    return result.ok ? parsed(result.value) : result;
+  }
+
+  /** The same for an old flag or its variable. */
+  readOld(option: OldOption, text: string, origin: string): Parsed<unknown> {
+    const result = option.type.parse(text, undefined);
+    if (result.ok) this.setOld({ option, value: result.value, origin });
+    return result;
+  }
+
+  /** As with any flag, the last of several values counts. */
+  setOld(setting: OldSetting): void {
+    this.#old.set(setting.key ?? setting.origin, setting);
+  }
+
+  /** `translate.ts` turns these into options of today. */
+  get old(): readonly OldSetting[] {
+    return [...this.#old.values()];
+  }
+
+  /** The texts that the option's value was parsed from. */
+  textsOf(name: OptionName): readonly string[] {
+    return this.#texts.get(name) ?? [];
+  }
+
+  unset(name: OptionName): void {
+    this.#values.delete(name);
+    this.#origins.delete(name);
+  }
+
+  set(name: OptionName, value: unknown, origin: string, text?: string): void {
+    if (text !== undefined) this.#texts.set(name, [...this.textsOf(name), text]);
+    this.#values.set(name, value);
+    this.#origins.set(name, origin);
+  }
+
+  /** `--name`, `ETCD_NAME` or the path of the file. */
+  get origins(): ReadonlyMap<OptionName, string> {
+    return this.#origins;
+  }
+
+  get flags(): readonly string[] {
+    const old = this.old.flatMap(({ option }) => option.flag ?? []);
+    return [...[...this.#values.keys()].map((name) => anyOption(name).flag), ...old];
+  }
+
+  /** The options with the defaults of those that were not set. */
+  get config(): Config {
+    return { ...defaultConfig(), ...Object.fromEntries(this.#values) };
+  }
+}

@@ -1,0 +1,27 @@
+/** Guesses which option was meant by a name that is none. */
+import { nearest } from '../../../base/nearest.js';
+import { featureNames } from '../feature-gates.js';
+import { anyOption, environmentName, environmentPrefixOf, optionNames } from '../options.js';
+
+const flags = optionNames.map((name) => anyOption(name).flag);
+
+/** Until etcd 3.5, this prefix marked options that later got a plain name, or became a feature gate. */
+const experimental = /^experimental-/;
+
+/** `listen-client-url` -> `--listen-client-urls`. */
+export function flagMeantBy(name: string): string | undefined {
+  const plain = name.replace(experimental, '');
+  const gate = plain === name ? undefined : nearest(plain.replace(/^enable-|-enabled$/g, ''), featureNames);
+  const flag = gate === undefined ? nearest(plain, flags) : `feature-gates=${gate}=true`;
+  return flag && `--${flag}`;
+}
+
+/** `ETCD_LISTEN_CLIENT_URL` -> `ETCD_LISTEN_CLIENT_URLS`. */
+export function variableMeantBy(variable: string): string | undefined {
+  const prefix = environmentPrefixOf(variable) ?? '';
+  const name = variable.slice(prefix.length).toLowerCase().replaceAll('_', '-');
+  const [, flag, value = ''] = /^--([^=]+)(.*)$/.exec(flagMeantBy(name) ?? '') ?? [];
+  const meant = flag && environmentName(flag, prefix) + value;
+  // An option's own variable gets here if it is empty.
+  return meant === variable ? undefined : meant;
+}

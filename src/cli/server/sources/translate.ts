@@ -1,0 +1,104 @@
+/** Turns the options of older versions of etcd into today's. `old-options.ts` has the table. */
+import { redactValue } from '../../../base/redact.js';
+import { type FeatureName, featureEnabled, namedGates } from '../feature-gates.js';
+import { oldValues } from '../options/old-options.js';
+import { anyOption, environmentName, environmentPrefixOf, type OptionName } from '../options.js';
+import type { Note } from '../validation/note.js';
+import type { GivenOptions, OldSetting } from './given-options.js';
+
+export type Translation = {
+  /** The old setting, as it was written. */
+  readonly given: string;
+} & ({ readonly use: string } | { readonly ignoredBecause: string });
+
+export type Translated = { readonly translations: readonly Translation[]; readonly errors: readonly string[] };
+type Step = Translation | { readonly error: string };
+
+/** Sets in `given` the options that its old ones stand for. */
+export function translate(given: GivenOptions): Translated {
+  const steps = [...given.old.flatMap((setting) => apply(setting, given) ?? []), ...dropOldValues(given)];
+  return {
+    translations: steps.flatMap((step) => ('error' in step ? [] : [step])),
+    errors: steps.flatMap((step) => ('error' in step ? [step.error] : [])),
+  };
+}
+
+/** Returns one warning about all old options, or none. */
+export function oldOptionsWarning(translations: readonly Translation[]): readonly Note[] {
+  if (translations.length === 0) return [];
+  const list = (texts: readonly string[]) => texts.join('; ') || undefined;
+  const fields = {
+    renamed: list(translations.flatMap((each) => ('use' in each ? `${each.given} is now ${each.use}` : []))),
+    ignored: list(
+      translations.flatMap((each) => ('use' in each ? [] : `${each.given} has no effect (${each.ignoredBecause})`)),
+    ),
+  };
+  return [{ level: 'warn', msg: 'accepted options of an older etcd', fields }];
+}
+
+function apply(setting: OldSetting, given: GivenOptions): Step | undefined {
+  const { meaning } = setting.option;
+  switch (meaning.kind) {
+    case 'option':
+      return setOption(setting, meaning.name, meaning.convert(setting.value), given);
+    case 'gate':
+      return setGate(setting, meaning.name, given);
+    case 'none': {
+      const refusal = meaning.refusal?.(setting.value, given.config);
+      if (refusal === undefined) return { given: oldText(setting), ignoredBecause: meaning.why };
+      return { error: `${oldText(setting)} is not supported: ${refusal}` };
+    }
+  }
+}
+
+function setOption(setting: OldSetting, name: OptionName, value: unknown, given: GivenOptions): Step | undefined {
+  if (value === undefined) return { given: oldText(setting), ignoredBecause: 'it is the old default' };
+  const { type } = anyOption(name);
+  const [wanted, present] = [type.print(value), type.print(given.config[name])];
+  if (given.has(name) && wanted !== present) return disagreement(setting, presentText(name, present, given));
+  if (!given.has(name)) given.set(name, value, setting.origin);
+  // A key that today is only a flag has no replacement in the file.
+  if (anyOption(name).fileKey === undefined) return undefined;
+  return { given: oldText(setting), use: settingText(name, wanted, setting.origin) };
+}
+
+/** Like a gate that is named in `--feature-gates`, an old option overrides `AllAlpha` and `AllBeta`. */
+function setGate(setting: OldSetting, name: FeatureName, given: GivenOptions): Step {
+  const on = setting.value === true;
+  const gates = given.config.featureGates;
+  const isNamed = given.textsOf('featureGates').some((text) => namedGates(text).includes(name));
+  if (isNamed && featureEnabled(gates, name) !== on)
+    return disagreement(setting, presentText('featureGates', `${name}=${!on}`, given));
+  given.set('featureGates', { ...gates, [name]: on }, given.origins.get('featureGates') ?? setting.origin);
+  return { given: oldText(setting), use: settingText('featureGates', `${name}=${on}`, setting.origin) };
+}
+
+function dropOldValues(given: GivenOptions): readonly Translation[] {
+  return oldValues.flatMap(({ name, value, why, isIgnored }) => {
+    if (given.config[name] !== value || isIgnored?.(given.config) === false) return [];
+    const text = presentText(name, value, given);
+    given.unset(name);
+    return [{ given: text, ignoredBecause: why }];
+  });
+}
+
+const disagreement = (setting: OldSetting, other: string): Step => ({
+  error: `${oldText(setting)} disagrees with ${other}: the first is an old name for the same setting, so remove one of them`,
+});
+
+function oldText({ option, value, origin, key }: OldSetting): string {
+  const text = redactValue(option.flag ?? '', option.type.print(value));
+  return key === undefined ? `${origin}=${text}` : `${key}: ${text}`;
+}
+
+const presentText = (name: OptionName, text: string, given: GivenOptions): string =>
+  settingText(name, text, given.origins.get(name) ?? '--');
+
+/** Writes a setting in the form that `origin` has: as a flag, a variable or a key. */
+function settingText(name: OptionName, text: string, origin: string): string {
+  const { flag, fileKey = flag } = anyOption(name);
+  const value = redactValue(flag, text);
+  if (origin.startsWith('--')) return `--${flag}=${value}`;
+  const prefix = /^\w+$/.test(origin) ? environmentPrefixOf(origin) : undefined;
+  return prefix === undefined ? `${fileKey}: ${value}` : `${environmentName(flag, prefix)}=${value}`;
+}

@@ -1,0 +1,246 @@
+/** Starts a member from the program's configuration. */
+
+import { existsSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { quotaBytesOf } from '../../../apply/quota.js';
+import { faultText } from '../../../base/fault.js';
+import { printBytes } from '../../../base/go-text.js';
+import type { Logger } from '../../../base/logger.js';
+import { logFolderOf, restoreMarkerIn } from '../../../disk/member-folders.js';
+import { logExists } from '../../../disk/wal.js';
+import { bcryptCosts } from '../../../host/bcrypt-passwords.js';
+import { tokensOf } from '../../../host/credentials/auth-token.js';
+import { type HostSettings, hostOptionsOf } from '../../../host/host-options.js';
+import { openAuditFile } from '../../../host/logging/audit-file.js';
+import { builtPage } from '../../../host/page-files.js';
+import { memoryLimitBytes } from '../../../host/process/memory-limit.js';
+import { memberDefaults, requestDefaults } from '../../../member/options.js';
+import { keepaliveDefaults } from '../../../wire/http2/pings.js';
+import { sourceLine } from '../../bundle-lines.js';
+import { type Origins, settingsOf } from '../config-file/config-text.js';
+import { type FeatureName, featureEnabled, featureGates, featureNames } from '../feature-gates.js';
+import type { RunningMember } from '../launch.js';
+import type { Config } from '../options.js';
+import { autoCompactionOf } from '../settings/auto-compaction.js';
+import { backupOf } from '../settings/backup.js';
+import { discoveryOf } from '../settings/discovery.js';
+import { localAddressOf } from '../settings/local-address.js';
+import { readRotation } from '../settings/log-rotation.js';
+import { logMemorySizes, memorySizes } from '../settings/memory-sizes.js';
+import { logTls, tlsOf } from '../settings/tls.js';
+import { tracingOf } from '../settings/tracing.js';
+import { startFaults } from '../validation/start-fault.js';
+import { tuneCollector } from './collector.js';
+import { pauseOptimizerWhileStarved } from './optimizer.js';
+import { startConfiguredHost } from './replacement.js';
+import { startFields } from './start-fields.js';
+
+export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
+  const faults = startFaults(config);
+  if (faults.length > 0) throw new Error(faults.join('\n'));
+  const limitBytes = config.memoryLimitBytes > 0 ? config.memoryLimitBytes : memoryLimitBytes();
+  tuneCollector(limitBytes);
+  pauseOptimizerWhileStarved();
+  const sizes = memorySizes(limitBytes, config.maxRequestBytes);
+  logMemorySizes(limitBytes, sizes, log);
+  const tls = tlsOf(config, log);
+  log.info('configuring peer listeners', { 'listen-peer-urls': config.listenPeerUrls });
+  logTls('peer', tls.peer, log);
+  log.info('configuring client listeners', { 'listen-client-urls': config.listenClientUrls });
+  logTls('client', tls.client, log);
+  const localAddress = localAddressOf(config, log);
+  const tracing = tracingOf(config, log);
+  const audit = auditFileOf(config, log);
+  const settings: HostSettings = {
+    audit: audit?.write,
+    member: {
+      ...memberOptions(config),
+      ...sizes.member,
+      memoryLimitBytes: config.memoryLimitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes,
+    },
+    tokens: tokensOf(config.authToken, log),
+    bcryptCost: bcryptCostOf(config.bcryptCost, log),
+    cluster: () => ({
+      initialCluster: config.initialCluster,
+      token: config.initialClusterToken,
+      discovery: discoveryOf(config),
+      // A member that `backup restore-once` has left empty must not found an empty cluster.
+      state:
+        config.initialClusterState === 'existing' || existsSync(restoreMarkerIn(config.dataDir)) ? 'existing' : 'new',
+    }),
+    forceNewCluster: config.forceNewCluster,
+    localAddress,
+    peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
+    snapshotBytesPerSecond: config.snapshotSendRateMegabytes * 1e6 || undefined,
+    isQuotaDefault: !origins.has('quotaBackendBytes'),
+    quotaKnown: (bytes) => logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log),
+    reusePort: config.socketReusePort,
+    backup: backupOf(config),
+    initialCorruptCheck: featureEnabled(config.featureGates, 'InitialCorruptCheck'),
+    disk: {
+      walDir: config.walDir,
+      unsafeNoFsync: config.unsafeNoFsync,
+      cacheBytes: sizes.valueCacheBytes,
+      walsMax: config.maxWals,
+      snapshotsMax: config.maxSnapshots,
+      reserveBytes: config.diskReserveBytes,
+      defragThresholdMegabytes: config.bootstrapDefragThresholdMegabytes,
+    },
+    beforeOpen() {
+      log.info('starting an etcd server', startFields(config, localAddress));
+      noteIgnoredToken(config, log);
+    },
+    urls: {
+      dataDir: config.dataDir,
+      advertisePeerUrls: config.initialAdvertisePeerUrls,
+      listenPeerUrls: config.listenPeerUrls,
+      advertiseClientUrls: config.advertiseClientUrls,
+      listenClientUrls: config.listenClientUrls,
+      listenMetricsUrls: config.listenMetricsUrls,
+      listenClientHttpUrls: config.listenClientHttpUrls,
+    },
+    tls,
+    maxTxnOps: config.maxTxnOps,
+    progressNotifyMs: config.watchProgressNotifyIntervalMs || requestDefaults.progressNotifyMs,
+    warningUnaryMs: config.warningUnaryRequestDurationMs,
+    grpc: {
+      ...grpcLimits(config),
+      ...sizes.grpc,
+      ...(config.metrics === 'extensive' && { clock: () => performance.now() }),
+      ...(tracing !== undefined && { tracer: tracing.tracer }),
+    },
+    endpoints: {
+      rules: { cors: config.cors, hostWhitelist: config.hostWhitelist },
+      extensiveMetrics: config.metrics === 'extensive',
+      gateway: config.enableGrpcGateway,
+      page: config.ui === 'off' ? undefined : builtPage(config.ui === 'on'),
+      settings: config.ui === 'off' ? undefined : settingsOf(config, origins),
+      features: featureNames.map((name) => [name, featureGates[name].stage, featureEnabled(config.featureGates, name)]),
+      profiler: await profilerOf(config),
+    },
+  };
+  const host = await startConfiguredHost(config, hostOptionsOf(settings, log), log);
+  const stopped = host.left.finally(() => tracing?.close());
+  // The caller may not await it before `ready` has rejected for the same reason.
+  stopped.catch(() => {});
+  return {
+    ready: host.ready,
+    stopped,
+    async stop() {
+      await host.stop();
+      audit?.flush();
+      await tracing?.close();
+    },
+  };
+}
+
+function auditFileOf({ auditLogPath: path, logRotationConfigJson, logOutputs }: Config, log: Logger) {
+  if (path === '') return undefined;
+  try {
+    if (path === 'stderr' || logOutputs.includes(path)) throw new Error('the audit log needs an output of its own');
+    const rotation = readRotation([], logRotationConfigJson);
+    if (!rotation.ok) throw new Error(rotation.why);
+    return openAuditFile(path, rotation.value, log);
+  } catch (cause) {
+    throw new Error(`--audit-log-path: ${faultText(cause)}`, { cause });
+  }
+}
+
+/** The inspector is only loaded if it is needed. */
+async function profilerOf({ enablePprof, logLevel }: Config) {
+  if (!enablePprof && logLevel.toLowerCase() !== 'debug') return undefined;
+  const { V8Profiler } = await import('../../../host/process/profiler.js');
+  // The folder of the bundle that this code runs from, if it does.
+  const folder = fileURLToPath(new URL('.', import.meta.url));
+  return new V8Profiler(({ url, lineNumber }) => {
+    const source = sourceLine(url, lineNumber + 1, folder);
+    return { url: source.url, lineNumber: source.line - 1 };
+  });
+}
+
+const defaultTokenSeconds = 300;
+
+function bcryptCostOf(given: number, log: Logger): number {
+  const { min, max, default: fallback } = bcryptCosts;
+  if (given >= min && given <= max) return given;
+  const costs = { 'min-cost': min, 'max-cost': max, 'default-cost': fallback, 'given-cost': given };
+  log.warn('use default bcrypt cost instead of the invalid given cost', costs);
+  return fallback;
+}
+
+function logQuota(configured: number, log: Logger): void {
+  const name = { 'quota-name': 'v3-applier' };
+  if (configured < 0) return log.info('disabled backend quota', { ...name, 'quota-size-bytes': configured });
+  const bytes = quotaBytesOf(configured);
+  const fields = { ...name, 'quota-size-bytes': bytes, 'quota-size': printBytes(bytes) };
+  log.info(configured === 0 ? 'enabled backend quota with default value' : 'enabled backend quota', fields);
+}
+
+/** A member that has a log finds the others in it. */
+function noteIgnoredToken(config: Config, log: Logger): void {
+  const walDir = logFolderOf(config);
+  if (config.discoveryToken === '' || !logExists(walDir)) return;
+  const why = 'since cluster already initialized; valid logs are found';
+  log.warn(`discovery token is ignored ${why}`, { 'wal-dir': walDir });
+}
+
+/** As in etcd, a value of 0 keeps grpc-go's own default. */
+function grpcLimits(config: Config) {
+  const pings = config.grpcKeepaliveIntervalMs > 0 && config.grpcKeepaliveTimeoutMs > 0;
+  return {
+    concurrentStreamsMax: config.maxConcurrentStreams,
+    keepalive: {
+      permitWithoutStream: false,
+      minTimeMs: config.grpcKeepaliveMinTimeMs > 0 ? config.grpcKeepaliveMinTimeMs : grpcGoMinTimeMs,
+      intervalMs: pings ? config.grpcKeepaliveIntervalMs : keepaliveDefaults.intervalMs,
+      timeoutMs: pings ? config.grpcKeepaliveTimeoutMs : keepaliveDefaults.timeoutMs,
+    },
+  };
+}
+
+const grpcGoMinTimeMs = 5 * 60 * 1000;
+
+/** etcd's `defaultLeaseCheckpointInterval`, which no flag changes. */
+const leaseCheckpointMs = 5 * 60 * 1000;
+
+function memberOptions(config: Config) {
+  const on = (name: FeatureName) => featureEnabled(config.featureGates, name);
+  const autoCompaction = autoCompactionOf(config);
+  if (!autoCompaction.ok) throw new Error(autoCompaction.why);
+  return {
+    ...memberDefaults,
+    name: config.name,
+    clientUrls: config.advertiseClientUrls,
+    heartbeatMs: config.heartbeatIntervalMs,
+    electionMs: config.electionTimeoutMs,
+    preVote: config.preVote,
+    initialElectionTickAdvance: config.initialElectionTickAdvance,
+    maxRequestBytes: config.maxRequestBytes,
+    warningApplyMs: config.warningApplyDurationMs || memberDefaults.warningApplyMs,
+    learnersMax: config.maxLearners,
+    strictReconfigCheck: config.strictReconfigCheck,
+    downgradeCheckMs: config.downgradeCheckTimeMs,
+    quotaBytes: quotaBytesOf(config.quotaBackendBytes),
+    snapshotCount: config.snapshotCount || memberDefaults.snapshotCount,
+    catchUpEntries: config.snapshotCatchupEntries || memberDefaults.catchUpEntries,
+    commitIntervalMs: config.backendBatchIntervalMs || memberDefaults.commitIntervalMs,
+    commitEntries: config.backendBatchLimit || memberDefaults.commitEntries,
+    compactionBatchLimit: config.compactionBatchLimit || memberDefaults.compactionBatchLimit,
+    autoCompaction: autoCompaction.value,
+    compactionSleepMs: config.compactionSleepIntervalMs || memberDefaults.compactionSleepMs,
+    fastLeaseKeepAlive: on('FastLeaseKeepAlive'),
+    leaseCheckpointMs: on('LeaseCheckpoint') ? leaseCheckpointMs : 0,
+    leaseCheckpointPersist: on('LeaseCheckpointPersist'),
+    corruptCheckMs: config.corruptCheckTimeMs,
+    compactHashCheckMs: on('CompactHashCheck') ? config.compactHashCheckTimeMs : 0,
+    stopServingOnDefrag: on('StopGRPCServiceOnDefrag'),
+    tokenLifetimeMs: (config.authTokenTtlSeconds || defaultTokenSeconds) * 1000,
+    usersByCertificate: config.clientCertAuth,
+    plainIndex: config.plainIndex,
+    autoRepair: config.autoRepair,
+    hashCheckMs: config.hashCheckIntervalMs,
+    scrubIntervalMs: config.scrubIntervalMs,
+    servesV2: config.enableV2,
+    skippedEntries: config.skipEntries,
+  };
+}

@@ -1,0 +1,102 @@
+/** Starts a proxy for the v2 API from the program's configuration. */
+import { performance } from 'node:perf_hooks';
+import { ClientCounters } from '../../../base/counters.js';
+import type { Logger } from '../../../base/logger.js';
+import { lookUpBoth } from '../../../client/srv-endpoints.js';
+import { initialMembers } from '../../../cluster/initial.js';
+import { clusterAtUrl } from '../../../host/bootstrap/discovery/by-url.js';
+import { openToClients } from '../../../host/listener-fault.js';
+import { fdLimit, ProcessWatch } from '../../../host/process/process-stats.js';
+import { processFamilies } from '../../../http/metrics/process-metrics.js';
+import { shareDescriptors } from '../../../net/connections.js';
+import { Http1Server, http1Limits } from '../../../net/http1/server.js';
+import { Listener } from '../../../net/listener.js';
+import { SecureDialing } from '../../../net/tls/secure-dialing.js';
+import { hasCertificate } from '../../../net/tls/tls-settings.js';
+import { tlsWarnings } from '../../../net/tls/tls-warnings.js';
+import { Turn } from '../../../net/turn.js';
+import { ClusterFile } from '../../../proxy/http/cluster-file.js';
+import { HttpProxy } from '../../../proxy/http/http-proxy.js';
+import type { RunningMember } from '../launch.js';
+import type { Config } from '../options.js';
+import { urlDiscoveryOf } from '../settings/discovery.js';
+import { tlsOf } from '../settings/tls.js';
+
+const stopMsMax = 5000;
+
+export async function startProxy(config: Config, log: Logger): Promise<RunningMember> {
+  log.info('v2 API proxy starting');
+  const tls = tlsOf(config, log);
+  const file = new ClusterFile(config.dataDir);
+  const peers = new SecureDialing(tls.peer, log);
+  const hasOwn = hasCertificate(tls.client) || tls.client.ca !== undefined;
+  const turn = new Turn();
+  const { clients: connections } = shareDescriptors({
+    limit: fdLimit(),
+    // A request in progress has another connection to a member.
+    files: () => connections.count,
+    counters: new ClientCounters(),
+    log,
+    nowMs: () => performance.now(),
+  });
+  const watch = new ProcessWatch({ clientConnections: () => connections.count, waitingPasswords: () => 0 });
+  const proxy = new HttpProxy({
+    peerUrls: await peerUrlsOf(config, file, log),
+    file,
+    dialing: { peers, clients: hasOwn ? new SecureDialing(tls.client, log) : peers },
+    timeouts: {
+      dialMs: config.proxyDialTimeoutMs,
+      writeMs: config.proxyWriteTimeoutMs,
+      readMs: config.proxyReadTimeoutMs,
+    },
+    failureWaitMs: config.proxyFailureWaitMs,
+    refreshMs: config.proxyRefreshIntervalMs,
+    isReadonly: config.proxy === 'readonly',
+    rules: { cors: config.cors, hostWhitelist: config.hostWhitelist },
+    families: () => processFamilies(watch.stats()),
+    log,
+  });
+  const listener = new Listener({ turn, connections, warnings: tlsWarnings(log, 'client') });
+  const stop = async () => {
+    await listener.close(stopMsMax);
+    proxy.close();
+    watch.close();
+  };
+  try {
+    for (const url of config.listenClientUrls) await openToClients(() => listener.listen({ url, tls: tls.client }));
+  } catch (cause) {
+    await stop();
+    throw cause;
+  }
+  await proxy.refresh();
+  listener.serve({ http1: new Http1Server(proxy.serve, http1Limits(config.maxRequestBytes), turn) });
+  for (const host of config.listenClientUrls) log.info('v2 proxy started listening on client requests', { host });
+  return { ready: Promise.resolve(), stopped: new Promise(() => {}), stop };
+}
+
+/** Where to look for the cluster. What the proxy has seen itself is newer than its flags. */
+async function peerUrlsOf(config: Config, file: ClusterFile, log: Logger): Promise<readonly string[]> {
+  const known = file.read();
+  if (known !== undefined) {
+    log.info('proxy using peer URLS from cluster file', { 'peer-urls': known, 'cluster-file': file.path });
+    return known;
+  }
+  const urls = config.discoverySrv === '' ? urlsIn(await initialClusterOf(config, log)) : await urlsInDns(config);
+  log.info('proxy using peer URLS', { 'peer-urls': urls });
+  return urls;
+}
+
+const initialClusterOf = async (config: Config, log: Logger): Promise<string> =>
+  config.discovery === '' ? config.initialCluster : clusterAtUrl(urlDiscoveryOf(config), log);
+
+function urlsIn(initialCluster: string): readonly string[] {
+  const members = initialMembers(initialCluster, 'proxy');
+  if (!members.ok) throw new Error(members.why);
+  return members.value.flatMap(({ peerUrls }) => peerUrls).sort();
+}
+
+async function urlsInDns({ discoverySrv, discoverySrvName }: Config): Promise<readonly string[]> {
+  const { endpoints, faults } = await lookUpBoth('etcd-server', discoverySrv, discoverySrvName);
+  if (endpoints.length === 0) throw new Error(`error setting up initial cluster: ${faults}`);
+  return endpoints.map(({ url }) => url);
+}

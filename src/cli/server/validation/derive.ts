@@ -1,0 +1,79 @@
+/** Completes the options that were not set: derives them from others, or raises them to etcd's minimum. */
+import { parseMemberUrl, splitHostPort } from '../../../base/urls.js';
+import { type Config, defaultConfig } from '../options.js';
+import type { Note } from './note.js';
+
+const raftTimeoutMsMin = 5000;
+
+/** Applies to flags only. etcd raises these two timeouts before it validates anything, and logs it. */
+export function raiseRaftTimeouts(config: Config, notes: Note[]): Config {
+  const raise = (ms: number, flag: string) => {
+    if (ms < raftTimeoutMsMin) notes.push({ level: 'info', msg: `${flag} increased to minimum value: 5s` });
+    return Math.max(ms, raftTimeoutMsMin);
+  };
+  const raftReadTimeoutMs = raise(config.raftReadTimeoutMs, 'raft-read-timeout');
+  return { ...config, raftReadTimeoutMs, raftWriteTimeoutMs: raise(config.raftWriteTimeoutMs, 'raft-write-timeout') };
+}
+
+/**
+ * Runs after validation. Fills in the host that others reach this machine by, the initial members and the data
+ * directory.
+ *
+ * `defaultHost` is the address of the default route, or undefined if there is none.
+ */
+export function derive(config: Config, defaultHost: string | undefined, notes: Note[]): Config {
+  const advertised = advertise(config, defaultHost, notes);
+  const named = { ...nameInitialCluster(advertised), electionTimeoutMs: wholeHeartbeats(config) };
+  if (named.dataDir !== '') return named;
+  const dataDir = `${named.name}.etcd`;
+  notes.push({ level: 'warn', msg: "'data-dir' was empty; using default", fields: { 'data-dir': dataDir } });
+  return { ...named, dataDir };
+}
+
+/** Raft counts heartbeats, so the rest of the election timeout has no effect. */
+const wholeHeartbeats = ({ electionTimeoutMs, heartbeatIntervalMs }: Config): number =>
+  electionTimeoutMs - (electionTimeoutMs % heartbeatIntervalMs);
+
+/**
+ * Replaces `localhost` in the advertised URLs if this member listens on all addresses, because other machines cannot
+ * use it.
+ */
+function advertise(config: Config, host: string | undefined, notes: Note[]): Config {
+  if (host === undefined) return config;
+  const defaults = defaultConfig();
+  const replace = (urls: readonly string[], fallback: readonly string[], listening: readonly string[]) => {
+    const port = portIfAnyAddress(listening[0]);
+    return port !== undefined && urls.join() === fallback.join() ? [`http://${host}:${port}`] : urls;
+  };
+  const initialAdvertisePeerUrls = replace(
+    config.initialAdvertisePeerUrls,
+    defaults.initialAdvertisePeerUrls,
+    config.listenPeerUrls,
+  );
+  const advertiseClientUrls = replace(
+    config.advertiseClientUrls,
+    defaults.advertiseClientUrls,
+    config.listenClientUrls,
+  );
+  if (
+    initialAdvertisePeerUrls === config.initialAdvertisePeerUrls &&
+    advertiseClientUrls === config.advertiseClientUrls
+  )
+    return config;
+  notes.push({ level: 'info', msg: 'detected default host for advertise', fields: { host } });
+  return { ...config, initialAdvertisePeerUrls, advertiseClientUrls };
+}
+
+function portIfAnyAddress(url: string | undefined): string | undefined {
+  const read = parseMemberUrl(url ?? '');
+  const address = read.ok ? splitHostPort(read.value.host) : undefined;
+  return address?.host === '0.0.0.0' ? address.port : undefined;
+}
+
+/** A member with a name of its own and no initial cluster founds a cluster of one. */
+function nameInitialCluster(config: Config): Config {
+  const defaults = defaultConfig();
+  if (config.name === defaults.name || config.initialCluster !== defaults.initialCluster) return config;
+  const name = config.name === '' ? defaults.name : config.name;
+  return { ...config, initialCluster: config.initialAdvertisePeerUrls.map((url) => `${name}=${url}`).join(',') };
+}

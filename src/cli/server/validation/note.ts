@@ -1,0 +1,14 @@
+import type { Fields, Level } from '../../../base/logger.js';
+
+/**
+ * A log line to write once the logger exists. The code that reads options is pure, so it returns notes instead of
+ * logging.
+ */
+export type Note = { readonly level: Level; readonly msg: string; readonly fields?: Fields };
+
+/** The note as a line for a person: `unrecognized environment variable: ETCD_NAMES=a (did you mean ETCD_NAME?)`. */
+export function noteText({ msg, fields = {} }: Note): string {
+  const { 'did-you-mean': meant, ...facts } = fields;
+  const hint = meant === undefined ? '' : ` (did you mean ${meant}?)`;
+  return [msg, ...Object.values(facts).filter((value) => value !== undefined)].join(': ') + hint;
+}

@@ -1,0 +1,107 @@
+/**
+ * Turns the command line, the environment and the configuration file into the server's configuration, or into a
+ * refusal. A refusal is etcd's for the first problem, followed by all others.
+ *
+ * This module is pure: the caller passes in everything it reads, and gets back what to print or log.
+ */
+
+import { redactArguments } from '../../../base/redact.js';
+import type { LogSettings } from '../../../host/logging/open-logger.js';
+import { configText } from '../config-file/config-text.js';
+import { help, usage, versionText } from '../help.js';
+import type { Config, OptionName } from '../options.js';
+import { parseCommandLine } from '../sources/command-line.js';
+import { examine, type Findings, type Inputs, type Problem } from './examine.js';
+import type { Note } from './note.js';
+import { reportOf } from './options-report.js';
+import { unsetAdvertiseClientUrls } from './validate.js';
+
+export type { FileContent, Inputs } from './examine.js';
+
+/**
+ * `early` lines are logged with the default settings, `late` ones with `logging`, if reading the options got that far.
+ */
+type Lines = {
+  readonly early: readonly Note[];
+  readonly late: readonly Note[];
+  readonly logging: LogSettings | undefined;
+};
+
+export type Start = Print | Settled;
+type Print = { readonly kind: 'print'; readonly stdout: string; readonly stderr: string; readonly exitCode: number };
+export type Settled =
+  | ({ readonly kind: 'refused'; readonly exitCode: number } & Lines)
+  | ({
+      readonly kind: 'run';
+      readonly config: Config;
+      /** What set each option: a flag, a variable or the path of the configuration file. */
+      readonly origins: ReadonlyMap<OptionName, string>;
+    } & Lines);
+
+const printed = (stdout: string, stderr: string, exitCode: number): Print => ({
+  kind: 'print',
+  stdout,
+  stderr,
+  exitCode,
+});
+
+const textOf = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join('');
+
+export function startOf(inputs: Inputs): Start {
+  const line = parseCommandLine(inputs.argv.slice(1));
+  if (line.kind === 'help') return printed(help, usage, 0);
+  if (line.version && line.faults.length === 0 && line.stray === undefined) return printed(versionText, '', 0);
+  const found = examine(inputs, line);
+  if (line.checkConfig) return checked(found);
+  const { early, late, logging, settled, problems } = found;
+  if (settled === undefined) return refusal(inputs, problems[0] as Problem, found);
+  const { config, origins, derived } = settled;
+  return { kind: 'run', config, origins, early, late: [...late, running(inputs), ...derived], logging };
+}
+
+/** Prints the configuration instead of starting with it, or what is wrong with it. */
+function checked(found: Findings): Print {
+  const { problems, notes } = reportOf(found);
+  const prefix = found.problems[0]?.report === 'failedToVerify' ? `${failedToVerify}: ` : '';
+  const stderr = prefix + textOf([...problems, ...notes]);
+  if (found.settled === undefined || problems.length > 0) return printed('', stderr, 1);
+  return printed(configText(found.settled.config, found.settled.origins), stderr, 0);
+}
+
+function refusal(inputs: Inputs, first: Problem, found: Findings): Start {
+  const { early, late, logging } = found;
+  const { why, meant } = first;
+  const others = reportOf(found).problems.slice(1);
+  const more = others.length === 0 ? {} : { 'other-errors': others };
+  const refused = (lines: Partial<Lines>): Start => ({ kind: 'refused', exitCode: 1, early, late, logging, ...lines });
+  switch (first.report) {
+    case 'usage':
+      return printed(
+        '',
+        textOf([why, ...(meant === undefined ? [] : [`did you mean ${meant}?`]), ...others]) + usage,
+        2,
+      );
+    case 'stderr':
+      return printed('', textOf([why, ...others]), first.exitCode);
+    case 'fatal':
+      return refused({ early: [...early, { ...first.note, fields: { ...first.note.fields, ...more } }] });
+    case 'impossible':
+      return refused({ late: [...late, running(inputs), { level: 'fatal', msg: why, fields: more }] });
+    case 'failedToVerify': {
+      const notes: Note[] = [
+        { level: 'warn', msg: failedToVerify, fields: { error: why, 'did-you-mean': meant, ...more } },
+      ];
+      if (why === unsetAdvertiseClientUrls)
+        notes.push({ level: 'warn', msg: 'advertise client URLs are not set', fields: { error: why } });
+      return refused({ late: [...late, running(inputs), ...notes] });
+    }
+  }
+}
+
+const failedToVerify = 'failed to verify flags';
+
+const running = ({ argv }: Inputs): Note => ({
+  level: 'info',
+  msg: 'Running: ',
+  fields: { args: redactArguments(argv) },
+});

@@ -1,0 +1,24 @@
+/**
+ * Faults that etcd notices only when it starts: it logs them as "discovery failed", and not as wrong flags. They can be
+ * found without touching the machine, so `--check-config` reports them too.
+ */
+
+import { addressOfUrl, printAddress } from '../../../net/address.js';
+import { cipherFault } from '../../../net/tls/cipher-suites.js';
+import type { Config } from '../options.js';
+import { autoCompactionOf } from '../settings/auto-compaction.js';
+
+export function startFaults(config: Config): readonly string[] {
+  const compaction = autoCompactionOf(config);
+  const faults = [cipherFault(config.cipherSuites), sharedAddress(config), compaction.ok ? undefined : compaction.why];
+  return faults.filter((fault) => fault !== undefined);
+}
+
+function sharedAddress({ listenClientUrls, listenClientHttpUrls }: Config): string | undefined {
+  const addresses = listenClientUrls.map(addressOf);
+  const shared = listenClientHttpUrls.find((url) => addresses.includes(addressOf(url)));
+  if (shared === undefined) return undefined;
+  return `cannot bind both --listen-client-urls and --listen-client-http-urls on the same url ${shared}`;
+}
+
+const addressOf = (url: string): string => printAddress(addressOfUrl(url));

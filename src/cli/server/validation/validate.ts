@@ -1,0 +1,152 @@
+/**
+ * Checks relations between options, in etcd's order, so that the same one of several mistakes is reported first.
+ *
+ * Errors have etcd's texts. Settings that are merely unwise become notes.
+ */
+import { printDuration, quote } from '../../../base/go-text.js';
+import { parseIp } from '../../../base/ip.js';
+import { parseMemberUrl, splitHostPort } from '../../../base/urls.js';
+import { featureEnabled } from '../feature-gates.js';
+import { replacementFaults } from '../options/replacement.js';
+import type { Config } from '../options.js';
+import { backupFlagFaults } from '../settings/backup.js';
+import type { Note } from './note.js';
+
+const electionTimeoutMsMax = 50000;
+const heartbeatsPerElectionMin = 5;
+const samplesMax = 1_000_000;
+
+export const unsetAdvertiseClientUrls =
+  '--advertise-client-urls is required when --listen-client-urls is set explicitly';
+
+type Faults = Generator<string, undefined>;
+
+/**
+ * Yields every violated relation. Notes are added in between, where etcd logs them. `log-settings.ts` checks the logging
+ * options.
+ */
+export function* faultsOf(config: Config, notes: Note[]): Faults {
+  yield* bindFaults(config, notes);
+  yield* advertiseFaults(config);
+  yield* bootstrapFaults(config);
+  yield* timingFaults(config);
+  if (config.listenClientUrls.length > 0 && config.advertiseClientUrls.length === 0 && config.proxy === 'off')
+    yield unsetAdvertiseClientUrls;
+  yield* compactionFaults(config);
+  if (config.enableDistributedTracing) yield* tracingFaults(config);
+  yield* featureFaults(config, notes);
+  if (config.name === 'default') notes.push({ level: 'warn', msg: defaultName, fields: { name: config.name } });
+  yield* tlsFaults(config);
+  yield* backupFlagFaults(config);
+  yield* replacementFaults(config);
+  if (config.memoryLimitBytes > 0 && config.memoryLimitBytes < 64 << 20)
+    yield `--memory-limit-bytes is in bytes, and ${config.memoryLimitBytes} is less than 64 MiB`;
+}
+
+function* bindFaults(config: Config, notes: Note[]): Faults {
+  yield* unboundable([...config.listenPeerUrls, ...config.listenClientUrls, ...config.listenClientHttpUrls]);
+  if (config.listenClientHttpUrls.length === 0) notes.push(singlePort);
+  yield* unboundable(config.listenMetricsUrls);
+}
+
+function* advertiseFaults(config: Config): Faults {
+  const peers = hostless(config.initialAdvertisePeerUrls);
+  if (peers !== undefined) {
+    const urls = quote(config.initialAdvertisePeerUrls.join(','));
+    yield `--initial-advertise-peer-urls ${urls} must be "host:port" (${peers})`;
+  }
+  const clients = hostless(config.advertiseClientUrls);
+  if (clients !== undefined) {
+    const urls = quote(config.advertiseClientUrls.join(','));
+    yield `--advertise-client-urls ${urls} must be in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket" (${clients})`;
+  }
+}
+
+const isWebUrl = (text: string): boolean => /^https?:/.test(text) && URL.canParse(text);
+
+function* bootstrapFaults(config: Config): Faults {
+  const state = config.initialClusterState;
+  if (state !== 'new' && state !== 'existing') yield `unexpected clusterState ${quote(state)}`;
+  const endpoints = config.discoveryEndpoints;
+  const named = [config.initialCluster, config.discoverySrv, config.discovery];
+  const ways = [...named.map((text) => text !== ''), endpoints.length > 0];
+  if (ways.filter(Boolean).length > 1)
+    yield 'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"';
+  if (config.discovery !== '' && !isWebUrl(config.discovery))
+    yield `invalid --discovery URL ${quote(config.discovery)}`;
+  if ((config.discoveryToken !== '') !== endpoints.length > 0)
+    yield 'both --discovery-token and --discovery-endpoints must be set';
+  if (endpoints.some((endpoint) => endpoint.trim() === ''))
+    yield '--discovery-endpoints must not contain empty endpoints';
+}
+
+function* timingFaults({ heartbeatIntervalMs: heartbeat, electionTimeoutMs: election }: Config): Faults {
+  if (heartbeat === 0) yield '--heartbeat-interval must be >0 (set to 0ms)';
+  if (election === 0) yield '--election-timeout must be >0 (set to 0ms)';
+  else if (heartbeatsPerElectionMin * heartbeat > election)
+    yield `--election-timeout[${election}ms] should be at least as 5 times as --heartbeat-interval[${heartbeat}ms]`;
+  if (election > electionTimeoutMsMax)
+    yield `--election-timeout[${election}ms] is too long, and should be set less than ${electionTimeoutMsMax}ms`;
+}
+
+function* compactionFaults({ autoCompactionMode: mode }: Config): Faults {
+  if (mode === '') yield 'undefined auto-compaction-mode';
+  else if (mode !== 'periodic' && mode !== 'revision') yield `unknown auto-compaction-mode ${quote(mode)}`;
+}
+
+function* tracingFaults({ distributedTracingSamplingRate: rate, distributedTracingAddress: address }: Config): Faults {
+  const wrong = (why: string) => `distributed tracing configurition is not valid: (${why})`;
+  if (rate < 0) yield wrong('tracing sampling rate must be positive');
+  if (rate > samplesMax) yield wrong(`tracing sampling rate must be less than ${samplesMax}`);
+  if (!/^\d+$/.test(splitHostPort(address)?.port ?? ''))
+    yield `--distributed-tracing-address ${quote(address)} must be "host:port"`;
+}
+
+function* featureFaults(config: Config, notes: Note[]): Faults {
+  const checkpoints = featureEnabled(config.featureGates, 'LeaseCheckpoint');
+  const persisted = featureEnabled(config.featureGates, 'LeaseCheckpointPersist');
+  if (checkpoints && !persisted) notes.push({ level: 'warn', msg: unpersisted });
+  if (persisted && !checkpoints)
+    yield 'enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint';
+  if (config.compactHashCheckTimeMs <= 0)
+    yield `--compact-hash-check-time must be >0 (set to ${printDuration(config.compactHashCheckTimeMs)})`;
+}
+
+const tlsVersions: readonly string[] = ['', 'TLS1.2', 'TLS1.3'];
+
+function* tlsFaults({ tlsMinVersion: min, tlsMaxVersion: max, cipherSuites }: Config): Faults {
+  const unknown = [...new Set([min, max])].filter((version) => !tlsVersions.includes(version));
+  for (const version of unknown) yield `unexpected TLS version ${quote(version)} (must be one of: TLS1.2, TLS1.3)`;
+  if (unknown.length === 0 && max !== '' && min > max)
+    yield `min version (${min}) is greater than max version (${max})`;
+  if (min === 'TLS1.3' && cipherSuites.length > 0)
+    yield 'cipher suites cannot be configured when only TLS1.3 is enabled';
+}
+
+const isUnix = (url: string) => /^unixs?:/.test(url);
+
+function hostOf(url: string): string {
+  const read = parseMemberUrl(url);
+  return (read.ok ? splitHostPort(read.value.host)?.host : undefined) ?? '';
+}
+
+/** Only IP addresses can be listened on, because a name could resolve differently between the check and the bind. */
+function unboundable(urls: readonly string[]): readonly string[] {
+  const named = urls.filter((url) => !isUnix(url) && hostOf(url) !== 'localhost' && parseIp(hostOf(url))?.zone !== '');
+  return named.map((url) => `expected IP in URL for binding (${url})`);
+}
+
+function hostless(urls: readonly string[]): string | undefined {
+  const nameless = urls.find((url) => !isUnix(url) && hostOf(url) === '');
+  return nameless === undefined ? undefined : `unexpected empty host (${nameless})`;
+}
+
+const singlePort: Note = {
+  level: 'warn',
+  msg: 'Running http and grpc server on single port. This is not recommended for production.',
+};
+const unpersisted =
+  'Detected that checkpointing is enabled without persistence. Consider enabling feature gate LeaseCheckpointPersist';
+const defaultName =
+  "it isn't recommended to use default name, please set a value for --name. " +
+  'Note that etcd might run into issue when multiple members have the same default name';

@@ -218,7 +218,7 @@ tests:
   - name: QuorateConnectionsRefused
     interval: 1m
     input_series:
-      - { series: 'quorate_connections_refused_total{job="etcd", instance="sick"}', values: "0x5 6x10" }
+      - { series: 'quorate_connections_refused_total{job="etcd", instance="sick"}', values: "0x5 4x10" }
       - { series: 'quorate_connections_refused_total{job="etcd", instance="well"}', values: "0x15" }
     alert_rule_test:
       - { alertname: QuorateConnectionsRefused, eval_time: 5m }

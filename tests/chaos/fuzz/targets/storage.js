@@ -361,7 +361,7 @@ const packedBlocks = {
   valid(random) {
     const writer = new BlockWriter(16 << 10, true);
     for (let main = 1; main <= 3; main++)
-      writer.add(main, 0, false, Buffer.alloc(random.below(4000), `kind: Pod ${main}`));
+      writer.add(main, 0, false, utf8(`kind: Pod ${main}`.repeat(random.below(360))));
     writer.finish();
     return packBlock(writer.slab.slice(0, writer.start), blockCompressor).slice();
   },
